@@ -40,7 +40,7 @@ def script(entry: str = "cluster_view") -> str:
     """Return the module `js/<entry>.js` with all of its imports, as `make bundle` built it."""
     palette = json.dumps(for_browser(), separators=(",", ":"))
     bundle = (HERE / "bundles" / f"{entry}.js").read_text(encoding="utf-8")
-    return f"const LOOKS = {palette};\n{bundle}"
+    return f"const PALETTE = {palette};\n{bundle}"
 
 
 @cache

@@ -206,7 +206,7 @@ def message_style(name: str) -> MessageStyle:
 
 
 def _number_of(name: str) -> int:
-    """A hash of the name. `numberOf` in dom.js computes the same hash."""
+    """A hash of the name. `hashOf` in dom.js computes the same hash."""
     number = 0
     for character in name:
         number = (number * 31 + ord(character)) % 65_521

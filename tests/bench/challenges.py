@@ -83,7 +83,7 @@ def open_replay(chromium: Any, path: Path, screenshots: Path) -> tuple[float, fl
         page.locator("[data-unfold=diagram]").click()
     page.evaluate(TWO_FRAMES)
     opening_s = time.monotonic() - start_s
-    assert page.evaluate(f"Boolean({VIEW}.tape.view)"), f"{path} drew no diagram"
+    assert page.evaluate(f"Boolean({VIEW}.spaceTime.view)"), f"{path} drew no diagram"
     page.wait_for_timeout(1500)  # let it play
     page.screenshot(path=screenshots / "opened.png", full_page=True)
     start_s = time.monotonic()

@@ -37,12 +37,12 @@ class ChattyNode(Node):
     def on_start(self) -> None:
         self.set_timer(SendDue(), (1, self.every_ms))
 
-    def on_due(self, t: SendDue) -> None:
+    def on_send_due(self, t: SendDue) -> None:
         self.set_timer(SendDue(), self.every_ms)
         for number in range(self.words):
             self.send(self.choose(self.peers), Ping(number))
 
-    def on_word(self, src: NodeId, m: Ping) -> None:
+    def on_ping(self, src: NodeId, m: Ping) -> None:
         """Messages are not answered."""
         self.heard += 1
 

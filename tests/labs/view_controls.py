@@ -128,7 +128,7 @@ class ViewControls:
 
     def click_event(self, seq: int) -> None:
         self[".cl-tape"].scroll_into_view_if_needed()
-        place = "view.tape.placeOf(view.tape.view, view.timeline.find(given))"
+        place = "view.spaceTime.placeOf(view.spaceTime.view, view.timeline.find(given))"
         box = self[".cl-tapecanvas"].bounding_box()
         assert box is not None
         x, y = self.js(place, seq)

@@ -35,10 +35,10 @@ growing.append(700, "p1", "note", {"name": "task counts", "data": (1, "p1")})
 show(growing)
 """
 # What a server received, and what made it write something down: seen in the window, and hit there.
-EVENT_WITH_CAUSE = """view.tape.view?.records
+EVENT_WITH_CAUSE = """view.spaceTime.view?.records
   .filter(r => r.kind === "save" && r.cause !== null).map(r => view.timeline.find(r.cause))
   .findLast(r => r?.kind === "deliver"
-    && view.tape.at(...view.tape.placeOf(view.tape.view, r))?.seq === r.seq)?.seq"""
+    && view.spaceTime.at(...view.spaceTime.placeOf(view.spaceTime.view, r))?.seq === r.seq)?.seq"""
 WRITTEN = "view.timeline.records.filter(r => r.kind === 'return' && r.data.outcome === 'ok')"
 
 
@@ -114,8 +114,8 @@ def rewind_and_open_event(view: ViewControls) -> None:
 
     seq = view.wait_for(EVENT_WITH_CAUSE)
     view.click_event(seq)
-    view.wait_for("view.tape.chosen?.seq === given", seq)
-    assert view.js("view.tape.chosen.before.size") > 0
+    view.wait_for("view.spaceTime.chosen?.seq === given", seq)
+    assert view.js("view.spaceTime.chosen.before.size") > 0
     expect(view[".cl-detail"]).to_contain_text("receives")
     expect(view[".cl-changes dt"]).not_to_have_count(0)
 

@@ -208,7 +208,7 @@ class Screen:
 
     def send_to_page(self, message: dict[str, Any]) -> None:
         """Send a message to the page as the kernel does."""
-        self.js("window.clusterlab.channel.tell(given)", message)
+        self.js("window.clusterlab.channel.deliver(given)", message)
 
     def send_events(self, events: Iterable[TraceEvent], now_ms: float) -> None:
         """Send events to the page as the kernel does, and wait until they are shown."""

@@ -64,11 +64,11 @@ def test_a_running_cluster_has_no_serious_fault(show_page: Any) -> None:
     page.keyboard.press("Space")
     assert in_both_themes(page) == []
     # The check above can be slow, so keep the view from concluding that the kernel is gone.
-    page.evaluate("window.clusterlab.channel.tell({ type: 'said', text: 'here' })")
+    page.evaluate("window.clusterlab.channel.deliver({ type: 'said', text: 'here' })")
     page.evaluate(f"given => {NOTEBOOK}", [900, 900])
     page.locator(".clusterlab-side .cl-node").first.wait_for()
     assert in_both_themes(page, ".clusterlab-side, .cl-placeholder") == []
-    page.evaluate("window.clusterlab.channel.tell({ type: 'said', text: 'here' })")
+    page.evaluate("window.clusterlab.channel.deliver({ type: 'said', text: 'here' })")
     page.set_viewport_size({"width": 800, "height": 900})
     page.locator("textarea").last.scroll_into_view_if_needed()
     page.locator(".cl-dock .cl-node").first.wait_for()

@@ -235,7 +235,7 @@ def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
         screen.js("view.seek(given)", share)
         compare_states(screen, trace)
     compare_causes(screen, trace)
-    words = screen.js("view.timeline.records.map(r => view.words(r))")
+    words = screen.js("view.timeline.records.map(r => view.describe(r))")
     assert len(words) > 1000
     assert not [text for text in words if "undefined" in text or "null" in text or not text]
     assert any("is partitioned: n1 n2 | n3 n4 n5" in text for text in words)
@@ -273,7 +273,7 @@ def compare_causes(screen: Screen, trace: Trace) -> None:
     sends = [event.seq for event in trace.of("send") if event.seq in known]
     for seq in sends[:: len(sends) // 12]:
         screen.js("view.choose(given)", seq)
-        seen = screen.js("[[...view.tape.chosen.past], [...view.tape.chosen.future]]")
+        seen = screen.js("[[...view.spaceTime.chosen.past], [...view.spaceTime.chosen.future]]")
         past = {event.seq for event in trace.causes(seq)} & known
         future = {event.seq for event in trace.consequences(seq)} & known
         assert [set(seen[0]), set(seen[1])] == [past, future]

@@ -95,14 +95,14 @@ def test_question_mark_lists_the_shortcuts_and_tab_follows_reading_order(
 
     # In the diagram the arrows look back, and a button leads to the present.
     expect(screen.button("now")).to_have_count(0)
-    screen.js("view.tape.zoomBy(8)")
+    screen.js("view.spaceTime.zoomBy(8)")
     screen.wait(50)
     keyboard.press("ArrowLeft")
     screen.wait(50)
-    assert screen.js("view.tape.right") < 60
+    assert screen.js("view.spaceTime.right") < 60
     screen.button("now").click()
     screen.wait(50)
-    assert screen.js("view.tape.following")
+    assert screen.js("view.spaceTime.following")
     expect(screen.button("now")).to_have_count(0)
 
     order = screen.js(
@@ -209,15 +209,15 @@ def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None
     diagram, mouse = screen.page.locator(".cl-tapecanvas"), screen.page.mouse
     before = diagram.screenshot()
     middle = screen.js(
-        "(() => { const v = view.tape.view, m = view.history.messages.find(m => m.seq === given);"
-        " const l = view.tape.tiles.lineOf(v, m), b = view.tape.canvas.getBoundingClientRect();"
+        "(() => { const v = view.spaceTime.view, m = view.history.messages.find(m => m.seq === given);"
+        " const l = view.spaceTime.tiles.lineOf(v, m), b = view.spaceTime.canvas.getBoundingClientRect();"
         " return [b.left + (l.x1 + l.x2) / 2, b.top + (l.y1 + l.y2) / 2]; })()",
         sent["second"],
     )
     mouse.click(*middle)
     screen.wait(50)
-    assert screen.js("[...view.tape.chosen.before]") == [sent["first"]]
-    assert screen.js("[...view.tape.chosen.after]") == [sent["third"]]
+    assert screen.js("[...view.spaceTime.chosen.before]") == [sent["first"]]
+    assert screen.js("[...view.spaceTime.chosen.after]") == [sent["third"]]
     detail = screen.page.locator(".cl-detail")
     expect(detail).to_contain_text("20 ms: b sends Hello(text='two') to c.")
     expect(detail).to_contain_text(
@@ -225,7 +225,7 @@ def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None
     )
     assert diagram.screenshot() != before, "it stands out"
     screen.page.keyboard.press("Escape")
-    assert screen.js("view.tape.chosen") is None
+    assert screen.js("view.spaceTime.chosen") is None
     expect(detail).to_be_hidden()
 
     # A drag chooses nothing.
@@ -235,13 +235,13 @@ def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None
     mouse.move(*middle)
     mouse.up()
     screen.wait(50)
-    assert screen.js("view.tape.chosen") is None
+    assert screen.js("view.spaceTime.chosen") is None
 
     diagram.focus()
     chosen = []
     for key in "][[{}":
         screen.page.keyboard.press(key)
-        chosen.append(screen.js("view.tape.chosen.seq"))
+        chosen.append(screen.js("view.spaceTime.chosen.seq"))
     last = len(builder.events) - 1
     arrived = last - 2  # the second message at c, with which c's second sending begins
     assert chosen == [last, sent["third"], arrived, sent["beside"], arrived], "the last two of c"
@@ -260,7 +260,7 @@ def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
     builder.at(120).deliver(second)
     screen.send_events(builder.events[begin:], 200)
     screen.js("view.choose(given)", second)
-    assert screen.js("[...view.tape.chosen.before]") == [first]
+    assert screen.js("[...view.spaceTime.chosen.before]") == [first]
 
     made = screen.js(
         "(() => { const t = new view.timeline.constructor([], true),"

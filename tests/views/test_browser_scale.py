@@ -28,20 +28,20 @@ def chatter(count, delay_ms, gap_ms, start_ms=0.0):
 )
 def test_the_diagram_keeps_a_usable_time_range(show_page, delay_ms, gap_ms, start_ms, live):
     screen = show_page(chatter(2500, delay_ms, gap_ms, start_ms), live=live)
-    shown = "view.tape.tiles.overlapping(view.history, view.tape.view.left, view.tape.view.right)"
+    shown = "view.spaceTime.tiles.overlapping(view.history, view.spaceTime.view.left, view.spaceTime.view.right)"
     assert screen.js(f"{shown}.length") >= 20
     canvas = screen.page.locator(".cl-tapecanvas")
     for key in ["+"] * 20 + ["0", "-"]:
         canvas.press(key)
         screen.wait(20)
-        assert 0.001 <= screen.js("view.tape.span") < float("inf")
+        assert 0.001 <= screen.js("view.spaceTime.span") < float("inf")
     assert screen.js(f"{shown}.length") == 2500
 
 
 def test_the_diagram_shows_about_as_many_instant_messages_at_any_rate(show_page):
     for gap_ms, speed in ((0.3, 0.01), (200, 1)):
         screen = show_page(chatter(300, 0, gap_ms))
-        assert screen.js("view.tape.span") == pytest.approx(100 * gap_ms)
+        assert screen.js("view.spaceTime.span") == pytest.approx(100 * gap_ms)
         assert screen.js("view.speed") == speed
 
 
@@ -49,4 +49,4 @@ def test_a_busy_recording_starts_with_a_time_range_that_is_not_crowded(show_page
     builder = TraceBuilder()
     for number in range(2000):
         builder.at(2 * number).send("n1", "n2", Hello(), 100)
-    assert show_page(builder.trace).js("view.tape.span") == pytest.approx(2 * 600)
+    assert show_page(builder.trace).js("view.spaceTime.span") == pytest.approx(2 * 600)

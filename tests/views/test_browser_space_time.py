@@ -22,8 +22,8 @@ SVG = "{http://www.w3.org/2000/svg}"
 def where(screen: Any, seq: int) -> tuple[float, float]:
     """The position of an event in the page."""
     x, y = screen.js(
-        "(b => view.tape.placeOf(view.tape.view, view.timeline.find(given))"
-        ".map((v, i) => v + [b.left, b.top][i]))(view.tape.canvas.getBoundingClientRect())",
+        "(b => view.spaceTime.placeOf(view.spaceTime.view, view.timeline.find(given))"
+        ".map((v, i) => v + [b.left, b.top][i]))(view.spaceTime.canvas.getBoundingClientRect())",
         seq,
     )
     return x, y
@@ -51,7 +51,7 @@ def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
     screen = show_page(builder.trace)
     screen.page.mouse.click(*where(screen, got))
     screen.wait(50)
-    assert screen.js("view.tape.chosen.seq") == got
+    assert screen.js("view.spaceTime.chosen.seq") == got
     detail = screen.page.locator(".cl-detail")
     expect(detail.locator(".cl-detailwords")).to_have_text(
         "10 ms: b receives Hello(text='hi') from a."
@@ -64,7 +64,7 @@ def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
     note = builder.events[-1].seq
     screen.page.mouse.click(*where(screen, note))
     screen.wait(50)
-    assert screen.js("view.tape.chosen.seq") == note, "an event that is no message, too"
+    assert screen.js("view.spaceTime.chosen.seq") == note, "an event that is no message, too"
     expect(changes.locator("dt")).to_have_count(0)
     screen.js("view.goTo(0)")
     screen.button("go-there").click()
@@ -164,39 +164,39 @@ def test_the_last_events_label_is_on_its_left_and_overlaps_no_others(show_page: 
 
 def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
     screen = show_page(raft_run_with_faults())
-    span = screen.js("view.tape.span")
+    span = screen.js("view.spaceTime.span")
     box = screen.page.locator(".cl-tapecanvas").bounding_box()
     y = box["y"] + box["height"] - 8
-    wanted = screen.js("[300, 500].map(x => view.tape.timeAt(x))")
+    wanted = screen.js("[300, 500].map(x => view.spaceTime.timeAt(x))")
     screen.page.mouse.move(box["x"] + 300, y)
     screen.page.mouse.down()
     screen.page.mouse.move(box["x"] + 500, y)
     expect(screen.page.locator(".cl-brush")).to_be_visible()
     screen.page.mouse.up()
     screen.wait(50)
-    shown = screen.js("[view.tape.right - view.tape.span, view.tape.right]")
+    shown = screen.js("[view.spaceTime.right - view.spaceTime.span, view.spaceTime.right]")
     assert shown == pytest.approx(wanted, abs=span / 300)
     screen.page.locator(".cl-tapecanvas").focus()
     screen.page.keyboard.press("Escape")
     screen.wait(50)
-    assert screen.js("view.tape.span") == pytest.approx(span)
+    assert screen.js("view.spaceTime.span") == pytest.approx(span)
     screen.page.keyboard.press("0")
     screen.wait(50)
     left, right, start, end = screen.js(
-        "[view.tape.right - view.tape.span, view.tape.right, view.timeline.from, view.timeline.to]"
+        "[view.spaceTime.right - view.spaceTime.span, view.spaceTime.right, view.timeline.from, view.timeline.to]"
     )
     assert left <= start + 1
     assert right >= end - 1
-    wanted = screen.js("view.tape.timeAt(400)")
+    wanted = screen.js("view.spaceTime.timeAt(400)")
     screen.page.mouse.click(box["x"] + 400, y)
     assert screen.js("view.cursor.atMs") == pytest.approx(wanted, abs=2), "a click moves the cursor"
     screen.page.mouse.move(box["x"] + 400, box["y"] + 80)
-    before = screen.js("[view.tape.timeAt(400), view.tape.span]")
+    before = screen.js("[view.spaceTime.timeAt(400), view.spaceTime.span]")
     screen.page.keyboard.down("Control")
     screen.page.mouse.wheel(0, -300)
     screen.page.keyboard.up("Control")
     screen.wait(50)
-    at, span = screen.js("[view.tape.timeAt(400), view.tape.span]")
+    at, span = screen.js("[view.spaceTime.timeAt(400), view.spaceTime.span]")
     assert span == pytest.approx(before[1] / 2.718, rel=0.01), "the wheel zooms"
     assert at == pytest.approx(before[0], abs=span / 200), "about the pointer"
 
@@ -225,11 +225,11 @@ def test_a_message_is_a_line_from_send_to_delivery_in_print_too(show_page: Any) 
     builder, sent = relay()
     screen = show_page(builder.trace)
     lines = screen.js(
-        "Object.values(given).map(seq => (l => [l.x1, l.y1, l.x2, l.y2])(view.tape.tiles.lineOf("
-        "view.tape.view, view.history.messages.find(m => m.seq === seq))))",
+        "Object.values(given).map(seq => (l => [l.x1, l.y1, l.x2, l.y2])(view.spaceTime.tiles.lineOf("
+        "view.spaceTime.view, view.history.messages.find(m => m.seq === seq))))",
         sent,
     )
-    times = [screen.js("given.map(x => view.tape.timeAt(x))", [x1, x2]) for x1, _, x2, _ in lines]
+    times = [screen.js("given.map(x => view.spaceTime.timeAt(x))", [x1, x2]) for x1, _, x2, _ in lines]
     assert times == [
         pytest.approx(ends, abs=0.01) for ends in ((10, 20), (12, 22), (20, 30), (30, 40))
     ]

@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 DATA = "cells => cells.map(cell => ({...cell.dataset}))"
 
 
-class AppendLine(NamedTuple):
+class Entry(NamedTuple):
     epoch: int
     text: str
 
@@ -32,12 +32,12 @@ class Write(Message):
 class LogNode(Node):
     """A node that appends the lines it receives to its log."""
 
-    lines: tuple[AppendLine, ...] = durable(())
+    lines: tuple[Entry, ...] = durable(())
     name: str = durable("nobody")
     heard: int = volatile(0)
 
     def on_write(self, src: str, m: Write) -> None:
-        self.lines += (AppendLine(m.epoch, m.text),)
+        self.lines += (Entry(m.epoch, m.text),)
         self.name = m.text
         self.heard += 1
 
@@ -131,7 +131,7 @@ def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     expect(tooltip).to_contain_text("b.name = 'b:3'")
     for _ in range(3):
         screen.page.keyboard.press("ArrowDown")
-    expect(tooltip).to_contain_text("b.lines 2: Line(epoch=2, text='b:2')")
+    expect(tooltip).to_contain_text("b.lines 2: Entry(epoch=2, text='b:2')")
     expect(screen.page.locator(".cl-scroll [tabindex='0']")).to_have_count(1)
 
     moment(screen, run, 0)
@@ -198,7 +198,7 @@ def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Op
     screen = show_state(trace, values=FieldHistory(trace).saved(250))
     last = screen.page.locator(".cl-log td[data-index]").last
     expect(last).to_have_attribute("data-index", "300")
-    expect(last).to_have_attribute("title", f"Line(epoch=2, text='{HOSTILE}299')")
+    expect(last).to_have_attribute("title", f"Entry(epoch=2, text='{HOSTILE}299')")
     assert 6 <= len(entries(screen, HOSTILE)) < 40
     expect(screen.page.locator(".cl-log caption")).to_contain_text("starting at entry")
     expect(screen.page.locator(".cl-fields td[data-field=name]")).to_contain_text(HOSTILE[:20])

@@ -76,7 +76,7 @@ def test_links_and_messages_can_be_selected_with_the_mouse(show_page: Any) -> No
     screen = show_page(builder.trace, live=True)
     words = screen.page.locator('.cl-link[data-src="n1"] .cl-linkwords')
     expect(words).to_have_text("takes 200 to 400 ms")
-    way = screen.js("view.stage.wayOf('n1', 'n3')")
+    way = screen.js("view.stage.routeOf('n1', 'n3')")
     x, y = (way[a] + (way[b] - way[a]) * 0.3 for a, b in (("x1", "x2"), ("y1", "y2")))
     screen.page.mouse.click(*screen.in_page(x, y), button="right")
     expect(screen.page.get_by_role("menu", name="n1 ↔ n3")).to_be_visible()
@@ -140,7 +140,7 @@ def test_link_fault_labels_are_beside_the_link_and_never_truncated(show_page: An
         boxes = [label.bounding_box() for label in words.all()]
         assert all(stage["x"] <= box["x"] for box in boxes)
         assert all(box["x"] + box["width"] <= stage["x"] + stage["width"] for box in boxes)
-        way = screen.js("view.stage.wayOf('shop', 'bank')")
+        way = screen.js("view.stage.routeOf('shop', 'bank')")
         dx, dy = way["x2"] - way["x1"], way["y2"] - way["y1"]
         for box in boxes:
             x = box["x"] + box["width"] / 2 - stage["x"] - way["x1"]

@@ -87,8 +87,8 @@ _RULES: tuple[tuple[Status, str], ...] = (
 )
 
 
-@lru_cache
 @aliases(said="status")
+@lru_cache
 def parse_status(status: str | int) -> Status | None:
     """The outcome that a status, error message or HTTP code stands for, or None if unknown.
 

@@ -1,25 +1,25 @@
 // A cluster view. It receives trace records from the kernel, shows the cluster at one point in time, and sends commands
 // back.
 
-import { hearKernel } from "./beside.js";
+import { buildComponents, drawComponents } from "./components.js";
 import { History } from "./diagram/history.js";
-import { download, stageSvg, tablesSvg, tapeSvg } from "./diagram/svg_canvas.js";
-import { html, takeOver, themeOf } from "./dom.js";
+import { download, spaceTimeSvg, stageSvg, tablesSvg } from "./diagram/svg_canvas.js";
+import { consumeEvent, html, themeOf } from "./dom.js";
 import { guardNotebook } from "./focus.js";
+import { keepInView } from "./follow_output.js";
+import { connectToKernel } from "./kernel_connection.js";
 import { keyPressed } from "./keys.js";
 import { ChartCursor } from "./panels/charts.js";
 import { Status, sidesFor } from "./panels/controls.js";
 import { StatePanel } from "./panels/table.js";
-import { buildParts, drawParts } from "./parts.js";
 import { Playback } from "./playback.js";
 import { Clock, watchableSpeed } from "./run/clock.js";
 import { cursorOf } from "./run/cursor.js";
 import { Model } from "./run/model.js";
 import { Checkpoints, Timeline } from "./run/timeline.js";
-import { keepInSight } from "./sight.js";
 import { settleDocks } from "./topology/dock.js";
-import { holdingsOf } from "./topology/holdings.js";
-import { fitting, NODE_ACTIONS } from "./topology/menu_items.js";
+import { figureHistoryOf } from "./topology/figure_history.js";
+import { applicableAction, NODE_ACTIONS } from "./topology/menu_items.js";
 
 const RETRY_MS = 400;
 const KEEPALIVE_MS = 30000; // how often a live view reminds the kernel that it is still open
@@ -49,14 +49,14 @@ class ClusterView extends Playback {
     this.width = this.root.clientWidth;
     this.panels = [];
     this.motion = window.matchMedia("(prefers-reduced-motion: reduce)");
-    this.hear = (content) => this.receive(content);
+    this.onMessage = (content) => this.receive(content);
     this.resized = new ResizeObserver(() => {
       this.width = this.root.clientWidth;
     });
     this.resized.observe(this.root);
-    model.on("msg:custom", this.hear);
+    model.on("msg:custom", this.onMessage);
     // Repeat the request until it is answered. While a cell is running, the first message waits in the kernel's main
-    // shell, but later ones arrive through the subshell (see `hearKernel`).
+    // shell, but later ones arrive through the subshell (see `connectToKernel`).
     this.sendReady = () => model.send({ do: "ready", view: this.id });
     this.readyTimer = setInterval(this.sendReady, RETRY_MS);
     this.sendReady();
@@ -67,7 +67,7 @@ class ClusterView extends Playback {
     cancelAnimationFrame(this.frame);
     clearInterval(this.readyTimer);
     this.resized.disconnect();
-    this.channel.off("msg:custom", this.hear);
+    this.channel.off("msg:custom", this.onMessage);
     this.dock?.end();
     this.end();
     this.root.remove();
@@ -81,7 +81,7 @@ class ClusterView extends Playback {
   // --- from the kernel ---
 
   receive(content) {
-    this.heardAt = performance.now();
+    this.receivedAt = performance.now();
     if (this.silent) this.wake();
     // Accept only the first history addressed to this view, because a repeated request may be answered twice. A history
     // addressed to all views replaces it.
@@ -90,7 +90,7 @@ class ClusterView extends Playback {
     else if (content.type === "records") this.add(content);
     else if (content.type === "error") this.status.error(content.text);
     else if (content.type === "stopped") this.stop();
-    else if (content.type === "said") this.status.say("kernel", content.text);
+    else if (content.type === "said") this.status.announce("kernel", content.text);
   }
 
   begin(past) {
@@ -108,13 +108,13 @@ class ClusterView extends Playback {
     this.shared ??= { version: 0, whereLost: () => null };
     this.states = new Checkpoints(this.timeline, {
       start: () => new Model(past, this.shared),
-      apply: (state, r) => state.apply(r, this.say),
+      apply: (state, r) => state.apply(r, this.announce),
       copy: (state) => state.copy(),
     });
     this.search = null;
     this.anchor = null;
     this.model = this.states.at(0);
-    if (!again) buildParts(this, past);
+    if (!again) buildComponents(this, past);
     this.choose(null);
     this.noteStarting(past);
     this.clock = new Clock(this.timeline, {
@@ -141,7 +141,7 @@ class ClusterView extends Playback {
       );
     else this.status.write("", false);
     if (past.stopped) this.stop();
-    if (!again) keepInSight(past.fresh ? this.host.closest(".jp-Cell") : null);
+    if (!again) keepInView(past.fresh ? this.host.closest(".jp-Cell") : null);
   }
 
   // The cluster has stopped or the kernel is silent, so treat the run so far as a recording.
@@ -214,7 +214,7 @@ class ClusterView extends Playback {
       Object.assign(this.past, { layouts: content.layouts, layout: content.layout, links: content.links });
       this.stage.past = null;
     }
-    if (content.drawings) holdingsOf(this.past).add(content.drawings);
+    if (content.drawings) figureHistoryOf(this.past).add(content.drawings);
     this.take(JSON.parse(content.records));
     this.clock.heard(content.now_ms);
     this.noteStarting(content);
@@ -247,7 +247,7 @@ class ClusterView extends Playback {
     this.channel.send(content);
     this.acted = true;
     const what = content.do.replaceAll("_", " ");
-    this.status.say("asked", `${what}${content.node ? ` ${content.node}` : ""} …`);
+    this.status.announce("asked", `${what}${content.node ? ` ${content.node}` : ""} …`);
   }
 
   // Apply one of the NODE_ACTIONS to a node.
@@ -260,7 +260,7 @@ class ClusterView extends Playback {
     this.stage.select(name);
     this.game?.openNode(name);
     const actions = NODE_ACTIONS.filter((action) => action.tool === this.toolbar.tool);
-    if (actions.length) this.act(fitting(actions, this.model.nodes.get(name)), name);
+    if (actions.length) this.act(applicableAction(actions, this.model.nodes.get(name)), name);
   }
 
   cut(side) {
@@ -279,7 +279,7 @@ class ClusterView extends Playback {
   svgOf(what) {
     if (what === "cluster") return stageSvg(this.stage, this.model, this.clock.shown, this.theme);
     return what === "diagram"
-      ? tapeSvg(this.tape, this.theme)
+      ? spaceTimeSvg(this.spaceTime, this.theme)
       : tablesSvg(this.root.querySelector(".cl-scroll"), this.theme);
   }
 
@@ -288,7 +288,7 @@ class ClusterView extends Playback {
   }
 
   key(event, name) {
-    if (keyPressed(this, event, name)) takeOver(event);
+    if (keyPressed(this, event, name)) consumeEvent(event);
   }
 
   // --- each frame ---
@@ -299,7 +299,7 @@ class ClusterView extends Playback {
     this.lastTick = at;
     this.status.flush();
     if (!this.timeline) return;
-    if (this.live && at - this.heardAt > SILENT_MS) {
+    if (this.live && at - this.receivedAt > SILENT_MS) {
       this.silent = true;
       this.stop();
     }
@@ -321,22 +321,23 @@ class ClusterView extends Playback {
       );
     }
     this.markStarting();
-    const still = this.motion.matches;
-    if (still && at - (this.lastStep ?? -Infinity) < STEP_MS && this.drawnVersion === this.model.version) return;
+    const reducedMotion = this.motion.matches;
+    if (reducedMotion && at - (this.lastStep ?? -Infinity) < STEP_MS && this.drawnVersion === this.model.version)
+      return;
     this.lastStep = at;
     this.drawnVersion = this.model.version;
     if (!this.theme || at - this.themeAt > 1000) {
       this.theme = themeOf(this.stage.element);
       this.themeAt = at;
     }
-    drawParts(this, now, dt, still);
+    drawComponents(this, now, dt, reducedMotion);
   }
 }
 
 function render({ model, el }) {
   guardNotebook();
   const view = new ClusterView(model, el);
-  hearKernel(model).then((widget) => model.on("comm_live_update", () => view.reach(widget)));
+  connectToKernel(model).then((widget) => model.on("comm_live_update", () => view.reach(widget)));
   el.clusterView = view;
   return () => view.close();
 }

@@ -80,11 +80,11 @@ export function themeOf(root) {
 }
 
 let probe = null;
-function toRgb(colour) {
+function toRgb(color) {
   probe ??= Object.assign(document.createElement("canvas"), { width: 1, height: 1 }).getContext("2d", {
     willReadFrequently: true,
   });
-  probe.fillStyle = colour;
+  probe.fillStyle = color;
   probe.fillRect(0, 0, 1, 1);
   return [...probe.getImageData(0, 0, 1, 1).data.slice(0, 3)];
 }
@@ -96,60 +96,60 @@ function luminance([r, g, b]) {
 // Adapt a color to the theme: on a dark background, dark colors are lightened.
 const lifted = new Map();
 
-export function onGround(colour, theme) {
-  if (!theme.dark) return colour;
-  if (!lifted.has(colour)) lifted.set(colour, lift(colour));
-  return lifted.get(colour);
+export function forBackground(color, theme) {
+  if (!theme.dark) return color;
+  if (!lifted.has(color)) lifted.set(color, lift(color));
+  return lifted.get(color);
 }
 
-function lift(colour) {
-  const rgb = toRgb(colour);
+function lift(color) {
+  const rgb = toRgb(color);
   const by = luminance(rgb) < 0.45 ? 0.3 : 0.05;
   return `rgb(${rgb.map((c) => Math.round(c + (255 - c) * by)).join(" ")})`;
 }
 
 // A hash of the name, the same as `_number_of` in palette.py.
-function numberOf(name) {
+function hashOf(name) {
   let number = 0;
   for (const letter of name) number = (number * 31 + letter.codePointAt(0)) % 65521;
   return number;
 }
 
-export const leads = (role) => LOOKS.leads.includes(role);
+export const leads = (role) => PALETTE.leads.includes(role);
 
-export function roleLook(role) {
-  if (role === null || Object.hasOwn(LOOKS.roles, role)) return role === null ? LOOKS.noRole : LOOKS.roles[role];
-  const { colours, bodies } = LOOKS;
-  const number = numberOf(role);
-  const colour = colours[number % colours.length];
-  const [sides, turn, scale] = bodies[Math.floor(number / colours.length) % bodies.length];
-  const ink = luminance(toRgb(colour)) < 0.4 ? "#ffffff" : "#14181d";
-  LOOKS.roles[role] = { colour, ink, sides, turn, scale };
-  return LOOKS.roles[role];
+export function roleStyle(role) {
+  if (role === null || Object.hasOwn(PALETTE.roles, role)) return role === null ? PALETTE.noRole : PALETTE.roles[role];
+  const { colours: colors, bodies } = PALETTE;
+  const number = hashOf(role);
+  const color = colors[number % colors.length];
+  const [sides, turn, scale] = bodies[Math.floor(number / colors.length) % bodies.length];
+  const ink = luminance(toRgb(color)) < 0.4 ? "#ffffff" : "#14181d";
+  PALETTE.roles[role] = { colour: color, ink, sides, turn, scale };
+  return PALETTE.roles[role];
 }
 
-let looksGiven = 0;
-const messageLooks = new Map();
+let stylesInUse = 0;
+const messageStyles = new Map();
 
 // Return the color and shape of a message type. Types that look the same share an `id`.
-export function messageLook(type) {
-  let look = messageLooks.get(type);
-  if (!look) {
-    const { colours, shapes } = LOOKS;
-    const number = numberOf(type);
-    look = Object.hasOwn(LOOKS.messages, type)
-      ? LOOKS.messages[type]
+export function messageStyle(type) {
+  let style = messageStyles.get(type);
+  if (!style) {
+    const { colours: colors, shapes } = PALETTE;
+    const number = hashOf(type);
+    style = Object.hasOwn(PALETTE.messages, type)
+      ? PALETTE.messages[type]
       : {
-          colour: colours[number % colours.length],
-          corners: shapes[Math.floor(number / colours.length) % shapes.length],
+          colour: colors[number % colors.length],
+          corners: shapes[Math.floor(number / colors.length) % shapes.length],
         };
-    const same = [...messageLooks.values()].find(
-      (one) => one.colour === look.colour && String(one.corners) === String(look.corners),
+    const same = [...messageStyles.values()].find(
+      (one) => one.colour === style.colour && String(one.corners) === String(style.corners),
     );
-    look = same ?? { ...look, id: looksGiven++ };
-    messageLooks.set(type, look);
+    style = same ?? { ...style, id: stylesInUse++ };
+    messageStyles.set(type, style);
   }
-  return look;
+  return style;
 }
 
 // Fill and then stroke a path. Without a path, use the context's current one.
@@ -163,21 +163,21 @@ export function drawPath(c, path, { fill, line, width = 1, dash = [], alpha = 1,
   c.globalAlpha = 1;
 }
 
-// Draw text. With `ground`, the text gets an outline in that color, so that it stays legible on top of lines.
-export function writeText(c, text, x, y, fill, align = "left", ground = null) {
-  Object.assign(c, { textAlign: align, fillStyle: fill, strokeStyle: ground, lineWidth: 4 });
-  if (ground) c.strokeText(text, x, y);
+// Draw text. With `background`, the text gets an outline in that color, so that it stays legible on top of lines.
+export function writeText(c, text, x, y, fill, align = "left", background = null) {
+  Object.assign(c, { textAlign: align, fillStyle: fill, strokeStyle: background, lineWidth: 4 });
+  if (background) c.strokeText(text, x, y);
   c.fillText(text, x, y);
 }
 
 // Add a message's shape, with radius `size`, to a path.
-export function addShape(path, look, x, y, size) {
-  if (!look.corners.length) {
+export function addShape(path, style, x, y, size) {
+  if (!style.corners.length) {
     path.moveTo(x + size, y);
     path.arc(x, y, size, 0, 7);
     return;
   }
-  look.corners.forEach(([cx, cy], i) => {
+  style.corners.forEach(([cx, cy], i) => {
     if (i) path.lineTo(x + cx * size, y + cy * size);
     else path.moveTo(x + cx * size, y + cy * size);
   });
@@ -192,14 +192,14 @@ export function addCross(path, x, y, size) {
 }
 
 // Return a node's outline as SVG path data.
-export function bodyPath(look, radius) {
-  if (!look.sides)
+export function bodyPath(style, radius) {
+  if (!style.sides)
     return `M${radius},0 A${radius},${radius} 0 1 1 ${-radius},0 A${radius},${radius} 0 1 1 ${radius},0 Z`;
   const points = [];
-  for (let i = 0; i < look.sides; i++) {
-    const angle = ((look.turn - 90 + (360 * i) / look.sides) * Math.PI) / 180;
+  for (let i = 0; i < style.sides; i++) {
+    const angle = ((style.turn - 90 + (360 * i) / style.sides) * Math.PI) / 180;
     points.push(
-      `${(radius * look.scale * 0.92 * Math.cos(angle)).toFixed(1)},${(radius * look.scale * 0.92 * Math.sin(angle)).toFixed(1)}`,
+      `${(radius * style.scale * 0.92 * Math.cos(angle)).toFixed(1)},${(radius * style.scale * 0.92 * Math.sin(angle)).toFixed(1)}`,
     );
   }
   return `M${points.join(" L")} Z`;
@@ -209,7 +209,7 @@ const grouped = new Intl.NumberFormat("en-US"); // reused, because toLocaleStrin
 export const msText = (ms) => `${grouped.format(Math.round(ms))} ms`;
 
 // Mark an event as handled, so that neither the browser nor a parent element acts on it.
-export function takeOver(event) {
+export function consumeEvent(event) {
   event.preventDefault();
   event.stopPropagation();
 }

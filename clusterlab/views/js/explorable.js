@@ -1,11 +1,11 @@
 // An explorable figure: sliders above a plot, which the kernel redraws whenever they move.
 
-import { hearKernel } from "./beside.js";
 import { html } from "./dom.js";
 import { guardNotebook } from "./focus.js";
+import { connectToKernel } from "./kernel_connection.js";
 
 function render({ model, el }) {
-  hearKernel(model);
+  connectToKernel(model);
   guardNotebook();
   const sliders = model.get("sliders").map(({ label, values }) => {
     const input = html("input", { type: "range", min: 0, max: values.length - 1, "aria-label": label });

@@ -3,10 +3,10 @@
 
 import { button, html, pushButton } from "./dom.js";
 import { colorOf, GameControls, moveGroup } from "./game_controls.js";
-import { pointOn } from "./topology/ways.js";
+import { pointOn } from "./topology/routes.js";
 
 const MESSAGE_ACTIONS = { deliver: "Deliver", drop: "Drop", duplicate: "Duplicate" };
-const SHARES = [0.3, 0.55, 0.75, 0.42, 0.65, 0.12, 0.88]; // places along a link, in order of preference
+const MARKER_POSITIONS = [0.3, 0.55, 0.75, 0.42, 0.65, 0.12, 0.88]; // places along a link, in order of preference
 const MARKER_GAP = 28; // px between the centers of two markers
 const MARKERS_MAX = 40; // any further messages are only listed
 
@@ -90,7 +90,7 @@ export class GamePanel extends GameControls {
         title,
         onclick: () => {
           const items = actionsOf(message).map(([action, label]) => [label, () => this.move(action, number)]);
-          this.view.stage.hands.menu.open([marker.offsetLeft + 16, marker.offsetTop], title, items, marker);
+          this.view.stage.pointerInput.menu.open([marker.offsetLeft + 16, marker.offsetTop], title, items, marker);
         },
       },
       html("i", {}),
@@ -108,7 +108,8 @@ export class GamePanel extends GameControls {
       .map(({ number, text }) => [`Fire ${text}`, () => this.move("fire", number)]);
     const [label, action] = model.nodes.get(name).dead ? ["Restart", "restart"] : ["Kill", "kill"];
     if (this.position.crashes) items.push([label, () => this.move(action, name)]);
-    if (items.length) stage.hands.menu.open(stage.hands.beside(name), name, items, stage.nodes.elementOf(name));
+    if (items.length)
+      stage.pointerInput.menu.open(stage.pointerInput.beside(name), name, items, stage.nodes.elementOf(name));
     else this.view.status.write(`${name} has no timer to fire.`, false);
   }
 
@@ -123,11 +124,13 @@ export class GamePanel extends GameControls {
     this.placedFor = stage.layout;
     const taken = [];
     for (const marker of this.markers.values()) {
-      const way = stage.wayOf(marker.message.src, marker.message.dst);
-      if (!way) continue;
+      const route = stage.routeOf(marker.message.src, marker.message.dst);
+      if (!route) continue;
       const room = ([x, y]) => Math.min(MARKER_GAP, ...taken.map(([a, b]) => Math.hypot(x - a, y - b)));
-      const share = SHARES.reduce((best, s) => (room(pointOn(way, s)) > room(pointOn(way, best)) ? s : best));
-      const [[x, y], [aheadX, aheadY]] = [pointOn(way, share), pointOn(way, share + 0.02)];
+      const share = MARKER_POSITIONS.reduce((best, s) =>
+        room(pointOn(route, s)) > room(pointOn(route, best)) ? s : best,
+      );
+      const [[x, y], [aheadX, aheadY]] = [pointOn(route, share), pointOn(route, share + 0.02)];
       taken.push([x, y]);
       Object.assign(marker.style, { left: `${x}px`, top: `${y}px` });
       marker.firstChild.style.rotate = `${Math.atan2(aheadY - y, aheadX - x)}rad`;

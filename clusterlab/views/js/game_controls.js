@@ -1,7 +1,7 @@
 // What the two games share: the goal above the cluster, undo, and the list of moves beside the cluster.
 // The kernel makes the moves, and answers each one with the new position.
 
-import { button, html, messageLook, put, putText, takeOver } from "./dom.js";
+import { button, consumeEvent, html, messageStyle, put, putText } from "./dom.js";
 import { isUndo } from "./focus.js";
 
 export class GameControls {
@@ -30,7 +30,7 @@ export class GameControls {
 
   key(event) {
     if (!isUndo(event)) return;
-    takeOver(event);
+    consumeEvent(event);
     this.move("undo");
   }
 
@@ -59,7 +59,7 @@ export class GameControls {
   }
 }
 
-export const colorOf = ({ type }) => `--cl-message: ${messageLook(type).colour}`;
+export const colorOf = ({ type }) => `--cl-message: ${messageStyle(type).colour}`;
 
 export const moveGroup = (title, rows) => [
   html("div", { class: "cl-movestitle", text: rows.length ? title : `${title}: none` }),

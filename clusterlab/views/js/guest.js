@@ -30,7 +30,7 @@ function browser() {
   }
 }
 
-const me = browser();
+const browserId = browser();
 let socket = null;
 let over = false;
 const send = (content) => {
@@ -45,14 +45,14 @@ const name = html("input", {
   placeholder: "optional",
   onchange: () => send({ do: "name", name: name.value }),
 });
-const said = html("p", { class: "cl-room-said", role: "status" });
+const statusLine = html("p", { class: "cl-room-said", role: "status" });
 const announcement = html("p", { class: "cl-spoken", "aria-live": "polite" });
 const pollSummary = html("summary", { id: "poll-summary" });
 const pollBody = html("div", {});
 const poll = html("details", { class: "cl-poll", hidden: true }, pollSummary, pollBody);
-const picture = html("div", { class: "cl-room-view" });
+const viewElement = html("div", { class: "cl-room-view" });
 const nameRow = html("header", {}, html("label", { for: "name", text: "Your name: " }), name);
-document.getElementById("clusterlab").append(nameRow, said, announcement, poll, picture);
+document.getElementById("clusterlab").append(nameRow, statusLine, announcement, poll, viewElement);
 
 function pollOptions(vote) {
   const options = vote.options.map((option, place) => {
@@ -115,45 +115,45 @@ let guest = "";
 let close = null;
 function draw() {
   close?.();
-  close = clusterView.render({ model: channel, el: picture });
+  close = clusterView.render({ model: channel, el: viewElement });
 }
 
-function hear(content) {
+function handleMessage(content) {
   if (content.type === "room") {
     if (document.activeElement !== name) name.value = content.name;
     guest = content.guest;
     rights = content.game ? gameRights(content) : RIGHTS[content.may];
-    putText(said, rights);
-    picture.classList.toggle("cl-looks-on", content.may !== (content.game ? "play" : "act"));
+    putText(statusLine, rights);
+    viewElement.classList.toggle("cl-looks-on", content.may !== (content.game ? "play" : "act"));
     drawPoll(content.question, content.may);
     if (!close) draw();
   } else if (content.type === "again") {
     if (close) draw();
   } else if (content.type === "full") {
     over = true;
-    putText(said, "This room is full.");
+    putText(statusLine, "This room is full.");
   } else if (content.type === "closed") {
     over = true;
-    putText(said, "The room is closed. You can still replay the run.");
-    channel.tell({ type: "stopped" });
+    putText(statusLine, "The room is closed. You can still replay the run.");
+    channel.deliver({ type: "stopped" });
   } else {
     // The view shows errors too, but so far down that they would be off screen on a phone.
-    if (content.type === "error") putText(said, content.text);
-    else if (content.type === "said" && content.text.startsWith(`${guest}: `)) putText(said, rights);
-    channel.tell(content);
+    if (content.type === "error") putText(statusLine, content.text);
+    else if (content.type === "said" && content.text.startsWith(`${guest}: `)) putText(statusLine, rights);
+    channel.deliver(content);
   }
 }
 
 function connect() {
   socket = new WebSocket(`${location.href.replace(/^http/, "ws").replace(/[?#].*/, "")}/socket`);
   socket.onopen = () => {
-    send({ do: "hello", browser: me });
+    send({ do: "hello", browser: browserId });
     if (close) draw();
   };
-  socket.onmessage = (event) => hear(JSON.parse(event.data));
+  socket.onmessage = (event) => handleMessage(JSON.parse(event.data));
   socket.onclose = () => {
     if (over) return;
-    putText(said, "The room isn't responding. Reconnecting …");
+    putText(statusLine, "The room isn't responding. Reconnecting …");
     setTimeout(connect, RECONNECT_MS);
   };
 }

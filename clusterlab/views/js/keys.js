@@ -1,7 +1,7 @@
 // The view's keyboard shortcuts. `keyPressed` returns whether it handled the key. The diagram has its own shortcuts.
 
 import { isUndo } from "./focus.js";
-import { fitting, NODE_ACTIONS } from "./topology/menu_items.js";
+import { applicableAction, NODE_ACTIONS } from "./topology/menu_items.js";
 
 export function keyPressed(view, event, name) {
   if (isUndo(event) && view.canAct) {
@@ -47,7 +47,7 @@ function keyOnNode(view, key, name) {
   const node = name === null ? null : view.model.nodes.get(name);
   const actions = NODE_ACTIONS.filter((action) => action.key === key);
   if (key === "h" && view.live) view.command({ do: "heal" });
-  else if (node && actions.length) view.act(fitting(actions, node), name);
+  else if (node && actions.length) view.act(applicableAction(actions, node), name);
   else return false;
   return true;
 }

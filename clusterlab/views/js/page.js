@@ -6,7 +6,7 @@ import clusterView from "./cluster_view.js";
 const data = JSON.parse(document.getElementById("clusterlab-data").textContent);
 const channel = channelTo((content) => {
   channel.sent.push(content);
-  if (content.do === "ready") queueMicrotask(() => channel.tell({ ...data, to: content.view }));
+  if (content.do === "ready") queueMicrotask(() => channel.deliver({ ...data, to: content.view }));
 });
 channel.sent = [];
 window.clusterlab = {

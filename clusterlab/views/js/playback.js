@@ -4,21 +4,21 @@ import { lightCone } from "./diagram/causes.js";
 import { msText } from "./dom.js";
 import { changesOf } from "./panels/detail.js";
 import { nextStop, STOPS_AT } from "./panels/transport.js";
+import { describeRecord } from "./run/descriptions.js";
 import { ends, messageOf } from "./run/search.js";
-import { sentenceOf } from "./run/words.js";
 
 export class Playback {
   // Show the cluster after the first `count` records. With `aloud`, announce the events along the way.
   show(atMs, count, aloud) {
     const { timeline } = this;
-    this.say = aloud ? (key, words) => this.status.say(key, words) : null;
+    this.announce = aloud ? (key, text) => this.status.announce(key, text) : null;
     timeline.count = count;
     this.model = this.states.at(count);
     const [lost, arrived] = [this.model.landed(atMs), this.model.arrived.splice(0)];
     if (aloud) {
       for (const m of lost) this.stage.lost(this.model, m);
       for (const m of arrived) this.stage.arrived(m, this.clock.rate);
-    } else this.stage.flights.calm();
+    } else this.stage.flights.clearEffects();
     this.cursor.move({ atMs, seq: timeline.records[count - 1]?.seq ?? -1, live: this.clock.following }, this);
   }
 
@@ -50,9 +50,9 @@ export class Playback {
     this.clock.hold(due[count - 1] ?? this.timeline.from);
     this.show(this.clock.shown, count, false);
     this.anchor = seq;
-    if (!this.tape.following) this.tape.bringIn(this.clock.shown);
+    if (!this.spaceTime.following) this.spaceTime.scrollTo(this.clock.shown);
     const r = this.timeline.find(seq);
-    if (r) this.status.write(`${msText(r.at_ms)}: ${this.words(r)}.`, false);
+    if (r) this.status.write(`${msText(r.at_ms)}: ${this.describe(r)}.`, false);
   }
 
   goToTime(atMs) {
@@ -65,11 +65,11 @@ export class Playback {
   seek(share) {
     if (share >= 1 && this.live) this.toEnd();
     else this.goToTime(share >= 1 ? this.clock.to : this.clock.from + share * (this.clock.to - this.clock.from));
-    this.tape.edge = null;
+    this.spaceTime.edge = null;
   }
 
   toEnd() {
-    this.tape.edge = null;
+    this.spaceTime.edge = null;
     if (this.live) this.clock.follow();
     else this.seek(1);
   }
@@ -107,18 +107,18 @@ export class Playback {
 
   // --- the selected event ---
 
-  words(r) {
-    return sentenceOf(r, messageOf(this.timeline, r));
+  describe(r) {
+    return describeRecord(r, messageOf(this.timeline, r));
   }
 
   // Select an event to show its causes, its consequences and the state it changed. Passing null or the selected event
   // clears the selection.
   choose(seq) {
-    const record = seq === null || seq === this.tape.chosen?.seq ? undefined : this.timeline.find(seq);
-    this.tape.chosen = record ? lightCone(this.timeline.records, record) : null;
+    const record = seq === null || seq === this.spaceTime.chosen?.seq ? undefined : this.timeline.find(seq);
+    this.spaceTime.chosen = record ? lightCone(this.timeline.records, record) : null;
     this.detail.show(
-      this.tape.chosen,
-      record ? this.words(record) : "",
+      this.spaceTime.chosen,
+      record ? this.describe(record) : "",
       record ? changesOf(this.timeline, record) : [],
     );
   }

@@ -1,9 +1,9 @@
 // A multiple-choice question.
 
-import { hearKernel } from "./beside.js";
-import { html, pushButton, takeOver } from "./dom.js";
+import { consumeEvent, html, pushButton } from "./dom.js";
 import { guardNotebook } from "./focus.js";
-import { followCellsThatRun } from "./sight.js";
+import { followCellsThatRun } from "./follow_output.js";
+import { connectToKernel } from "./kernel_connection.js";
 
 const ARROWS = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 };
 const KEYS_HELP = "Use the arrow keys to move, and press Space to answer.";
@@ -13,14 +13,14 @@ const hasModifier = (event) => event.ctrlKey || event.metaKey || event.altKey ||
 
 function moveWithArrows(event, options, arrowsChoose) {
   if (hasModifier(event) || !(event.key in ARROWS)) return;
-  takeOver(event);
+  consumeEvent(event);
   const next = options.at((options.indexOf(event.target) + ARROWS[event.key]) % options.length);
   next.focus();
   if (arrowsChoose) next.click();
 }
 
 function render({ model, el }) {
-  hearKernel(model);
+  connectToKernel(model);
   guardNotebook();
   followCellsThatRun();
   const label = `asked-${model.get("_widget")}`;
@@ -44,7 +44,7 @@ function render({ model, el }) {
   );
   const help = arrowsChoose ? null : html("p", { id: `${label}-keys`, class: "cl-option-keys", text: KEYS_HELP });
   const said = html("div", { "aria-live": "polite" });
-  const tell = pushButton({ text: "Tell me", class: "cl-tell", onclick: () => model.send({ do: "tell" }) });
+  const revealButton = pushButton({ text: "Tell me", class: "cl-tell", onclick: () => model.send({ do: "tell" }) });
   const root = html(
     "div",
     { class: "cl-question" },
@@ -52,7 +52,7 @@ function render({ model, el }) {
     html("div", { role: "radiogroup", "aria-labelledby": label, "aria-describedby": help?.id }, ...options),
     help,
     said,
-    tell,
+    revealButton,
   );
   let shown = "";
   const draw = () => {
@@ -64,8 +64,8 @@ function render({ model, el }) {
       shown = model.get("said");
       said.innerHTML = shown; // the kernel has escaped all text in this HTML
     }
-    if (!model.get("hinted") && document.activeElement === tell) options[Math.max(chosen, 0)].focus();
-    tell.hidden = !model.get("hinted");
+    if (!model.get("hinted") && document.activeElement === revealButton) options[Math.max(chosen, 0)].focus();
+    revealButton.hidden = !model.get("hinted");
   };
   const changes = ["change:chosen", "change:said", "change:hinted"];
   for (const change of changes) model.on(change, draw);

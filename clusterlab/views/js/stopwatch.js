@@ -1,7 +1,7 @@
 // The clock of a mock interview. The browser counts the seconds, so the kernel stays idle while the user thinks.
 
-import { hearKernel } from "./beside.js";
 import { guardNotebook } from "./focus.js";
+import { connectToKernel } from "./kernel_connection.js";
 
 const formatTime = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
 
@@ -11,7 +11,7 @@ function initialize({ model }) {
     model.set("began_ms", Date.now());
     model.save_changes();
   });
-  hearKernel(model).then(() => model.send({ do: "ready" })); // asks the kernel to resend any early updates
+  connectToKernel(model).then(() => model.send({ do: "ready" })); // asks the kernel to resend any early updates
 }
 
 function render({ model, el }) {

@@ -2,7 +2,7 @@
 // The kernel describes each message as a list of fields, so this file knows nothing about protocols. An edit goes back
 // as one string per field.
 
-import { button, html, put, takeOver } from "./dom.js";
+import { button, consumeEvent, html, put } from "./dom.js";
 import { colorOf, GameControls, moveGroup } from "./game_controls.js";
 
 const SLOWEST = 0.05; // the playback speed for the consequences of a move
@@ -17,7 +17,7 @@ export class TraitorPanel extends GameControls {
     this.list.classList.add("cl-traitor");
     this.list.addEventListener("keydown", (event) => {
       if (event.key !== "Escape" || !this.edited) return;
-      takeOver(event);
+      consumeEvent(event);
       this.closeEditor();
     });
   }

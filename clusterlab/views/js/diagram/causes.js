@@ -1,15 +1,15 @@
 // The happens-before relation (Lamport 1978): an event follows its cause and all earlier events on its node. These are
 // the same two traversals as in core/trace.py.
 
-import { drawPath, onGround } from "../dom.js";
+import { drawPath, forBackground } from "../dom.js";
 import { begins, ends } from "../run/search.js";
 import { placeOf } from "../run/timeline.js";
 import { AXIS, GUTTER, TOP } from "./margins.js";
 
-const PAST_COLOUR = "#0072B2";
-const FUTURE_COLOUR = "#D55E00";
+const PAST_COLOR = "#0072B2";
+const FUTURE_COLOR = "#D55E00";
 
-const ofProgram = (r) => r.node !== null && r.kind !== "drop" && r.kind !== "duplicate"; // drops and duplicates are network events
+const isNodeEvent = (r) => r.node !== null && r.kind !== "drop" && r.kind !== "duplicate"; // drops and duplicates are network events
 
 // Return the seqs of the events that happened before an event.
 function causalPast(records, seq) {
@@ -18,9 +18,9 @@ function causalPast(records, seq) {
   const past = new Set();
   for (let i = Math.min(placeOf(records, seq), records.length - 1); i >= 0; i--) {
     const r = records[i];
-    if (!wanted.has(r.seq) && !(ofProgram(r) && nodes.has(r.node))) continue;
+    if (!wanted.has(r.seq) && !(isNodeEvent(r) && nodes.has(r.node))) continue;
     past.add(r.seq);
-    if (ofProgram(r)) nodes.add(r.node);
+    if (isNodeEvent(r)) nodes.add(r.node);
     if (r.cause !== null) wanted.add(r.cause);
   }
   past.delete(seq);
@@ -32,14 +32,14 @@ function causalFuture(records, seq) {
   const start = placeOf(records, seq);
   const first = records[start];
   const reached = new Set([seq]);
-  const nodes = new Set(first && ofProgram(first) ? [first.node] : []);
+  const nodes = new Set(first && isNodeEvent(first) ? [first.node] : []);
   const future = new Set();
   for (let i = start + 1; i < records.length; i++) {
     const r = records[i];
-    if (!reached.has(r.cause) && !(ofProgram(r) && nodes.has(r.node))) continue;
+    if (!reached.has(r.cause) && !(isNodeEvent(r) && nodes.has(r.node))) continue;
     future.add(r.seq);
     reached.add(r.seq);
-    if (ofProgram(r)) nodes.add(r.node);
+    if (isNodeEvent(r)) nodes.add(r.node);
   }
   return future;
 }
@@ -61,7 +61,7 @@ export function lightCone(records, record) {
 // --- in the space-time diagram ---
 
 // Draw the selected event with its causes (solid, filled) and consequences (dashed, hollow), and fade everything else.
-export function drawChosen(view, tiles) {
+export function drawSelected(view, tiles) {
   const { c, history, theme, width, height, chosen } = view;
   if (!chosen) return;
   c.beginPath();
@@ -82,8 +82,8 @@ export function drawChosen(view, tiles) {
     path.moveTo(line.x1, line.y1);
     path.lineTo(line.x2, line.y2);
   }
-  drawPath(c, lines.before, { line: onGround(PAST_COLOUR, theme), width: 2, cap: "round" });
-  drawPath(c, lines.after, { line: onGround(FUTURE_COLOUR, theme), width: 2, dash: [6, 5], cap: "round" });
+  drawPath(c, lines.before, { line: forBackground(PAST_COLOR, theme), width: 2, cap: "round" });
+  drawPath(c, lines.after, { line: forBackground(FUTURE_COLOR, theme), width: 2, dash: [6, 5], cap: "round" });
   drawPath(c, lines.self, { line: theme.ink, width: 3, cap: "round" });
   drawCone(view, chosen);
 }
@@ -98,8 +98,8 @@ function drawCone(view, chosen) {
     path.moveTo(at[0] + 2.5, at[1]);
     path.arc(...at, 2.5, 0, 7);
   }
-  drawPath(c, dots.past, { fill: onGround(PAST_COLOUR, theme) });
-  drawPath(c, dots.future, { fill: theme.ground, line: onGround(FUTURE_COLOUR, theme), width: 1.5 });
+  drawPath(c, dots.past, { fill: forBackground(PAST_COLOR, theme) });
+  drawPath(c, dots.future, { fill: theme.ground, line: forBackground(FUTURE_COLOR, theme), width: 1.5 });
   const at = view.placeOf(chosen.record);
   if (!at) return;
   c.beginPath();

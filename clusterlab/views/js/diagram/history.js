@@ -1,11 +1,11 @@
 // The data behind the space-time diagram, built from all records received so far, regardless of the cursor.
 
+import { describePartition, FAULTS, markLabel } from "../run/descriptions.js";
 import { epochWord, healthOf, Model } from "../run/model.js";
-import { cutWords, FAULTS, markWords } from "../run/words.js";
 
 const PAST_LIMIT = 120000; // the most messages kept for a live run; fewer marks and spans are kept
 const SAMPLES = 25; // how many parts of a run `timeFor` looks at
-const LATE = 4; // messages that take this many times as long as usual are marked as late
+const LATE_FACTOR = 4; // messages that take this many times as long as usual are marked as late
 
 export class History {
   constructor(past) {
@@ -61,7 +61,7 @@ export class History {
   }
 
   mark(r, node, quiet = false) {
-    this.marks.push({ t: r.at_ms, seq: r.seq, node, kind: r.kind, text: markWords(r), quiet });
+    this.marks.push({ t: r.at_ms, seq: r.seq, node, kind: r.kind, text: markLabel(r), quiet });
   }
 
   // Start a new span in a lane if the node's role, health or epoch has changed.
@@ -91,7 +91,7 @@ function sent(history, r) {
 function ended(history) {
   const { arrived, falling } = history.model;
   for (const m of [...arrived.splice(0), ...falling.splice(0)]) {
-    m.late ||= m.end === "deliver" && m.t1 - m.t0 > LATE * m.usual;
+    m.late ||= m.end === "deliver" && m.t1 - m.t0 > LATE_FACTOR * m.usual;
     history.longestMs = Math.max(history.longestMs, (m.until ?? m.t1) - m.t0);
     history.ended.push(m);
   }
@@ -118,12 +118,12 @@ const HISTORY = {
   },
   partition(history, r) {
     endWall(history, r.at_ms);
-    history.walls.push({ from: r.at_ms, to: null, text: cutWords(r.data.groups) });
+    history.walls.push({ from: r.at_ms, to: null, text: describePartition(r.data.groups) });
   },
   heal: (history, r) => endWall(history, r.at_ms),
   note(history, r) {
     // If several nodes record the same note in quick succession, only label the first.
-    const text = markWords(r);
+    const text = markLabel(r);
     const last = history.noted.get(text) ?? -Infinity;
     history.mark(r, r.node, r.at_ms - last < 30 * history.model.typicalMs);
     history.noted.set(text, r.at_ms);

@@ -1,10 +1,10 @@
 // The space-time diagram has a lane for each node and a slanted line for each message, with time running to the right.
 // It shows all records received so far. Its window follows the cursor until the user scrolls away.
 
-import { fitCanvas, html, msText, takeOver } from "../dom.js";
+import { consumeEvent, fitCanvas, html, msText } from "../dom.js";
 import { begins } from "../run/search.js";
 import { firstWhere } from "../run/timeline.js";
-import { messageWords } from "../topology/flights.js";
+import { describeMessage } from "../topology/flights.js";
 import { showTip } from "../topology/stage.js";
 import { AXIS, GUTTER, RIGHT, TOP } from "./margins.js";
 import { SpaceTimeDrawing } from "./space_time_drawing.js";
@@ -17,11 +17,11 @@ const FEWEST_DELAYS_SHOWN = 6; // a busy recording shows fewer delays, down to t
 const MESSAGES_SHOWN = 600;
 const INSTANT_SHOWN = 100; // the default time range, in messages, if they have no delay
 const WINDOW_REAL_MS = 9000;
-const QUIET = 0.3; // the fraction of the window that may be empty after the last event
-const AHEAD = 0.3; // the fraction of the window that lies after the cursor, in a recording
-const NEAR = 8; // px
-const CROWDED = 20; // with more lanes the diagram is drawn less often; see `rests`
-const REST_MS = 120;
+const MAX_EMPTY_FRACTION = 0.3; // the fraction of the window that may be empty after the last event
+const AHEAD_FRACTION = 0.3; // the fraction of the window that lies after the cursor, in a recording
+const HIT_RADIUS = 8; // px
+const CROWDED_LANES = 20; // with more lanes the diagram is drawn less often; see `skipsFrame`
+const SKIP_MS = 120;
 const SLOW_FRAME_MS = 19;
 const EVENTS_SHOWN = 2000; // with more records in the window, only lines are drawn
 const HOVERED_MAX = 20000;
@@ -69,7 +69,7 @@ export class SpaceTime {
       if (!this.grip || !(this.grip.moved || Math.abs(e.clientX - this.grip.x) > 3)) return;
       this.grip.moved = true;
       if (this.grip.brush) this.showBrush();
-      else this.look(this.grip.right - ((e.clientX - this.grip.x) * this.span) / this.inner);
+      else this.moveWindowTo(this.grip.right - ((e.clientX - this.grip.x) * this.span) / this.inner);
     });
     const release = () => {
       this.grip = null;
@@ -96,7 +96,7 @@ export class SpaceTime {
     canvas.addEventListener("wheel", (e) => this.wheel(e), { passive: false });
     canvas.addEventListener("keydown", (e) => {
       if (e.ctrlKey || e.metaKey || e.altKey || !this.key(e)) return;
-      takeOver(e);
+      consumeEvent(e);
     });
   }
 
@@ -115,12 +115,12 @@ export class SpaceTime {
     const by = e.shiftKey && !e.deltaX ? e.deltaY : e.deltaX;
     if (!by || Math.abs(by) < Math.abs(e.shiftKey ? 0 : e.deltaY)) return;
     e.preventDefault();
-    this.look(this.right + (by * this.span) / this.inner);
+    this.moveWindowTo(this.right + (by * this.span) / this.inner);
   }
 
   key(e) {
     const move = { ArrowLeft: -0.2, ArrowRight: 0.2, PageUp: -0.9, PageDown: 0.9 }[e.key];
-    if (move) this.look(this.right + move * this.span);
+    if (move) this.moveWindowTo(this.right + move * this.span);
     else if (e.key === "+" || e.key === "=") this.zoomBy(1.6);
     else if (e.key === "-") this.zoomBy(1 / 1.6);
     else if (e.key === "0") this.show();
@@ -153,7 +153,7 @@ export class SpaceTime {
   }
 
   // Move the window so that its right edge is at time `t`.
-  look(t) {
+  moveWindowTo(t) {
     const { now } = this;
     this.edge =
       this.live && t >= now
@@ -213,22 +213,22 @@ export class SpaceTime {
 
   // Return the right edge while following the cursor. The present is at the edge, whereas an earlier time has some room
   // after it.
-  edgeFor(cursor, live, still, newest) {
+  edgeFor(cursor, live, reducedMotion, newest) {
     // Keep the last event visible while the cluster is idle.
-    if (live) cursor = Math.min(cursor, newest + QUIET * this.span);
-    if (live) return still ? Math.ceil(cursor / (this.span / 4)) * (this.span / 4) : cursor;
+    if (live) cursor = Math.min(cursor, newest + MAX_EMPTY_FRACTION * this.span);
+    if (live) return reducedMotion ? Math.ceil(cursor / (this.span / 4)) * (this.span / 4) : cursor;
     const from = this.timeline.from;
     const to = Math.max(this.player.clock.to, cursor) + 0.02 * this.span; // a little room after the last event
-    const moved = still ? Math.ceil((cursor - from) / (this.span / 4)) * (this.span / 4) + from : cursor;
-    return Math.max(Math.min(moved + AHEAD * this.span, to), Math.min(from + 0.98 * this.span, to));
+    const moved = reducedMotion ? Math.ceil((cursor - from) / (this.span / 4)) * (this.span / 4) + from : cursor;
+    return Math.max(Math.min(moved + AHEAD_FRACTION * this.span, to), Math.min(from + 0.98 * this.span, to));
   }
 
   // `shown` is {history, model, cursor, running, live, rate, finding}. `running` means that the cluster is running, and
   // `live` means that the view is following it.
-  draw(shown, width, theme, still) {
+  draw(shown, width, theme, reducedMotion) {
     const { history, cursor, live } = shown;
     const lanes = history.names;
-    if (this.rests(live, lanes.length)) return;
+    if (this.skipsFrame(live, lanes.length)) return;
     const height = this.heightFor(lanes.length);
     if (height !== this.height) this.element.style.height = `${(this.height = height)}px`;
     this.now = cursor;
@@ -236,7 +236,8 @@ export class SpaceTime {
     this.inner = Math.max(50, width - GUTTER - RIGHT);
     this.span = this.spanFor(history, shown.running, live ? shown.rate : 0);
     const scale = this.inner / this.span; // px per ms
-    this.right = Math.round((this.edge ?? this.edgeFor(cursor, live, still, history.model.now)) * scale) / scale; // on a whole pixel, so that tiles stay sharp
+    this.right =
+      Math.round((this.edge ?? this.edgeFor(cursor, live, reducedMotion, history.model.now)) * scale) / scale; // on a whole pixel, so that tiles stay sharp
     const view = (this.view = this.viewOf(shown, width, height, theme, scale, lanes));
     view.c = fitCanvas(this.canvas, width, height);
     this.drawing.draw(view);
@@ -245,11 +246,12 @@ export class SpaceTime {
 
   // Whether to skip this frame. A dense diagram is only drawn a few times per second, and a slow machine skips every
   // other frame to keep the stage smooth.
-  rests(live, lanes) {
+  skipsFrame(live, lanes) {
     const now = performance.now();
     this.frameMs += (Math.min(100, now - this.askedAt) - this.frameMs) / 30;
     this.askedAt = now;
-    const rest = this.tiles.dense && lanes > CROWDED ? REST_MS : this.frameMs > SLOW_FRAME_MS ? 1.5 * this.frameMs : 0;
+    const rest =
+      this.tiles.dense && lanes > CROWDED_LANES ? SKIP_MS : this.frameMs > SLOW_FRAME_MS ? 1.5 * this.frameMs : 0;
     if (live && this.following && !this.pointer && now - this.drawnAt < rest) return true;
     this.drawnAt = now;
     return false;
@@ -303,11 +305,11 @@ export class SpaceTime {
   at(px, py) {
     const { view } = this;
     let found = null;
-    let closest = NEAR;
+    let closest = HIT_RADIUS;
     // A lost message's line ends some time after its record.
     for (const r of this.timeline.between(
-      this.timeAt(px - NEAR) - view.history.longestMs,
-      this.timeAt(px + NEAR),
+      this.timeAt(px - HIT_RADIUS) - view.history.longestMs,
+      this.timeAt(px + HIT_RADIUS),
       HOVERED_MAX,
     )) {
       const at = this.placeOf(view, r);
@@ -315,7 +317,7 @@ export class SpaceTime {
       // If several records are at the same position, prefer the first, which caused the others.
       if (away < closest - 0.01) [closest, found] = [away, r];
     }
-    if (found && closest < NEAR - 2) return found;
+    if (found && closest < HIT_RADIUS - 2) return found;
     const m = this.tiles.at(view, px, py);
     return m ? (this.timeline.find(m.seq) ?? null) : found;
   }
@@ -332,13 +334,13 @@ export class SpaceTime {
     for (let seq = record.seq, r; (r = this.timeline.records[this.timeline.indexOf(seq) + by]); seq = r.seq) {
       if (sameNode && r.node !== record.node) continue;
       this.player.choose(r.seq);
-      this.bringIn(r.at_ms);
+      this.scrollTo(r.at_ms);
       return;
     }
   }
 
   // Scroll the window so that it includes time `t`.
-  bringIn(t) {
+  scrollTo(t) {
     if (t < this.right - this.span * 0.95) this.edge = t + this.span * 0.7;
     else if (t > this.right) this.edge = t + this.span * 0.3;
   }
@@ -346,9 +348,9 @@ export class SpaceTime {
   showTip(view) {
     const p = this.pointer;
     const r = this.at(p.x, p.y);
-    let text = r ? this.player.words(r) : "";
+    let text = r ? this.player.describe(r) : "";
     const m = r && begins(r) ? this.messageOf(view, r.seq) : null;
-    if (m) text = messageWords(m) + (m.late ? `\ndelayed: the typical latency is ${msText(m.usual)}` : "");
+    if (m) text = describeMessage(m) + (m.late ? `\ndelayed: the typical latency is ${msText(m.usual)}` : "");
     if (!text) text = this.operationAt(view, p);
     showTip(this.hint, text, p.x, p.y, view.width, view.height);
   }

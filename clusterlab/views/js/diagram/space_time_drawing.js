@@ -1,10 +1,10 @@
 // Draws the space-time diagram's lanes, role and epoch bands, symbols, labels and cursor. It only uses a 2D context and
 // view.path(), so the same code draws to the screen and to SVG. Anything outside the window is skipped.
 
-import { addCross, drawPath, leads, msText, onGround, roleLook, writeText } from "../dom.js";
+import { addCross, drawPath, forBackground, leads, msText, roleStyle, writeText } from "../dom.js";
 import { firstWhere } from "../run/timeline.js";
 import { fit } from "../topology/node_text.js";
-import { drawChosen } from "./causes.js";
+import { drawSelected } from "./causes.js";
 import { AXIS, GUTTER, RIGHT, TOP } from "./margins.js";
 
 const TICK_GAP = 110; // the shortest distance between two ticks of the axis, in px
@@ -28,7 +28,7 @@ export class SpaceTimeDrawing {
     this.drawLanes(view);
     this.tiles.draw(view);
     this.drawDots(view);
-    drawChosen(view, this.tiles);
+    drawSelected(view, this.tiles);
     this.drawMarks(view);
     this.drawCursor(view);
     this.drawFinding(view);
@@ -98,7 +98,7 @@ export class SpaceTimeDrawing {
   }
 
   drawSpan(c, theme, { health, role }, from, to, at, thick, { node }) {
-    const line = node.client ? theme.line : onGround(roleLook(role).colour, theme);
+    const line = node.client ? theme.line : forBackground(roleStyle(role).colour, theme);
     const width = node.client ? 1.5 : leads(role) ? thick * 1.7 : thick;
     if (health === "dead") strokeLine(c, { line: theme.muted, alpha: 0.5, dash: [2, 5] }, [from, at], [to, at]);
     else strokeLine(c, { line, width, dash: health === "paused" ? [2, 3] : [] }, [from, at], [to, at]);
@@ -141,7 +141,7 @@ export class SpaceTimeDrawing {
 
   drawMarks(view) {
     const { c, history, theme, x, y, left, right, step, width, following } = view;
-    const cuts = this.drawWalls(view);
+    const partitionButtons = this.drawWalls(view);
     c.font = `11px ${theme.font}`;
     const next = new Map(); // lane -> x of the next mark or label, to avoid overlaps
     const signs = new Map();
@@ -165,22 +165,22 @@ export class SpaceTimeDrawing {
       if (mark.quiet) continue;
       next.set(mark.node, Math.min(free, at));
       if (step < 20 || room < 0 || (following && room < 14)) continue;
-      const words = this.textWidth(c, mark.text) + 12;
-      const back = !following && at + words > width - RIGHT / 2; // at the end of a run, the label goes on the left
-      if (back) next.set(mark.node, at - words);
-      else if (words > room) continue;
-      const from = back ? at - words : at;
-      if (mark.node === null && cuts.some(([start, end]) => from < end && start < from + words)) continue;
+      const text = this.textWidth(c, mark.text) + 12;
+      const back = !following && at + text > width - RIGHT / 2; // at the end of a run, the label goes on the left
+      if (back) next.set(mark.node, at - text);
+      else if (text > room) continue;
+      const from = back ? at - text : at;
+      if (mark.node === null && partitionButtons.some(([start, end]) => from < end && start < from + text)) continue;
       const beside = at + (back ? -5 : 5);
-      const colour = mark.kind === "note" ? theme.muted : theme.ink;
-      writeText(c, mark.text, beside, lane - 7, colour, back ? "right" : "left", theme.ground);
+      const color = mark.kind === "note" ? theme.muted : theme.ink;
+      writeText(c, mark.text, beside, lane - 7, color, back ? "right" : "left", theme.ground);
     }
   }
 
   // Draw each partition as a wall along the top, from its start until it heals. Returns the positions of the labels.
   drawWalls({ c, history, theme, x, left, right, height, now }) {
     c.font = `11px ${theme.font}`;
-    const cuts = [];
+    const partitionButtons = [];
     for (const wall of history.walls) {
       const to = wall.to ?? now;
       if (to < left || wall.from > right) continue;
@@ -190,12 +190,12 @@ export class SpaceTimeDrawing {
       for (const t of [wall.from, wall.to])
         if (t !== null && t >= left && t <= right)
           strokeLine(c, { line: theme.muted, dash: [3, 3] }, [x(t), 19], [x(t), height - AXIS]);
-      const words = this.textWidth(c, wall.text);
-      if (x2 - x1 < words) continue;
+      const text = this.textWidth(c, wall.text);
+      if (x2 - x1 < text) continue;
       writeText(c, wall.text, x1 + 1, 11, theme.ink);
-      cuts.push([x1, x1 + words]);
+      partitionButtons.push([x1, x1 + text]);
     }
-    return cuts;
+    return partitionButtons;
   }
 
   // Mark the time of the violation and the nodes involved.
@@ -267,20 +267,20 @@ export class SpaceTimeDrawing {
     [...y.keys()].forEach((name, i) => {
       if (i % every) return;
       const node = model.nodes.get(name);
-      const accused = finding?.nodes.includes(name);
+      const involved = finding?.nodes.includes(name);
       c.font = `${node?.client ? 400 : 600} ${Math.min(13, Math.max(9, step * 0.8))}px ${theme.font}`;
       c.globalAlpha = node?.dead ? 0.5 : 1;
-      writeText(c, fit(name, 8), GUTTER - 14, y.get(name) + 4, accused ? theme.bad : theme.ink, "right");
+      writeText(c, fit(name, 8), GUTTER - 14, y.get(name) + 4, involved ? theme.bad : theme.ink, "right");
     });
     c.globalAlpha = 1;
   }
 }
 
 // Draw a line through these points.
-function strokeLine(c, look, ...points) {
+function strokeLine(c, style, ...points) {
   c.beginPath();
   for (const point of points) c.lineTo(...point);
-  drawPath(c, null, look);
+  drawPath(c, null, style);
 }
 
 // Visit each span of a lane that overlaps the window, as (span, from, to). A span lasts until the next one starts.

@@ -47,11 +47,11 @@ class SvgPath {
 }
 
 class SvgCanvas {
-  constructor(width, height, ground) {
+  constructor(width, height, background) {
     this.root = svg(
       "svg",
       { viewBox: `0 0 ${width} ${height}`, width, height },
-      svg("rect", { width, height, fill: ground }),
+      svg("rect", { width, height, fill: background }),
     );
     this.into = [this.root];
     this.ruler = document.createElement("canvas").getContext("2d");
@@ -116,7 +116,7 @@ class SvgCanvas {
     this.add("rect", { ...box, fill: this.fillStyle });
   }
 
-  text(text, x, y, look) {
+  text(text, x, y, style) {
     const [, weight, size, family] = this.font.match(/^(?:(\d+) )?([\d.]+)px (.*)$/);
     this.add("text", {
       x: number(x),
@@ -126,7 +126,7 @@ class SvgCanvas {
       "font-weight": weight,
       text,
       "text-anchor": { center: "middle", right: "end" }[this.textAlign] ?? "start",
-      ...look,
+      ...style,
     });
   }
 
@@ -182,10 +182,10 @@ export function stageSvg(stage, model, now, theme) {
 }
 
 // Export the visible part of the space-time diagram.
-export function tapeSvg(tape, theme) {
-  const { width, height } = tape.view;
+export function spaceTimeSvg(spaceTime, theme) {
+  const { width, height } = spaceTime.view;
   const c = new SvgCanvas(width, height, theme.ground);
-  tape.drawing.draw({ ...tape.view, c, path: () => new SvgPath() });
+  spaceTime.drawing.draw({ ...spaceTime.view, c, path: () => new SvgPath() });
   return new XMLSerializer().serializeToString(c.root);
 }
 
@@ -200,9 +200,9 @@ export function tablesSvg(element, theme) {
     const [x, y] = place(box);
     if (!box.width) continue;
     drawCell(c, style, x, y, box.width, box.height);
-    const words = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
-    for (let node = words.nextNode(); node; node = words.nextNode())
-      drawWords(c, node, place, x + box.width - parseFloat(style.paddingRight));
+    const text = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+    for (let node = text.nextNode(); node; node = text.nextNode())
+      drawText(c, node, place, x + box.width - parseFloat(style.paddingRight));
     for (const mark of cell.querySelectorAll("span"))
       drawCell(c, getComputedStyle(mark), ...place(mark.getBoundingClientRect()), mark.offsetWidth, mark.offsetHeight);
   }
@@ -228,8 +228,8 @@ function drawCell(c, style, x, y, width, height) {
     if (parseFloat(thick)) drawPath(c, null, { line, width: parseFloat(thick), dash: kind === "dashed" ? [4, 3] : [] });
   }
   // Log marks are box shadows, such as `rgb(…) 0px 3px 0px 0px`.
-  for (const [, colour, by] of style.boxShadow.matchAll(/(\w+\([^)]*\)) 0px (-?[\d.]+)px/g)) {
-    c.fillStyle = colour;
+  for (const [, color, by] of style.boxShadow.matchAll(/(\w+\([^)]*\)) 0px (-?[\d.]+)px/g)) {
+    c.fillStyle = color;
     c.fillRect(x, Number(by) > 0 ? y + height : y + Number(by), width, Math.abs(Number(by)));
   }
 }
@@ -237,7 +237,7 @@ function drawCell(c, style, x, y, width, height) {
 const fontOf = (style) => `${style.fontWeight} ${style.fontSize} ${style.fontFamily}`;
 
 // Export text at its position, with an ellipsis if it overflows its cell. Symbols at a cell's edge are never truncated.
-function drawWords(c, node, place, edge) {
+function drawText(c, node, place, edge) {
   const range = document.createRange();
   range.selectNodeContents(node);
   const box = range.getBoundingClientRect();
@@ -248,8 +248,8 @@ function drawWords(c, node, place, edge) {
   if (!text.trim() || !box.width || x > right) return;
   c.font = fontOf(style);
   c.fillStyle = style.color;
-  const letters = Math.floor((text.length * (right - x + 1)) / box.width);
-  if (letters < text.length) text = `${text.slice(0, Math.max(1, letters - 1))}…`;
+  const maxChars = Math.floor((text.length * (right - x + 1)) / box.width);
+  if (maxChars < text.length) text = `${text.slice(0, Math.max(1, maxChars - 1))}…`;
   c.fillText(text, x, y + box.height * 0.78);
 }
 

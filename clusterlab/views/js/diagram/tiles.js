@@ -1,9 +1,9 @@
 // The message lines of the space-time diagram. A finished message never changes, so it is drawn once into a cached
 // tile. Messages in flight are redrawn in each frame.
 
-import { addCross, addShape, drawPath, fitCanvas, onGround } from "../dom.js";
+import { addCross, addShape, drawPath, fitCanvas, forBackground } from "../dom.js";
 import { firstWhere } from "../run/timeline.js";
-import { distanceTo } from "../topology/ways.js";
+import { distanceTo } from "../topology/routes.js";
 
 const TILE = 256; // px
 const TILES_LIMIT = 24;
@@ -127,11 +127,11 @@ export class Tiles {
         addShape(path.mark, m.look, x2 - origin, y2, style ? 3.2 : 2.6);
     }
     for (const { look, again, style, line, mark } of lines.values()) {
-      const colour = onGround(look.colour, view.theme);
+      const color = forBackground(look.colour, view.theme);
       const width = again || this.dense ? 1 : 1.4;
       const alpha = again ? 0.3 : this.dense ? 0.5 : 0.8;
-      drawPath(c, line, { line: colour, width, alpha, dash: STYLES[style], cap: "round" });
-      drawPath(c, mark, style ? { fill: view.theme.ground, line: colour, width } : { fill: colour });
+      drawPath(c, line, { line: color, width, alpha, dash: STYLES[style], cap: "round" });
+      drawPath(c, mark, style ? { fill: view.theme.ground, line: color, width } : { fill: color });
     }
     drawPath(c, crosses, { line: view.theme.bad, width: this.dense ? 1.5 : 2, cap: "round" });
   }

@@ -108,7 +108,7 @@ export class ChapterPanel {
     view.clock.hold(atMs);
     view.show(view.clock.shown, count, false);
     view.anchor = null;
-    view.tape.edge = null;
+    view.spaceTime.edge = null;
     this.position = this.cursorKey();
   }
 

@@ -2,8 +2,8 @@
 
 import { html, icon, pushButton, put, putText, svg } from "../dom.js";
 import { NODE_ACTIONS } from "../topology/menu_items.js";
-import { nodeWords } from "../topology/node_text.js";
-import { Cuts } from "../topology/partition_buttons.js";
+import { nodeHeadline } from "../topology/node_text.js";
+import { PartitionButtons } from "../topology/partition_buttons.js";
 
 const TOOLS = [
   ["kill", "Kill / restart", "Click a node to kill it, or a crashed node to restart it"],
@@ -13,7 +13,7 @@ const TOOLS = [
   ["select", "Select", "Click a node to select it without changing anything"],
 ];
 const FIRST_TOOLS = ["kill", "cut"];
-const SAY_EVERY_MS = 900;
+const ANNOUNCE_EVERY_MS = 900;
 const ERROR_STAYS_MS = 7000;
 
 // Split the servers into two groups of neighbors on the ring, with the leader in the `majority` or the `minority`.
@@ -32,14 +32,14 @@ export class Toolbar {
       pushButton({ "data-tool": tool, title, text, onclick: () => this.choose(tool) }),
     );
     this.choose("kill");
-    this.cuts = new Cuts(view);
+    this.partitionButtons = new PartitionButtons(view);
     this.element = html(
       "div",
       { class: "cl-toolbar" },
       html("span", { class: "cl-caption", text: "Tool" }),
       html("div", { class: "cl-segments", role: "group", "aria-label": "tool" }, ...this.tools),
       html("span", { class: "cl-spring" }),
-      this.cuts.element,
+      this.partitionButtons.element,
     );
   }
 
@@ -97,7 +97,7 @@ export class NodeBar {
     );
     if (!node) return;
     putText(this.name, node.name);
-    putText(this.words, [nodeWords(node), node.dead ? "" : node.label].filter(Boolean).join(" · "));
+    putText(this.words, [nodeHeadline(node), node.dead ? "" : node.label].filter(Boolean).join(" · "));
     for (const [i, action] of NODE_ACTIONS.entries()) this.buttons[i].hidden = !action.can(node);
   }
 }
@@ -114,9 +114,9 @@ export class Notice {
     );
   }
 
-  update(words) {
-    this.element.hidden = !words;
-    putText(this.words, words);
+  update(text) {
+    this.element.hidden = !text;
+    putText(this.words, text);
   }
 }
 
@@ -125,28 +125,28 @@ export class Status {
   constructor() {
     this.element = html("div", { class: "cl-status", role: "status", "aria-live": "polite" });
     this.waiting = new Map();
-    this.saidAt = -Infinity;
+    this.announcedAt = -Infinity;
   }
 
-  say(key, words) {
+  announce(key, text) {
     this.waiting.delete("asked"); // a command's result replaces its "in progress" message
     this.waiting.delete(key); // a Map keeps insertion order, so this moves the key to the end
-    this.waiting.set(key, words);
+    this.waiting.set(key, text);
     while (this.waiting.size > 4) this.waiting.delete(this.waiting.keys().next().value);
   }
 
-  error(words) {
+  error(text) {
     this.waiting.clear();
-    this.write(words, true);
-    this.saidAt = performance.now() + ERROR_STAYS_MS - SAY_EVERY_MS;
+    this.write(text, true);
+    this.announcedAt = performance.now() + ERROR_STAYS_MS - ANNOUNCE_EVERY_MS;
   }
 
   flush() {
-    if (!this.waiting.size || performance.now() - this.saidAt < SAY_EVERY_MS) return;
+    if (!this.waiting.size || performance.now() - this.announcedAt < ANNOUNCE_EVERY_MS) return;
     const text = [...this.waiting.values()].join("; ");
     this.waiting.clear();
     this.write(`${text}.`, false);
-    this.saidAt = performance.now();
+    this.announcedAt = performance.now();
   }
 
   write(text, isError) {

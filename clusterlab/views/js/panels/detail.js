@@ -26,11 +26,11 @@ export class Detail {
   }
 
   // `chosen` is the result of `lightCone`, or null. Each item of `changes` is [node, field, before, after].
-  show(chosen, sentence, changes) {
+  show(chosen, description, changes) {
     this.element.hidden = !chosen;
     if (!chosen) return;
     this.seq = chosen.seq;
-    putText(this.words, `${msText(chosen.record.at_ms)}: ${sentence}.`);
+    putText(this.words, `${msText(chosen.record.at_ms)}: ${description}.`);
     putText(
       this.cone,
       `${messages(chosen.before.size)} led to it (solid), ${messages(chosen.after.size)} followed from it (dashed).`,
@@ -73,7 +73,7 @@ export function changesOf(timeline, record) {
   const none = timeline.base.length || timeline.dropped ? "unknown" : "nothing";
   const changes = [...after]
     .filter(([name, value]) => value !== before.get(name))
-    .map(([name, value]) => [name, ...inBrief(before.get(name), value, none)])
+    .map(([name, value]) => [name, ...formatChange(before.get(name), value, none)])
     .filter(([, a, b]) => a !== b);
   const old = shown.length ? shownBefore(timeline, shown[0]) : null;
   for (const name of shown.length ? ["role", "epoch", "label"] : []) {
@@ -105,15 +105,15 @@ function diskOf(node, records) {
 }
 
 // Format a value, showing only the last items of a long list.
-function fieldWords(value) {
+function formatField(value) {
   if (!Array.isArray(value)) return value;
   if (value.length <= 3) return `(${value.join(", ")})`;
   return `(… ${value.length - 2} more, ${value.slice(-2).join(", ")})`;
 }
 
 // Format an old and a new value. Lists are shown from their first difference.
-function inBrief(a, b, none) {
-  if (!Array.isArray(b) || !Array.isArray(a ?? [])) return [fieldWords(a ?? none), fieldWords(b)];
+function formatChange(a, b, none) {
+  if (!Array.isArray(b) || !Array.isArray(a ?? [])) return [formatField(a ?? none), formatField(b)];
   const old = a ?? [];
   const differs = b.findIndex((item, i) => item !== old[i]);
   const keep = differs < 0 ? Math.min(old.length, b.length) : differs;

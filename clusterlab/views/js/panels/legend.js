@@ -1,7 +1,7 @@
 // The legend, which explains the symbols that occur in this run.
 
-import { bodyPath, html, icon, messageLook, onGround, roleLook, svg } from "../dom.js";
-import { CROWD } from "../topology/sizes.js";
+import { bodyPath, forBackground, html, icon, messageStyle, roleStyle, svg } from "../dom.js";
+import { LABELED_NODES_MAX } from "../topology/sizes.js";
 
 const BAND = "M-7 -4 H7 V4 H-7 Z";
 const TIMER = "M0 -5.5 A5.5 5.5 0 1 1 -5.5 0";
@@ -18,7 +18,7 @@ function timerLabel({ longestTimer }) {
 const SIGNS = {
   nodes: [
     ["set_timer", TIMER, "cl-keyarc", timerLabel],
-    ["save", LOOKS.signs.disk, "cl-keydisk", () => "saved to disk"],
+    ["save", PALETTE.signs.disk, "cl-keydisk", () => "saved to disk"],
     ["again", "M-2.5 0 A2.5 2.5 0 1 1 -2.5 0.01 Z", "cl-keypale", () => "heartbeat or repeated message"],
   ],
   diagram: [
@@ -40,7 +40,7 @@ export class Legend {
 
   update(history, theme) {
     const { types, seen } = history;
-    const roles = history.lanes.size > CROWD ? history.model.roles : [];
+    const roles = history.lanes.size > LABELED_NODES_MAX ? history.model.roles : [];
     const key = JSON.stringify([roles, types, [...seen], timerLabel(history), history.epochWord, theme.dark]);
     if (key === this.key) return;
     this.key = key;
@@ -56,9 +56,11 @@ export class Legend {
         .filter(([kind]) => seen.has(kind))
         .map(([, d, style, words]) => item(svg("path", { class: style, d }), words(history)));
     this.nodes.replaceChildren(
-      ...roles.map((role) => item(svg("path", { d: bodyPath(roleLook(role), 6), fill: roleLook(role).colour }), role)),
-      ...[...Map.groupBy(types, messageLook)].map(([look, names]) => {
-        const fill = onGround(look.colour, theme);
+      ...roles.map((role) =>
+        item(svg("path", { d: bodyPath(roleStyle(role), 6), fill: roleStyle(role).colour }), role),
+      ),
+      ...[...Map.groupBy(types, messageStyle)].map(([look, names]) => {
+        const fill = forBackground(look.colour, theme);
         const points = look.corners.map(([x, y]) => `${x * 5},${y * 5}`).join(" ");
         return item(points ? svg("polygon", { points, fill }) : svg("circle", { r: 5, fill }), names.join(", "));
       }),

@@ -1,7 +1,7 @@
 // The state panel, which shows every node's fields at the cursor, with logs as rows of cells. Changes and differences
 // are marked with a symbol as well as a color.
 
-import { button, html, msText, pushButton, put, putText, takeOver } from "../dom.js";
+import { button, consumeEvent, html, msText, pushButton, put, putText } from "../dom.js";
 import { entryAt, FieldValues } from "../run/values.js";
 
 const DRAW_EVERY_MS = 90;
@@ -44,8 +44,8 @@ export class StatePanel {
         "aria-label": "node fields",
         tabindex: "-1",
         onkeydown: (event) => this.key(event),
-        onpointerover: (event) => this.tell(event.target),
-        onfocusin: (event) => this.tell(event.target),
+        onpointerover: (event) => this.showFullValue(event.target),
+        onfocusin: (event) => this.showFullValue(event.target),
       },
       this.fields,
       this.logs,
@@ -262,8 +262,10 @@ export class StatePanel {
     const cells = indices.map((index) => {
       const entry = entryAt(log, index);
       const [number, whole] = entry ?? [null, null];
-      const look =
-        number === null ? null : LOOKS.cells[((number % LOOKS.cells.length) + LOOKS.cells.length) % LOOKS.cells.length];
+      const style =
+        number === null
+          ? null
+          : PALETTE.cells[((number % PALETTE.cells.length) + PALETTE.cells.length) % PALETTE.cells.length];
       const other = reference === undefined ? undefined : entryAt(reference?.log, index);
       const differs = reference !== undefined && (other?.[1] ?? null) !== whole;
       const changed = fresh && (entryAt(before, index)?.[1] ?? null) !== whole;
@@ -280,7 +282,7 @@ export class StatePanel {
               .slice(0, 2)
               .map(([, reached], at) => (index <= reached ? at + 1 : ""))
               .join("") || null,
-          style: look && `background:${look.colour};color:${look.ink}`,
+          style: style && `background:${style.colour};color:${style.ink}`,
         },
         number === null ? "" : String(number),
         changed ? html("i", { class: "cl-new" }, "●") : null,
@@ -292,7 +294,7 @@ export class StatePanel {
         : `${node.name}.${field} ${index}: no entry`;
       return cell;
     });
-    const words = marks.map(([word, reached], at) =>
+    const text = marks.map(([word, reached], at) =>
       html("span", { class: `cl-mark${Math.min(at, 1) + 1}` }, `${word} ${reached}`),
     );
     return html(
@@ -300,13 +302,13 @@ export class StatePanel {
       { "data-node": node.name },
       this.nodeHead(node, "row"),
       ...cells,
-      html("td", { class: "cl-marks" }, ...words),
+      html("td", { class: "cl-marks" }, ...text),
     );
   }
 
   // --- reading a cell ---
 
-  tell(target) {
+  showFullValue(target) {
     const cell = target.closest?.("td");
     if (cell?.words) putText(this.said, cell.words);
   }
@@ -328,7 +330,7 @@ export class StatePanel {
     this.active = [row, column];
     this.grid[row][column].setAttribute("tabindex", "0");
     this.grid[row][column].focus();
-    takeOver(event);
+    consumeEvent(event);
   }
 }
 

@@ -2,15 +2,15 @@
 
 import { button, html, msText, put, putAll, putText } from "../dom.js";
 import { SPEEDS } from "../run/clock.js";
-import { FAULTS } from "../run/words.js";
+import { FAULTS } from "../run/descriptions.js";
 
 const TIME_DISPLAY_MS = 90;
 const SCRUB = 1000; // the slider's range; it also accepts fractions
 const CHANGES_STATE = new Set(["state", "save", "start", "kill", "restart", "error"]);
-const HAPPENS = new Set(["deliver", "drop", "fire", "note", "invoke", "return", ...FAULTS]);
+const NOTABLE_KINDS = new Set(["deliver", "drop", "fire", "note", "invoke", "return", ...FAULTS]);
 // The kinds of stops for the step buttons, each with a label and a predicate on records.
 export const STOPS_AT = {
-  event: ["event", (r) => HAPPENS.has(r.kind)],
+  event: ["event", (r) => NOTABLE_KINDS.has(r.kind)],
   delivery: ["delivery", (r) => r.kind === "deliver"],
   state: ["state change", (r) => CHANGES_STATE.has(r.kind)],
   violation: ["violation", (r, view) => r.kind === "error" || r.seq === view.finding?.seq],
@@ -78,10 +78,10 @@ export class Transport {
 
   update(clock, live, speed) {
     if (Number(this.speeds.value) !== speed && document.activeElement !== this.speeds) this.speeds.value = speed;
-    const [words, title] = clock.moving
+    const [text, title] = clock.moving
       ? ["Pause", live ? "Pause the view while the cluster keeps running (Space)" : "Pause playback (Space)"]
       : ["Play", "Play from here (Space)"];
-    putText(this.play, words);
+    putText(this.play, text);
     putAll(this.play, { title, "aria-label": title });
     put(this.now, "aria-pressed", clock.following);
     this.now.hidden = !live;
@@ -101,26 +101,26 @@ export class Transport {
 
 // The buttons that zoom the diagram and save it as a file.
 export class WindowTools {
-  constructor(tape, save) {
-    this.tape = tape;
+  constructor(spaceTime, save) {
+    this.spaceTime = spaceTime;
     this.now = button("now", "Follow cursor", "Scroll the diagram along with the cursor", () => {
-      tape.edge = null;
+      spaceTime.edge = null;
     });
-    this.back = button("unbrush", "Back", "Return to the previous time range (Escape)", () => tape.leave());
+    this.back = button("unbrush", "Back", "Return to the previous time range (Escape)", () => spaceTime.leave());
     this.element = html(
       "div",
       { class: "cl-transport", role: "group", "aria-label": "diagram controls" },
       this.now,
       this.back,
-      button("zoom-out", "−", "Zoom out (−)", () => tape.zoomBy(1 / 1.6)),
-      button("zoom-in", "+", "Zoom in (+)", () => tape.zoomBy(1.6)),
-      button("fit", "All", "Show the whole run (0)", () => tape.show()),
+      button("zoom-out", "−", "Zoom out (−)", () => spaceTime.zoomBy(1 / 1.6)),
+      button("zoom-in", "+", "Zoom in (+)", () => spaceTime.zoomBy(1.6)),
+      button("fit", "All", "Show the whole run (0)", () => spaceTime.show()),
       button("svg", "SVG", "Save the diagram as SVG", save),
     );
   }
 
   update() {
-    this.now.hidden = this.tape.following;
-    this.back.hidden = !this.tape.windows.length;
+    this.now.hidden = this.spaceTime.following;
+    this.back.hidden = !this.spaceTime.windows.length;
   }
 }

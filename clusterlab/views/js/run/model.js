@@ -1,15 +1,15 @@
 // The state of a cluster at one point in time, computed by applying the records up to that point, as state.py does. It
 // knows no protocol: roles and message types are just names.
 
-import { leads, messageLook } from "../dom.js";
-import { FAULTS, linkWords, sentenceOf } from "./words.js";
+import { leads, messageStyle } from "../dom.js";
+import { describeLink, describeRecord, FAULTS } from "./descriptions.js";
 
-const STUCK = 40; // a client is stalled after this many typical message delays, and at least STUCK_MS
+const STALLED_DELAYS = 40; // a client is stalled after this many typical message delays, and at least STUCK_MS
 const STUCK_MS = 800;
 const FASTEST_MS = 0.01; // shorter delays count as no delay at all
 const FLYING_LIMIT = 4000; // the most messages in flight that are tracked; older ones are discarded
 // How far along its path a lost message is drawn, for each cause of loss.
-export const STOPS = { lost: 0.5, partition: 0.5, blocked: 0.6, dead: 1 };
+export const LOSS_POSITIONS = { lost: 0.5, partition: 0.5, blocked: 0.6, dead: 1 };
 
 function newNode(name, client) {
   return {
@@ -121,14 +121,14 @@ export class Model {
     return this.leaders()[0] ?? null;
   }
 
-  // Apply one record. If `say(key, words)` is given, it is called with any announcement for the status line.
-  apply(r, say) {
+  // Apply one record. If `announce(key, words)` is given, it is called with any announcement for the status line.
+  apply(r, announce) {
     this.now = Math.max(this.now, r.at_ms);
     const change = CHANGES[r.kind];
-    const about = change ? change(this, r, say) : FAULTS.has(r.kind) && (r.node ?? "network");
+    const about = change ? change(this, r, announce) : FAULTS.has(r.kind) && (r.node ?? "network");
     if (!about) return;
     this.version++;
-    say?.(about, sentenceOf(r));
+    announce?.(about, describeRecord(r));
   }
 
   // Remove and return the lost messages that have reached their point of loss.
@@ -142,7 +142,7 @@ export class Model {
   longestWait() {
     const waiting = [...this.nodes.values()].filter((n) => n.client && !n.dead && n.asked.length);
     const waits = waiting.map((n) => [n.name, this.now - n.asked[0].t0]).sort((a, b) => b[1] - a[1]);
-    return waits[0]?.[1] > Math.max(STUCK_MS, STUCK * this.typicalMs) ? waits[0] : null;
+    return waits[0]?.[1] > Math.max(STUCK_MS, STALLED_DELAYS * this.typicalMs) ? waits[0] : null;
   }
 
   longestTimer(node) {
@@ -169,7 +169,7 @@ function forgetMemory(node) {
   node.timers.clear();
 }
 
-function onLife(model, r) {
+function onStartOrCrash(model, r) {
   const node = model.node(r.node);
   abandon(node.asked, r.at_ms);
   forgetMemory(node);
@@ -199,7 +199,7 @@ function onSend(model, r) {
     seq: r.seq,
     src: r.node,
     dst: d.dst,
-    look: messageLook(d.type),
+    look: messageStyle(d.type),
     again: Boolean(d.again),
     text: d.text,
     t0: r.at_ms,
@@ -233,7 +233,7 @@ function endMessage(m, r, whereLost, isolated) {
   m.end = r.kind === "deliver" ? "deliver" : r.data.why;
   if (r.kind === "deliver") return;
   const part = m.held ?? (r.at_ms - m.t0) / m.duration;
-  const ends = (m.end === "partition" && whereLost(m)) || STOPS[m.end] || (isolated ? 0.8 : 0.2);
+  const ends = (m.end === "partition" && whereLost(m)) || LOSS_POSITIONS[m.end] || (isolated ? 0.8 : 0.2);
   // A message that is lost as it is sent still flies to the point of loss. One that is lost in flight stops where it
   // is, or at a new partition.
   m.stop = part < 0.05 ? ends : Math.min(1, part, m.limit ?? 1);
@@ -246,7 +246,7 @@ export function epochWord({ epoch, label }) {
   return named ? named[1] : "epoch";
 }
 
-function onState(model, r, say) {
+function onState(model, r, announce) {
   const node = model.node(r.node);
   const { role, epoch, label, waiting = 0 } = r.data;
   const changed = role !== node.role;
@@ -259,15 +259,15 @@ function onState(model, r, say) {
   // A role such as "detected a failure" has its own verb.
   const change = /^\w+ed an? /.test(role) ? role : `became ${role}`;
   // Don't announce "bank became bank" when a node that is named after its role restarts.
-  const worthSaying = leads(role) || (node.changes > 1 && role !== r.node);
-  if (worthSaying) say?.(`role ${r.node}`, `${r.node} ${change}${inEpoch}`);
+  const isNotable = leads(role) || (node.changes > 1 && role !== r.node);
+  if (isNotable) announce?.(`role ${r.node}`, `${r.node} ${change}${inEpoch}`);
 }
 
 function onLink(model, r) {
   const d = r.data;
   const key = `${d.src}\u0000${d.dst}`;
-  const words = linkWords(d);
-  if (words) model.links.set(key, { ...d, block: Boolean(d.block), words });
+  const text = describeLink(d);
+  if (text) model.links.set(key, { ...d, block: Boolean(d.block), words: text });
   else model.links.delete(key);
   return `link ${key}`;
 }
@@ -288,10 +288,10 @@ const isWhole = (value) => value !== undefined && !value.keep;
 
 // How each kind of record changes the model. A handler returns a key if the change should be redrawn and announced.
 const CHANGES = {
-  start: onLife,
-  kill: onLife,
-  restart: onLife,
-  error: onLife,
+  start: onStartOrCrash,
+  kill: onStartOrCrash,
+  restart: onStartOrCrash,
+  error: onStartOrCrash,
   pause: onFlag("paused", true),
   resume: onFlag("paused", false),
   isolate: onFlag("isolated", true),

@@ -1,9 +1,9 @@
 // The search box and its query language: kind:deliver node:n3 from:n1 to:n2 type:Ping text:"x = 1", and bare words. An
 // event must match every word. Commas separate alternatives, as in kind:kill,restart.
 
-import { button, html, put, putText, takeOver } from "../dom.js";
+import { button, consumeEvent, html, put, putText } from "../dom.js";
+import { describeRecord } from "./descriptions.js";
 import { firstWhere } from "./timeline.js";
-import { sentenceOf } from "./words.js";
 
 export const SEARCH_HELP =
   "A search finds the events that match all of its words: kind:deliver, node:n3, from:n1, to:n2, type:MessageClass or " +
@@ -25,7 +25,7 @@ const KEYS = {
   from: (r, m, value) => same(begins(r) ? r.node : ends(r) || r.kind === "link" ? r.data.src : null, value),
   to: (r, m, value) => same(begins(r) || r.kind === "link" ? r.data.dst : ends(r) ? r.node : null, value),
   type: (r, m, value) => same(m?.data.type, value),
-  text: (r, m, value) => within(sentenceOf(r, m), value),
+  text: (r, m, value) => within(describeRecord(r, m), value),
 };
 
 function bareWord(r, m, value) {
@@ -50,10 +50,10 @@ function parseSearch(query) {
       const [keys, value] = [Object.keys(KEYS), plain ?? `"${quoted}"`];
       return found(`There is no key ${key}. Try ${nearest(key, keys)}:${value}, or one of ${keys.join(", ")}.`);
     }
-    const wrong = key?.toLowerCase() === "kind" ? values.find((value) => !LOOKS.kinds.includes(value)) : undefined;
+    const wrong = key?.toLowerCase() === "kind" ? values.find((value) => !PALETTE.kinds.includes(value)) : undefined;
     if (wrong !== undefined)
       return found(
-        `There is no kind ${wrong}. Try kind:${nearest(wrong, LOOKS.kinds)}, or one of ${LOOKS.kinds.join(", ")}.`,
+        `There is no kind ${wrong}. Try kind:${nearest(wrong, PALETTE.kinds)}, or one of ${PALETTE.kinds.join(", ")}.`,
       );
     const test = key === undefined ? bareWord : KEYS[key.toLowerCase()];
     if (values.length) tests.push((r, m) => values.some((value) => test(r, m, value)));
@@ -98,19 +98,19 @@ export class Search {
     Object.assign(this, parseSearch(query));
     this.empty = !this.tests.length;
     this.seqs = [];
-    this.looked = timeline.dropped; // the number of records searched so far, including discarded ones
-    this.look();
+    this.scanned = timeline.dropped; // the number of records searched so far, including discarded ones
+    this.scan();
   }
 
-  look() {
+  scan() {
     if (this.problem || this.empty) return;
     const { records, dropped } = this.timeline;
-    for (let i = Math.max(0, this.looked - dropped); i < records.length; i++) {
+    for (let i = Math.max(0, this.scanned - dropped); i < records.length; i++) {
       const r = records[i];
       const m = messageOf(this.timeline, r);
       if (this.tests.every((test) => test(r, m))) this.seqs.push(r.seq);
     }
-    this.looked = dropped + records.length;
+    this.scanned = dropped + records.length;
     const first = records[0]?.seq ?? 0;
     if (this.seqs[0] < first) this.seqs = this.seqs.filter((seq) => seq >= first);
   }
@@ -124,7 +124,7 @@ export class Search {
     return seqs[(at + seqs.length) % seqs.length];
   }
 
-  words(seq) {
+  describe(seq) {
     if (this.problem || this.empty) return "";
     const at = this.seqs.indexOf(seq);
     const count = this.seqs.length.toLocaleString("en-US");
@@ -151,7 +151,7 @@ export class SearchBox {
         if (event.key === "Enter") view.jump(event.shiftKey ? -1 : 1);
         else if (event.key === "Escape") this.input.blur();
         else return;
-        takeOver(event);
+        consumeEvent(event);
       },
     });
     this.hops = [
@@ -164,7 +164,7 @@ export class SearchBox {
 
   update(search, seq) {
     for (const hop of this.hops) hop.hidden = !search?.seqs.length;
-    putText(this.count, search ? search.problem || search.words(seq) : "");
+    putText(this.count, search ? search.problem || search.describe(seq) : "");
     put(this.input, "aria-invalid", Boolean(search?.problem));
   }
 }

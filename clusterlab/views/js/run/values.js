@@ -1,8 +1,8 @@
 // The values of all fields at any point of a run, computed from initial values and later changes. They are fetched from
 // the kernel on demand, one window at a time, or read from a saved page.
 
-const ASKED_EVENTS = 4000; // how many events each request covers
-const ASK_AGAIN_MS = 250;
+const EVENTS_PER_REQUEST = 4000; // how many events each request covers
+const RETRY_MS = 250;
 const CHANGES_MAX = 20000; // beyond this, a new window is started instead of extending the current one
 
 export class FieldValues {
@@ -11,15 +11,15 @@ export class FieldValues {
     this.heard = heard;
     this.kinds = {};
     this.forget();
-    this.hear = (content) => this.receive(content);
+    this.onMessage = (content) => this.receive(content);
     this.kernel = !view.past.values;
-    if (this.kernel) view.channel.on("msg:custom", this.hear);
+    if (this.kernel) view.channel.on("msg:custom", this.onMessage);
     else this.take(view.past.values);
   }
 
   close() {
     clearTimeout(this.asking);
-    this.view.channel.off("msg:custom", this.hear);
+    this.view.channel.off("msg:custom", this.onMessage);
   }
 
   forget() {
@@ -43,14 +43,14 @@ export class FieldValues {
   want(seq) {
     if (this.has(seq) || !this.kernel || this.asked) return;
     const onwards =
-      seq >= this.until && seq < this.until + ASKED_EVENTS && this.until > 0 && this.changes.length < CHANGES_MAX;
-    const from = onwards ? this.until : Math.max(0, seq + 1 - ASKED_EVENTS / 2);
+      seq >= this.until && seq < this.until + EVENTS_PER_REQUEST && this.until > 0 && this.changes.length < CHANGES_MAX;
+    const from = onwards ? this.until : Math.max(0, seq + 1 - EVENTS_PER_REQUEST / 2);
     this.asked = { from, onwards };
     this.view.channel.send({
       do: "values",
       view: this.view.id,
       from,
-      until: Math.max(from + ASKED_EVENTS, seq + 1),
+      until: Math.max(from + EVENTS_PER_REQUEST, seq + 1),
       onwards,
     });
   }
@@ -68,7 +68,7 @@ export class FieldValues {
         this.asked = null;
         this.heard();
       },
-      ready ? ASK_AGAIN_MS : 0,
+      ready ? RETRY_MS : 0,
     );
     if (ready) this.heard();
   }

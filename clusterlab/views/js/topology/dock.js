@@ -3,9 +3,9 @@
 // below the cells whenever the view is scrolled away. Elements are moved rather than copied, so nothing is drawn twice.
 
 import { button, html, put, putText } from "../dom.js";
-import { Cuts } from "./partition_buttons.js";
+import { PartitionButtons } from "./partition_buttons.js";
 
-const IN_SIGHT = 0.3; // the fraction of the stage that must be visible for it to count as in sight
+const IN_VIEW = 0.3; // the fraction of the stage that must be visible for it to count as in sight
 const MEASURE_MS = 100; // how often the notebook's size is checked
 const SIDE_MIN_WIDTH = 940; // px; a narrower notebook gets the strip instead of the side panel
 const STRIP_MIN_HEIGHT = 560; // px; in a shorter notebook, the strip shrinks to one line
@@ -19,15 +19,15 @@ export function settleDocks() {
   const docks = allDocks();
   for (const [notebook, group] of Map.groupBy(docks, (dock) => dock.notebook)) {
     if (!notebook?.clientWidth) continue; // outside a notebook, or in a hidden tab
-    const wide = notebook.clientWidth >= SIDE_MIN_WIDTH;
+    const boxWidth = notebook.clientWidth >= SIDE_MIN_WIDTH;
     const running = group.filter((dock) => dock.isRunning);
-    const visible = running.filter((dock) => dock.inSight).map((dock) => dock.view.cursor);
-    const chosen = running.findLast((dock) => wide || !visible.includes(dock.view.cursor));
-    const place = !chosen || chosen.closed ? "cell" : wide ? "side" : "strip";
+    const visible = running.filter((dock) => dock.inView).map((dock) => dock.view.cursor);
+    const chosen = running.findLast((dock) => boxWidth || !visible.includes(dock.view.cursor));
+    const place = !chosen || chosen.closed ? "cell" : boxWidth ? "side" : "strip";
     put(notebook, "data-clusterlab-dock", place);
     for (const dock of group) {
       dock.moveTo(dock === chosen ? place : "cell");
-      dock.reopen.hidden = !(wide && dock.isRunning && dock.place === "cell");
+      dock.reopen.hidden = !(boxWidth && dock.isRunning && dock.place === "cell");
     }
   }
 }
@@ -38,7 +38,7 @@ export class Dock {
     this.scene = scene; // the stage's parent in the full view
     this.place = "cell"; // "cell", "side" or "strip"
     this.closed = false;
-    this.inSight = this.rootInSight = true;
+    this.inView = this.rootInView = true;
     this.summary = html("span", { class: "cl-dockwords" });
     this.live = button("present", "Live", "Return to the present", () => view.toEnd());
     this.head = html(
@@ -65,7 +65,7 @@ export class Dock {
       button("to-cluster", "Go to the cluster", "Go to the cluster", () => this.focusNode()),
     );
     this.frame = html("div", { class: "cl-dockframe" });
-    this.cuts = new Cuts(view);
+    this.partitionButtons = new PartitionButtons(view);
     this.strip = html(
       "div",
       {
@@ -75,13 +75,13 @@ export class Dock {
         onkeydown: (event) => view.key(event, view.stage.selected),
       },
       this.frame,
-      this.cuts.element,
+      this.partitionButtons.element,
     );
     // Listen in the capture phase, because the view stops these events from bubbling.
     for (const element of [this.side, this.strip])
       for (const [name, handler] of Object.entries(focusHandlers))
         element.addEventListener(name.slice(2), handler, true);
-    this.observer = new IntersectionObserver((entries) => this.onScroll(entries), { threshold: [0, IN_SIGHT] });
+    this.observer = new IntersectionObserver((entries) => this.onScroll(entries), { threshold: [0, IN_VIEW] });
     this.observer.observe(scene);
     this.observer.observe(view.root);
     allDocks().push(this);
@@ -108,17 +108,17 @@ export class Dock {
 
   // Whether the strip is the only part of the view that has to be drawn.
   get alone() {
-    return this.docked && !this.rootInSight;
+    return this.docked && !this.rootInView;
   }
 
   onScroll(entries) {
-    const wasInSight = this.inSight;
+    const wasInSight = this.inView;
     for (const { target, isIntersecting, intersectionRatio } of entries) {
-      if (target === this.scene) this.inSight = isIntersecting && intersectionRatio >= IN_SIGHT;
-      else this.rootInSight = isIntersecting;
+      if (target === this.scene) this.inView = isIntersecting && intersectionRatio >= IN_VIEW;
+      else this.rootInView = isIntersecting;
     }
     // A strip that was closed comes back once the learner has scrolled to the view again.
-    if (this.inSight && !wasInSight && this.notebook?.clientWidth < SIDE_MIN_WIDTH) this.closed = false;
+    if (this.inView && !wasInSight && this.notebook?.clientWidth < SIDE_MIN_WIDTH) this.closed = false;
     this.measure();
   }
 
@@ -154,7 +154,7 @@ export class Dock {
   // Escape returns the focus to the notebook and closes the strip, unless it has something else to cancel first.
   escape(event) {
     const { stage, help } = this.view;
-    const { busy, marked, menu } = stage.hands;
+    const { busy, marked, menu } = stage.pointerInput;
     if (event.key !== "Escape" || busy || marked.size || menu.isOpen || help.open) return;
     if (event.target.closest(USES_ESCAPE)) return;
     if (this.docked) this.close();
@@ -187,7 +187,7 @@ export class Dock {
     }
     if (this.place === "cell") return;
     this.live.hidden = this.view.clock.following || !this.view.live;
-    if (this.docked) this.cuts.update(model);
+    if (this.docked) this.partitionButtons.update(model);
     putText(this.summary, summaryOf(model));
   }
 

@@ -63,9 +63,9 @@ function logShapes([log], width, { newest, usual, dead }) {
     box("behind", "text", from, { texts });
   }
   if (log.start >= from) {
-    const wide = x(Math.min(log.start, to)) + w;
-    const text = wide > 140 ? `snapshot of 1–${log.start}` : wide > 60 ? "snapshot" : "snap";
-    box("snapshot", "snapshot", from, { w: wide, texts: [[text, wide / 2, 22, "small middle"]] });
+    const boxWidth = x(Math.min(log.start, to)) + w;
+    const text = boxWidth > 140 ? `snapshot of 1–${log.start}` : boxWidth > 60 ? "snapshot" : "snap";
+    box("snapshot", "snapshot", from, { w: boxWidth, texts: [[text, boxWidth / 2, 22, "small middle"]] });
   }
   let diverged = false;
   const lost = new Map(log.lost.map(([index, ...cell]) => [index, cell]));
@@ -156,8 +156,8 @@ function queueShapes([{ name, waiting, busy, slots, limit }], width) {
   const pitch = Math.min(SLOT_PITCH, (0.45 * width) / Math.max(1, shown));
   const lit = Math.ceil((busy * shown) / Math.max(slots, busy, 1));
   const full = limit !== null && limit > 0 && waiting >= limit;
-  const words = [slots ? `${busy}/${slots} busy` : "", `${waiting} waiting${full ? " (full)" : ""}`].filter(Boolean);
-  const shapes = [captionShape(`${name === "queue" ? "" : `${name}: `}${words.join(" · ")}`, width)];
+  const text = [slots ? `${busy}/${slots} busy` : "", `${waiting} waiting${full ? " (full)" : ""}`].filter(Boolean);
+  const shapes = [captionShape(`${name === "queue" ? "" : `${name}: `}${text.join(" · ")}`, width)];
   for (let i = 0; i < shown; i++) {
     const w = pitch - 3;
     const d = i < lit ? `M${w / 2 - 3.5} 9 l9 5.5 l-9 5.5 Z` : undefined;
@@ -166,8 +166,8 @@ function queueShapes([{ name, waiting, busy, slots, limit }], width) {
   const left = shown ? shown * pitch + 5 : 0;
   const room = Math.min(charsIn(width - left - 8, WAITING_PITCH), limit ?? Infinity);
   if (!room) return shapes;
-  const wide = room * WAITING_PITCH + 5;
-  const d = `M${wide} 0 H0 V${BODY_HEIGHT} H${wide}${room === limit ? " Z" : ""}`;
+  const boxWidth = room * WAITING_PITCH + 5;
+  const d = `M${boxWidth} 0 H0 V${BODY_HEIGHT} H${boxWidth}${room === limit ? " Z" : ""}`;
   shapes.push({ key: "lane", kind: "lane", x: left, y: BODY_TOP, d });
   const bars = waiting > room ? Math.max(0, room - 5) : waiting;
   for (let i = 0; i < bars; i++)
@@ -197,8 +197,8 @@ function rangeShapes([{ name, size, owned, moving }], width, { shadeOf, node }) 
       const text = to - from === 1 ? String(from) : `${from}–${to - 1}`;
       const texts =
         text.length * 6 <= w ? [[text, w / 2, 19, w > 22 && numbered ? "main middle" : "small middle"]] : [];
-      const look = { shade: shadeOf(node), texts, id: `${name} ${from}` };
-      shapes.push(bodyShape(`range ${from}`, kind, from * unit + (numbered ? 1 : 0), w, look));
+      const style = { shade: shadeOf(node), texts, id: `${name} ${from}` };
+      shapes.push(bodyShape(`range ${from}`, kind, from * unit + (numbered ? 1 : 0), w, style));
     }
   }
   return shapes;
@@ -208,7 +208,7 @@ function ringShapes([{ name, owners, arcs }], width, { shadeOf, inRow }) {
   const radius = inRow ? 12 : RING_RADIUS;
   const at = (turn, r = radius) => [r * Math.sin(2 * Math.PI * turn), -r * Math.cos(2 * Math.PI * turn)];
   const point = (turn) => at(turn).map((v) => v.toFixed(2));
-  const centre = { x: radius + 8, y: BODY_TOP + radius + (inRow ? 3 : 9) };
+  const center = { x: radius + 8, y: BODY_TOP + radius + (inRow ? 3 : 9) };
   const paths = owners.map(() => ({ d: "", share: 0 }));
   const names = [];
   arcs.forEach(([end, owner], i) => {
@@ -222,10 +222,10 @@ function ringShapes([{ name, owners, arcs }], width, { shadeOf, inRow }) {
       names.push([fit(owners[owner], 3), x, y + 3.5, "small middle"]);
     }
   });
-  const shapes = [captionShape(name, width), { key: "names", kind: "text", ...centre, texts: names }];
+  const shapes = [captionShape(name, width), { key: "names", kind: "text", ...center, texts: names }];
   paths.forEach(({ d, share }, i) => {
     const shade = shadeOf(owners[i]);
-    shapes.push({ key: `arc ${owners[i]}`, kind: inRow ? "thinarc" : "arc", ...centre, d, shade });
+    shapes.push({ key: `arc ${owners[i]}`, kind: inRow ? "thinarc" : "arc", ...center, d, shade });
     const [x, y] = inRow ? [44 + 62 * i, 24] : [2 * radius + 24, 18 + 13.5 * i];
     if (x + 56 > width || y > 2 * radius + 24) return;
     shapes.push({ key: `swatch ${owners[i]}`, kind: "solid", x, y, w: 8, h: 8, shade });
@@ -271,8 +271,8 @@ function itemShapes([figure], width, { inRow }) {
     const kind =
       item.state === "stopping" ? "lost" : item.state === "pending" ? "outline" : partial ? "partial" : "solid";
     const twins = items.slice(0, i).filter((other) => other.label === item.label).length;
-    const look = { shade: item.shade, texts, filled: partial ? item.progress : 0, id: `${name} ${item.label}` };
-    shapes.push({ key: `${item.label} ${twins}`, kind, ...place(i), ...look });
+    const style = { shade: item.shade, texts, filled: partial ? item.progress : 0, id: `${name} ${item.label}` };
+    shapes.push({ key: `${item.label} ${twins}`, kind, ...place(i), ...style });
   }
   if (shown < total + hidden) {
     const { x, y } = place(shown);
@@ -327,26 +327,26 @@ function errorShapes([{ text }], width) {
 
 // --- all kinds ---
 
-function logWords({ name, first, cells, committed, applied, start, lost }) {
+function describeLog({ name, first, cells, committed, applied, start, lost }) {
   const last = first + cells.length - 1;
   const newest = cells
     .slice(-4)
     .map((cell) => (cell ? `${cell[1]}${cell[0] === null ? "" : ` (${cell[0]})`}` : "hole"));
-  const words = [`${name}: ${last} ${last === 1 ? "entry" : "entries"}`];
-  if (committed !== null) words.push(`${committed} committed`);
-  if (applied !== null) words.push(`${applied} applied`);
-  if (start) words.push(`${start} in a snapshot`);
-  if (lost.length) words.push(`overwritten or lost at index ${lost.map(([index]) => index).join(", ")}`);
-  return words.join(", ") + (newest.length ? `; newest: ${newest.join(", ")}` : "");
+  const text = [`${name}: ${last} ${last === 1 ? "entry" : "entries"}`];
+  if (committed !== null) text.push(`${committed} committed`);
+  if (applied !== null) text.push(`${applied} applied`);
+  if (start) text.push(`${start} in a snapshot`);
+  if (lost.length) text.push(`overwritten or lost at index ${lost.map(([index]) => index).join(", ")}`);
+  return text.join(", ") + (newest.length ? `; newest: ${newest.join(", ")}` : "");
 }
 
-const spanWords = (spans) => spans.map(([from, to]) => (to - from > 1 ? `${from}–${to - 1}` : from)).join(", ");
-const itemWords = (item) => (itemNote(item) ? `${item.label} (${itemNote(item)})` : item.label);
+const describeSpan = (spans) => spans.map(([from, to]) => (to - from > 1 ? `${from}–${to - 1}` : from)).join(", ");
+const describeItem = (item) => (itemNote(item) ? `${item.label} (${itemNote(item)})` : item.label);
 
 // For each kind: its shapes, the width that it wants, whether it can use more, and a description in words.
 // `shapes` and `width` take all of a node's figures with the same kind and name.
 export const FIGURES = {
-  log: { shapes: logShapes, width: () => 4 * CELL_PITCH + 4, grows: true, words: logWords },
+  log: { shapes: logShapes, width: () => 4 * CELL_PITCH + 4, grows: true, words: describeLog },
   value: {
     shapes: valueShapes,
     width: (siblings) =>
@@ -370,14 +370,14 @@ export const FIGURES = {
     width: () => 180,
     grows: true,
     words: ({ name, owned, moving }) =>
-      `${name}: ${spanWords(owned) || "none"}${moving.length ? `; moving: ${spanWords(moving)}` : ""}`,
+      `${name}: ${describeSpan(owned) || "none"}${moving.length ? `; moving: ${describeSpan(moving)}` : ""}`,
   },
   ring: { shapes: ringShapes, width: () => 184, words: ({ name, owners }) => `${name}: ${owners.join(", ")}` },
   items: {
     shapes: itemShapes,
     width: ([f]) =>
       Math.max(CAPTION_CHAR * itemsCaption(f).length + 2, (f.items.length + missingItems(f)) * (itemWidth(f) + 4)),
-    words: (f) => [itemsCaption(f), f.items.map(itemWords).join(", ")].filter(Boolean).join(": "),
+    words: (f) => [itemsCaption(f), f.items.map(describeItem).join(", ")].filter(Boolean).join(": "),
   },
   lease: {
     shapes: leaseShapes,
@@ -389,7 +389,7 @@ export const FIGURES = {
   arrow: { words: ({ to }) => `sends to ${to}` },
 };
 
-export const figureWords = (figures) => figures.map((figure) => FIGURES[figure.kind].words(figure));
+export const describeFigure = (figures) => figures.map((figure) => FIGURES[figure.kind].words(figure));
 
 // Group a node's drawable figures by kind and name. Values with the same name are siblings.
 export function groupFigures(figures) {

@@ -2,10 +2,10 @@
 // A message's shape shows its type. A duplicate has a shadow, a reordered message has a ring,
 // a held message has bars on both sides, and a lost message is hollow and ends in a cross.
 
-import { addCross, addShape, drawPath, fitCanvas, html, msText, onGround, writeText } from "../dom.js";
-import { LOSSES } from "../run/words.js";
+import { addCross, addShape, drawPath, fitCanvas, forBackground, html, msText, writeText } from "../dom.js";
+import { LOSSES } from "../run/descriptions.js";
 import { diskPlace } from "./nodes.js";
-import { addStretch, pointOn } from "./ways.js";
+import { addRoutePart, pointOn } from "./routes.js";
 
 const CROSS_MS = 900;
 const GLOW_MS = 260;
@@ -14,12 +14,12 @@ const FLASH_MS = 320; // how long a disk lights up after a write
 const MESSAGE_SIZE = 5.5;
 const QUIET_SIZE = 3.25;
 const TAIL = 0.22;
-const MANY = 600; // from this many messages on, tails are omitted and shapes are copied from a bitmap
-const STAMP = 18; // px, including the shape's outline
-const DOOR = 8; // how many messages are drawn waiting at a paused node; the rest are only counted
+const BITMAP_THRESHOLD = 600; // from this many messages on, tails are omitted and shapes are copied from a bitmap
+const STAMP_SIZE = 18; // px, including the shape's outline
+const WAITING_SHOWN = 8; // how many messages are drawn waiting at a paused node; the rest are only counted
 export const isHeld = (m) => m.held !== null && m.held !== undefined;
 
-export class Flights {
+export class MessageLayer {
   constructor(stage) {
     this.stage = stage;
     this.canvas = html("canvas", { class: "cl-canvas", "aria-hidden": "true" });
@@ -28,30 +28,30 @@ export class Flights {
     this.drawn = []; // {m, part, x, y} for each message in this frame
     this.saves = new Map(); // name -> [cluster time of its last write, when it was first drawn]
     this.time = 0; // real ms of animation so far
-    this.diskPath = new Path2D(LOOKS.signs.disk);
+    this.diskPath = new Path2D(PALETTE.signs.disk);
     this.stamps = new Map(); // look and theme -> bitmap of the shape
   }
 
   // Draw one frame. `now` is the cluster time shown, and `dt` is the real time since the last frame, in ms.
-  draw(model, now, dt, theme, still) {
+  draw(model, now, dt, theme, reducedMotion) {
     this.time += dt;
     const c = fitCanvas(this.canvas, this.stage.width, this.stage.height);
     c.clearRect(0, 0, this.stage.width, this.stage.height);
-    if (!still && dt) this.drawSaves(c, model, theme);
-    if (!still) this.drawGlows(c, theme);
+    if (!reducedMotion && dt) this.drawSaves(c, model, theme);
+    if (!reducedMotion) this.drawGlows(c, theme);
     this.drawTimers(c, model, now, theme, () => new Path2D());
-    this.drawMessages(c, model, now, theme, still, () => new Path2D(), this.isCrowded(model));
+    this.drawMessages(c, model, now, theme, reducedMotion, () => new Path2D(), this.isCrowded(model));
     this.drawCrosses(c, theme);
   }
 
   isCrowded(model) {
-    return model.flying.size + model.falling.length >= MANY;
+    return model.flying.size + model.falling.length >= BITMAP_THRESHOLD;
   }
 
   // Draw only timers and messages, without fading effects, on any canvas. `path` creates its paths.
-  drawOn(c, model, now, theme, still, path) {
+  drawOn(c, model, now, theme, reducedMotion, path) {
     this.drawTimers(c, model, now, theme, path);
-    this.drawMessages(c, model, now, theme, still, path, false);
+    this.drawMessages(c, model, now, theme, reducedMotion, path, false);
   }
 
   // The fraction of its route that a message has covered. Walls and holds stop it.
@@ -63,7 +63,7 @@ export class Flights {
     return m.end === null ? Math.min(part, this.stage.limitOf(m, model, part)) : part;
   }
 
-  drawMessages(c, model, now, theme, still, path, stamping) {
+  drawMessages(c, model, now, theme, reducedMotion, path, stamping) {
     const byLook = new Map();
     const waiting = new Map();
     const rings = path();
@@ -75,27 +75,27 @@ export class Flights {
       if (model.nodes.get(m.dst)?.paused && now > m.t0 + m.duration) {
         const count = (waiting.get(m.dst) ?? 0) + 1;
         waiting.set(m.dst, count);
-        if (count > DOOR) return;
+        if (count > WAITING_SHOWN) return;
       }
-      const way = this.stage.wayOf(m.src, m.dst);
-      if (!way) return;
+      const route = this.stage.routeOf(m.src, m.dst);
+      if (!route) return;
       const part = this.partOf(m, model, now);
-      const [x, y] = pointOn(way, still ? 0.5 : part);
+      const [x, y] = pointOn(route, reducedMotion ? 0.5 : part);
       this.drawn.push({ m, part, x, y });
-      const { look } = m;
+      const { look: style } = m;
       const quiet = m.again && m.end === null && !isHeld(m); // repeated messages, such as heartbeats, are small and pale
-      const key = look.id * 2 + quiet;
+      const key = style.id * 2 + quiet;
       let group = byLook.get(key);
       if (!group) {
-        group = { look, quiet, shapes: path(), hollow: path(), shadows: path(), tails: path(), stamped: [] };
+        group = { look: style, quiet, shapes: path(), hollow: path(), shadows: path(), tails: path(), stamped: [] };
         byLook.set(key, group);
       }
-      if (m.copy) addShape(group.shadows, look, x + 4, y - 4, MESSAGE_SIZE);
-      if (m.end && m.end !== "deliver") addShape(group.hollow, look, x, y, MESSAGE_SIZE);
+      if (m.copy) addShape(group.shadows, style, x + 4, y - 4, MESSAGE_SIZE);
+      if (m.end && m.end !== "deliver") addShape(group.hollow, style, x, y, MESSAGE_SIZE);
       else if (stamping) group.stamped.push(x, y);
-      else addShape(group.shapes, look, x, y, quiet ? QUIET_SIZE : MESSAGE_SIZE);
-      if (still) addStretch(group.tails, way, 0.5, 1);
-      else if (part > 0 && few && !quiet) addStretch(group.tails, way, Math.max(0, part - TAIL), part);
+      else addShape(group.shapes, style, x, y, quiet ? QUIET_SIZE : MESSAGE_SIZE);
+      if (reducedMotion) addRoutePart(group.tails, route, 0.5, 1);
+      else if (part > 0 && few && !quiet) addRoutePart(group.tails, route, Math.max(0, part - TAIL), part);
       if (m.late) {
         rings.moveTo(x + 10, y);
         rings.arc(x, y, 10, 0, 7);
@@ -108,7 +108,7 @@ export class Flights {
     for (const m of model.flying.values()) each(m);
     for (const m of model.falling) each(m);
     for (const group of [...byLook.values()].sort((a, b) => b.quiet - a.quiet)) {
-      this.paint(c, onGround(group.look.colour, theme), group, theme);
+      this.paint(c, forBackground(group.look.colour, theme), group, theme);
       if (group.stamped.length) this.stampAll(c, group.look, group.stamped, theme);
     }
     drawPath(c, rings, { line: theme.ink, width: 1.5, dash: [3, 3] });
@@ -117,38 +117,38 @@ export class Flights {
   }
 
   // Draw all messages of one type with a few canvas calls.
-  paint(c, colour, { shapes, hollow, shadows, tails, quiet }, theme) {
-    drawPath(c, tails, { line: colour, width: 2, alpha: 0.4 });
-    drawPath(c, shadows, { fill: theme.ground, line: colour, width: 1.5 });
+  paint(c, color, { shapes, hollow, shadows, tails, quiet }, theme) {
+    drawPath(c, tails, { line: color, width: 2, alpha: 0.4 });
+    drawPath(c, shadows, { fill: theme.ground, line: color, width: 1.5 });
     drawPath(c, shapes, { line: theme.ground, width: 2.5 });
-    drawPath(c, shapes, { fill: colour, alpha: quiet ? 0.55 : 1 });
-    drawPath(c, hollow, { fill: theme.ground, line: colour, width: 1.75 });
+    drawPath(c, shapes, { fill: color, alpha: quiet ? 0.55 : 1 });
+    drawPath(c, hollow, { fill: theme.ground, line: color, width: 1.75 });
   }
 
   // Copy a bitmap for each message, because filling a thousand paths would take most of a frame.
-  stampAll(c, look, places, theme) {
-    const { ratio, picture } = this.stampOf(look, theme);
+  stampAll(c, style, places, theme) {
+    const { ratio, picture } = this.stampOf(style, theme);
     for (let i = 0; i < places.length; i += 2) {
       // Round to device pixels, which is faster to draw.
-      const x = Math.round((places[i] - STAMP / 2) * ratio) / ratio;
-      const y = Math.round((places[i + 1] - STAMP / 2) * ratio) / ratio;
-      c.drawImage(picture, x, y, STAMP, STAMP);
+      const x = Math.round((places[i] - STAMP_SIZE / 2) * ratio) / ratio;
+      const y = Math.round((places[i + 1] - STAMP_SIZE / 2) * ratio) / ratio;
+      c.drawImage(picture, x, y, STAMP_SIZE, STAMP_SIZE);
     }
   }
 
-  stampOf(look, theme) {
+  stampOf(style, theme) {
     const ratio = Math.min(window.devicePixelRatio || 1, 2);
-    const colour = onGround(look.colour, theme);
-    const key = [look.shape, colour, theme.key, ratio].join(" ");
+    const color = forBackground(style.colour, theme);
+    const key = [style.shape, color, theme.key, ratio].join(" ");
     let stamp = this.stamps.get(key);
     if (!stamp) {
-      const canvas = new OffscreenCanvas(Math.round(STAMP * ratio), Math.round(STAMP * ratio));
+      const canvas = new OffscreenCanvas(Math.round(STAMP_SIZE * ratio), Math.round(STAMP_SIZE * ratio));
       const c = canvas.getContext("2d");
       c.setTransform(ratio, 0, 0, ratio, 0, 0);
       const shapes = new Path2D();
       const none = new Path2D();
-      addShape(shapes, look, STAMP / 2, STAMP / 2, MESSAGE_SIZE);
-      this.paint(c, colour, { shapes, hollow: none, shadows: none, tails: none }, theme);
+      addShape(shapes, style, STAMP_SIZE / 2, STAMP_SIZE / 2, MESSAGE_SIZE);
+      this.paint(c, color, { shapes, hollow: none, shadows: none, tails: none }, theme);
       this.stamps.set(key, (stamp = { ratio, picture: canvas.transferToImageBitmap() }));
     }
     return stamp;
@@ -193,7 +193,7 @@ export class Flights {
   }
 
   // Clear the fading effects after a jump to another moment.
-  calm() {
+  clearEffects() {
     this.crosses = [];
     this.glows = [];
   }
@@ -204,15 +204,15 @@ export class Flights {
     this.glows = this.glows.filter((glow) => this.time - glow.born < GLOW_MS);
     const paths = new Map(); // grouped by type and age, to save canvas calls
     for (const { m, born } of this.glows) {
-      const way = this.stage.wayOf(m.src, m.dst);
-      if (!way) continue;
+      const route = this.stage.routeOf(m.src, m.dst);
+      if (!route) continue;
       const age = Math.floor((4 * (this.time - born)) / GLOW_MS);
       const key = m.look.id * 4 + age;
       if (!paths.has(key)) paths.set(key, { path: new Path2D(), age, look: m.look });
-      addStretch(paths.get(key).path, way, 0, 1);
+      addRoutePart(paths.get(key).path, route, 0, 1);
     }
-    for (const { path, age, look } of paths.values())
-      drawPath(c, path, { line: onGround(look.colour, theme), width: 2, alpha: 0.45 * (1 - age / 4) });
+    for (const { path, age, look: style } of paths.values())
+      drawPath(c, path, { line: forBackground(style.colour, theme), width: 2, alpha: 0.45 * (1 - age / 4) });
   }
 
   // Draw each node's longest pending timer as a shrinking arc, clockwise from the top.
@@ -257,9 +257,9 @@ export class Flights {
 
   // Add a cross where a message was lost.
   lost(model, m) {
-    const way = this.stage.wayOf(m.src, m.dst);
-    if (way) {
-      const [x, y] = pointOn(way, m.stop);
+    const route = this.stage.routeOf(m.src, m.dst);
+    if (route) {
+      const [x, y] = pointOn(route, m.stop);
       this.crosses.push({ x, y, born: this.time });
     }
     if (this.crosses.length > 300) this.crosses.shift();
@@ -275,14 +275,14 @@ export class Flights {
       addCross(paths.get(age), x, y, 5.5);
     }
     for (const [age, path] of paths) {
-      const look = { alpha: Math.min(1, 2 * (1 - age / 6)), cap: "round" };
-      drawPath(c, path, { ...look, line: theme.ground, width: 5.5 });
-      drawPath(c, path, { ...look, line: theme.bad, width: 2.75 });
+      const style = { alpha: Math.min(1, 2 * (1 - age / 6)), cap: "round" };
+      drawPath(c, path, { ...style, line: theme.ground, width: 5.5 });
+      drawPath(c, path, { ...style, line: theme.bad, width: 2.75 });
     }
   }
 }
 
-export function messageWords(m) {
+export function describeMessage(m) {
   const marks = [m.copy ? "duplicate" : "", m.late ? "reordered" : "", isHeld(m) ? "held" : ""].filter(Boolean);
   const end = m.end === "deliver" ? `\ntook ${msText(m.t1 - m.t0)}` : m.end ? `\n${LOSSES[m.end] ?? m.end}` : "";
   return `${m.src} → ${m.dst}${marks.length ? `  (${marks.join(", ")})` : ""}\n${m.text}${end}`;

@@ -1,7 +1,7 @@
 // Positions of nodes and walls. Layouts other than the ring come from arrangements.py, as fractions from 0 to 1.
 
 import { svg } from "../dom.js";
-import { pointOn, wayPath } from "./ways.js";
+import { pointOn, routePath } from "./routes.js";
 
 const GAP = 0.8;
 const LABEL_ROOM = 190;
@@ -13,10 +13,10 @@ const WALL_POINTS = 24;
 // and the clients go at the top.
 export const NARROW = 600;
 const NARROW_MARGINS = [30, 92, 30, 72];
-const BESIDE = 120; // px for the labels of a column whose nodes are too close together for labels below them
+const SIDE_LABEL_WIDTH = 120; // px for the labels of a column whose nodes are too close together for labels below them
 const CLIENT_X = 64;
-const WORDS_HIGH = 66; // px for a two-line label and a crown
-const ABOVE = 26; // px from the top to the clients at the end of a wall
+const LABEL_HEIGHT = 66; // px for a two-line label and a crown
+const CLIENT_TOP = 26; // px from the top to the clients at the end of a wall
 const WALL_TOP = 62; // px from the top to the end of a wall, which leaves room for clients that reach both sides
 const FREE_MAX = 4; // the maximum number of clients at the end of a wall
 
@@ -136,9 +136,9 @@ function wallsOf(ring, ends, sides) {
   if (sides.length > 2) return ends.map((end) => straightWall(end, [ring.cx, ring.cy]));
   const [a, b] = sides.map((points) => [0, 1].map((k) => points.reduce((sum, p) => sum + p[k], 0) / points.length));
   const [cx, cy] = [0, 1].map((k) => a[k] + b[k] - (ends[0][k] + ends[1][k]) / 2);
-  const way = { x1: ends[0][0], y1: ends[0][1], x2: ends[1][0], y2: ends[1][1], cx, cy };
+  const route = { x1: ends[0][0], y1: ends[0][1], x2: ends[1][0], y2: ends[1][1], cx, cy };
   return [
-    { d: wayPath(way), points: Array.from({ length: WALL_POINTS + 1 }, (_, i) => pointOn(way, i / WALL_POINTS)) },
+    { d: routePath(route), points: Array.from({ length: WALL_POINTS + 1 }, (_, i) => pointOn(route, i / WALL_POINTS)) },
   ];
 }
 
@@ -147,16 +147,16 @@ export const straightWall = (a, b) => ({ d: `M${a} L${b}`, points: [a, b] });
 function arranged(arrangement, servers, groups, width, height) {
   const [left, top, right, bottom] = width < NARROW ? NARROW_MARGINS : MARGINS;
   const column = Object.values(arrangement.words).filter((side) => side === "right").length > 2;
-  const wide = width - left - right - (width < NARROW && column ? BESIDE : 0);
+  const boxWidth = width - left - right - (width < NARROW && column ? SIDE_LABEL_WIDTH : 0);
   const high = height - top - bottom;
-  const placeOf = ([x, y]) => [left + wide * x, top + high * y];
+  const placeOf = ([x, y]) => [left + boxWidth * x, top + high * y];
   const places = new Map(servers.map((name) => [name, placeOf(arrangement.places[name])]));
   // Leave room in each box for the labels of its nodes.
   const boxes = arrangement.boxes.map(([name, x, y, w, h]) => ({
     name,
-    x: left + wide * x,
+    x: left + boxWidth * x,
     y: top + high * y - 24,
-    width: wide * w,
+    width: boxWidth * w,
     height: high * h + 48,
   }));
   const points = [...places.values()];
@@ -181,13 +181,13 @@ function arranged(arrangement, servers, groups, width, height) {
 }
 
 // The largest radius at which a label below a node doesn't touch the crown of the node beneath it.
-function roomAbove(places, words) {
+function roomAbove(places, text) {
   let least = Infinity;
   for (const [name, [x, y]] of places) {
-    if (words[name]) continue;
+    if (text[name]) continue;
     for (const [ox, oy] of places.values()) if (oy > y && Math.abs(ox - x) < 70) least = Math.min(least, oy - y);
   }
-  return Math.max(14, (least - WORDS_HIGH) / 2);
+  return Math.max(14, (least - LABEL_HEIGHT) / 2);
 }
 
 // If no region is split by the partition, put the walls in the gaps between the regions.
@@ -262,7 +262,7 @@ function clientPlaces(clients, groups, layout, arrangement, width, height) {
   const [top] = ends.sort((a, b) => a[1] - b[1]);
   columns.wall.forEach((name, i) => {
     const x = top[0] + 64 * (i - (columns.wall.length - 1) / 2);
-    places.set(name, [Math.max(40, Math.min(width - 40, x)), ABOVE]);
+    places.set(name, [Math.max(40, Math.min(width - 40, x)), CLIENT_TOP]);
   });
   const narrow = width < NARROW;
   const more = columns.left.length > 5 && !columns.right.length && arrangement?.name !== "tiers";

@@ -1,15 +1,15 @@
 // The static background of the topology: regions, links, faulty links with their labels, and partition walls.
 
 import { svg } from "../dom.js";
-import { STOPS } from "../run/model.js";
+import { LOSS_POSITIONS } from "../run/model.js";
 import { fit } from "./node_text.js";
-import { CROWD } from "./sizes.js";
-import { besideWay, distanceTo, pointOn, turnAt, wayPath } from "./ways.js";
+import { distanceTo, labelPositionFor, pointOn, routePath, turnAt } from "./routes.js";
+import { LABELED_NODES_MAX } from "./sizes.js";
 
-const CROWD_LINKS = 24; // the maximum number of servers for which links are drawn in a fixed layout
+const LINKED_NODES_MAX = 24; // the maximum number of servers for which links are drawn in a fixed layout
 const LINK_REACH = 9; // px within which the pointer hits a link
-const LETTER = 6.2;
-const LINE = 13; // px per line of a link's label
+const CHAR_WIDTH = 6.2;
+const LINE_HEIGHT = 13; // px per line of a link's label
 
 export class Links {
   constructor(stage) {
@@ -36,12 +36,13 @@ export class Links {
   // so their links are omitted.
   pairs(model) {
     const { layout, targets } = this.stage;
-    if (model.servers.length > (layout.fixed ? CROWD_LINKS : CROWD)) return [];
+    if (model.servers.length > (layout.fixed ? LINKED_NODES_MAX : LABELED_NODES_MAX)) return [];
     const names = [...targets.keys()].filter((name) => !model.nodes.get(name).isolated);
     const found = [];
     names.forEach((a, i) => {
       for (const b of names.slice(i + 1)) {
-        if (!this.stage.isParted(a, b) && !this.isPlain(model, a, b) && this.stage.isLinked(a, b)) found.push([a, b]);
+        if (!this.stage.isPartitioned(a, b) && !this.isPlain(model, a, b) && this.stage.isLinked(a, b))
+          found.push([a, b]);
       }
     });
     return found;
@@ -55,23 +56,25 @@ export class Links {
 
   draw(model) {
     const { places, layout } = this.stage;
-    const arrows = [...this.stage.holdings.arrows.values()].filter(([a, b]) => a !== b && !this.stage.isParted(a, b));
-    const lines = (this.stage.holdings.arrows.size ? [] : this.pairs(model)).map(([a, b]) => {
-      const ways = layout.bulge ? [this.stage.wayOf(a, b), this.stage.wayOf(b, a)] : null;
+    const arrows = [...this.stage.figureHistory.arrows.values()].filter(
+      ([a, b]) => a !== b && !this.stage.isPartitioned(a, b),
+    );
+    const lines = (this.stage.figureHistory.arrows.size ? [] : this.pairs(model)).map(([a, b]) => {
+      const routes = layout.bulge ? [this.stage.routeOf(a, b), this.stage.routeOf(b, a)] : null;
       return svg("path", {
         class: "cl-mesh",
-        d: ways ? ways.map(wayPath).join(" ") : `M${places.get(a)} L${places.get(b)}`,
+        d: routes ? routes.map(routePath).join(" ") : `M${places.get(a)} L${places.get(b)}`,
       });
     });
-    for (const way of arrows.map((ends) => this.stage.wayOf(...ends)).filter(Boolean)) {
-      const head = `translate(${pointOn(way, 1)}) rotate(${turnAt(way, 1)})`;
-      lines.push(svg("path", { class: "cl-arrow", d: wayPath(way) }));
+    for (const route of arrows.map((ends) => this.stage.routeOf(...ends)).filter(Boolean)) {
+      const head = `translate(${pointOn(route, 1)}) rotate(${turnAt(route, 1)})`;
+      lines.push(svg("path", { class: "cl-arrow", d: routePath(route) }));
       lines.push(svg("path", { class: "cl-arrow", d: "M-9 -6 L0 0 L-9 6", transform: head }));
     }
     const taken = model.links.size ? this.taken() : [];
     for (const link of model.links.values()) {
-      const way = this.stage.wayOf(link.src, link.dst);
-      if (way) lines.push(this.drawFault(link, way, taken));
+      const route = this.stage.routeOf(link.src, link.dst);
+      if (route) lines.push(this.drawFault(link, route, taken));
     }
     this.lines.replaceChildren(...lines);
   }
@@ -93,20 +96,20 @@ export class Links {
   }
 
   // Draw a faulty link as an arrow, with a bar if it is blocked, and a label that lists its faults.
-  drawFault(link, way, taken) {
+  drawFault(link, route, taken) {
     const kind = link.block ? "cl-blocked" : link.loss ? "cl-lossy" : link.delay_ms ? "cl-slow" : "cl-odd";
-    const [x, y] = pointOn(way, STOPS.blocked);
-    const turn = turnAt(way, STOPS.blocked);
+    const [x, y] = pointOn(route, LOSS_POSITIONS.blocked);
+    const turn = turnAt(route, LOSS_POSITIONS.blocked);
     const sign = link.block ? "M0 -9 L0 9 M-12 -5 L-6 0 L-12 5" : "M-4 -5 L4 0 L-4 5";
     const lines = link.words.split(", ");
-    const size = [LETTER * Math.max(...lines.map((line) => line.length)), LINE * lines.length];
-    const box = besideWay(way, size, [this.stage.width, this.stage.height], taken);
+    const size = [CHAR_WIDTH * Math.max(...lines.map((line) => line.length)), LINE_HEIGHT * lines.length];
+    const box = labelPositionFor(route, size, [this.stage.width, this.stage.height], taken);
     taken.push(box);
-    const place = (i) => ({ x: (box.left + box.right) / 2, y: box.top + i * LINE + 10 });
+    const place = (i) => ({ x: (box.left + box.right) / 2, y: box.top + i * LINE_HEIGHT + 10 });
     return svg(
       "g",
       { class: `cl-link ${kind}`, "data-src": link.src, "data-dst": link.dst },
-      svg("path", { class: "cl-linkline", d: wayPath(way) }),
+      svg("path", { class: "cl-linkline", d: routePath(route) }),
       svg("path", { class: "cl-linksign", transform: `translate(${x} ${y}) rotate(${turn})`, d: sign }),
       ...lines.map((text, i) => svg("text", { class: "cl-linkwords", ...place(i), text })),
     );
@@ -124,8 +127,8 @@ export class Links {
         [b, a],
       ]),
     ]) {
-      const way = this.stage.wayOf(src, dst);
-      const distance = way ? distanceTo(way, x, y) : Infinity;
+      const route = this.stage.routeOf(src, dst);
+      const distance = route ? distanceTo(route, x, y) : Infinity;
       if (distance < nearest) [nearest, found] = [distance, [src, dst]];
     }
     return found;

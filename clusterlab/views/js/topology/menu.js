@@ -1,7 +1,7 @@
 // A context menu. The arrow keys move through it, Enter or Space activates an item, and Escape or a click outside
 // closes it.
 
-import { html, pushButton, put, takeOver } from "../dom.js";
+import { consumeEvent, html, pushButton, put } from "../dom.js";
 
 export class Menu {
   constructor(within) {
@@ -23,12 +23,12 @@ export class Menu {
     put(this.element, "aria-label", title);
     this.element.replaceChildren(
       html("div", { class: "cl-menutitle", role: "presentation", text: title }),
-      ...items.map(([words, act, hint]) =>
+      ...items.map(([text, act, hint]) =>
         pushButton({
           class: "cl-menuitem",
           role: "menuitem",
           tabindex: "-1",
-          text: words,
+          text: text,
           title: hint,
           onclick: (event) => {
             event.stopPropagation();
@@ -60,7 +60,7 @@ export class Menu {
 
   key(event) {
     if (event.key === "Enter" && event.shiftKey) {
-      takeOver(event); // Shift+Enter is for running a cell, not for this menu
+      consumeEvent(event); // Shift+Enter is for running a cell, not for this menu
       return;
     }
     const { items } = this;

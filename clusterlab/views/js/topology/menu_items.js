@@ -21,22 +21,22 @@ export const NODE_ACTIONS = [
 
 // Return the first action that applies to a node. If none does, return the first anyway, and the kernel will explain
 // why it has no effect.
-export const fitting = (actions, node) => actions.find((action) => action.can(node)) ?? actions[0];
+export const applicableAction = (actions, node) => actions.find((action) => action.can(node)) ?? actions[0];
 
-export function nodeItems(node, hands) {
+export function nodeItems(node, pointerInput) {
   const { name } = node;
-  const act = (words, command, hint) => [words, () => hands.view.command({ ...command, node: name }), hint];
+  const act = (text, command, hint) => [text, () => pointerInput.view.command({ ...command, node: name }), hint];
   const items = NODE_ACTIONS.filter((action) => action.can(node)).map((action) => [
     action.words,
-    () => hands.view.act(action, name),
+    () => pointerInput.view.act(action, name),
     action.hint,
   ]);
   const lies = node.disk !== "lies";
   if (!node.dead) {
-    items.push(["Link to …", () => hands.beginLink(name)]);
+    items.push(["Link to …", () => pointerInput.beginLink(name)]);
     items.push(act(lies ? "Make its disk ignore fsync" : "Make its disk honor fsync", { do: "disk_lies", lies }));
   }
-  const skew = (words, offset_ms, rate) => act(words, { do: "skew", offset_ms, rate });
+  const skew = (text, offset_ms, rate) => act(text, { do: "skew", offset_ms, rate });
   items.push(
     skew(`Clock ${SKEW_MS} ms ahead`, SKEW_MS, 1),
     skew(`Clock ${SKEW_MS} ms behind`, -SKEW_MS, 1),
@@ -47,10 +47,10 @@ export function nodeItems(node, hands) {
   return items;
 }
 
-export function linkItems(src, dst, model, hands) {
-  const act = (words, conditions, from = src, to = dst) => [
-    words,
-    () => hands.view.command({ do: "link", src: from, dst: to, ...conditions }),
+export function linkItems(src, dst, model, pointerInput) {
+  const act = (text, conditions, from = src, to = dst) => [
+    text,
+    () => pointerInput.view.command({ do: "link", src: from, dst: to, ...conditions }),
   ];
   const slow = Math.max(1, Math.round(model.typicalMs * SLOW));
   const items = [
@@ -65,8 +65,8 @@ export function linkItems(src, dst, model, hands) {
   return bad ? [...items, act("Heal this link", { both: true })] : items;
 }
 
-export function messageItems(m, hands) {
-  const act = (words, what) => [words, () => hands.view.command({ do: what, message: m.seq })];
+export function messageItems(m, pointerInput) {
+  const act = (text, what) => [text, () => pointerInput.view.command({ do: what, message: m.seq })];
   return [
     isHeld(m) ? act("Release", "release") : act("Hold", "hold"),
     act("Drop", "drop"),

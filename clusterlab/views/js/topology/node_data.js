@@ -3,9 +3,9 @@
 import { svg } from "../dom.js";
 import {
   cellKey,
+  describeFigure,
   FIGURE_HEIGHT,
   FIGURES,
-  figureWords,
   groupFigures,
   heightOfShapes,
   lastIndexOf,
@@ -14,9 +14,9 @@ import {
 } from "./figures.js";
 import { NARROW } from "./layout.js";
 import { fit } from "./node_text.js";
+import { lengthIn, shared } from "./routes.js";
 import { Shapes } from "./shapes.js";
 import { CLIENT_RADIUS } from "./sizes.js";
-import { lengthIn, shared } from "./ways.js";
 
 const REPAINT_MS = 45;
 const GRID_REPAINT_MS = 250; // repainting fifty rows takes more than one frame
@@ -34,8 +34,8 @@ export class NodeData {
     this.reset(null);
   }
 
-  reset(holdings) {
-    this.holdings = holdings;
+  reset(figureHistory) {
+    this.figureHistory = figureHistory;
     this.figures = new Map(); // name -> the figures that are shown
     this.columns = new Map(); // key -> {kind, width}; columns only grow, so that rows don't jitter
     this.cardSizes = new Map(); // name -> [width, height]; cards only grow, too
@@ -44,8 +44,8 @@ export class NodeData {
     this.paintedAt = -Infinity;
   }
 
-  wordsOf(name) {
-    return figureWords(this.figures.get(name) ?? []);
+  descriptionOf(name) {
+    return describeFigure(this.figures.get(name) ?? []);
   }
 
   has(name, kind) {
@@ -68,20 +68,20 @@ export class NodeData {
   }
 
   // Show the figures after event `seq`. Returns whether they changed.
-  update(model, seq, now, still) {
+  update(model, seq, now, reducedMotion) {
     const { layout } = this.stage;
     const fresh = layout !== this.layout;
     const gridPause = this.stage.flights.isCrowded(model) ? CROWDED_REPAINT_MS : GRID_REPAINT_MS;
     const pause = layout.grid && this.stage.view.clock.moving ? gridPause : REPAINT_MS;
-    if (!fresh && !still && performance.now() - this.paintedAt < pause) return false;
-    if (!this.holdings.changes.size && !this.shapes.drawn.size) return false;
-    const figures = new Map([...model.nodes.keys()].map((name) => [name, this.holdings.at(name, seq)]));
+    if (!fresh && !reducedMotion && performance.now() - this.paintedAt < pause) return false;
+    if (!this.figureHistory.changes.size && !this.shapes.drawn.size) return false;
+    const figures = new Map([...model.nodes.keys()].map((name) => [name, this.figureHistory.at(name, seq)]));
     const context = [...model.nodes.values()].map((node) => Number(node.dead)).join("") + this.stage.corner.width;
     const changed =
       fresh || context !== this.context || [...figures].some(([name, own]) => own !== this.figures.get(name));
     const ticking = now !== this.now && [...figures.keys()].some((name) => this.has(name, "lease"));
     if (!changed && !ticking) return false;
-    const animate = !still && !layout.grid && this.layout !== null && this.width === this.stage.width;
+    const animate = !reducedMotion && !layout.grid && this.layout !== null && this.width === this.stage.width;
     Object.assign(this, { figures, layout, context, now, width: this.stage.width, paintedAt: performance.now() });
     const groups = new Map([...figures].map(([name, own]) => [name, groupFigures(own)]));
     const common = compareNodes(model, groups);
@@ -282,12 +282,12 @@ function cardContent(groups, widest, context) {
   let [dx, dy, width, height] = [0, 0, 0, 0];
   for (const [key, group] of [...groups].slice(0, 4)) {
     const figure = FIGURES[group[0].kind];
-    const wide = figure.grows ? widest : Math.min(widest, figure.width(group));
-    if (dx && dx + wide > widest) [dx, dy] = [0, height + 5];
-    const shapes = figure.shapes(group, wide, context);
+    const boxWidth = figure.grows ? widest : Math.min(widest, figure.width(group));
+    if (dx && dx + boxWidth > widest) [dx, dy] = [0, height + 5];
+    const shapes = figure.shapes(group, boxWidth, context);
     parts.push({ key, shapes, dx, dy });
-    [width, height] = [Math.max(width, dx + wide), Math.max(height, dy + heightOfShapes(shapes))];
-    dx += wide + 8;
+    [width, height] = [Math.max(width, dx + boxWidth), Math.max(height, dy + heightOfShapes(shapes))];
+    dx += boxWidth + 8;
   }
   return { parts, width, height };
 }
@@ -299,7 +299,7 @@ function placeCards(sizes, stage, model) {
   const around = ([x, y], reach) => ({ left: x - reach, right: x + reach, top: y - reach - 6, bottom: y + reach });
   const taken = [...(layout.reserved ?? []), ...[...targets].map(([name, at]) => around(at, reachOf(name)))];
   const walls = layout.walls.flatMap(({ points }) => points.slice(1).map((end, i) => [points[i], end]));
-  const roads = stage.roads(model);
+  const busyRoutes = stage.busyRoutes(model);
   const cards = new Map();
   for (const [name, size] of sizes) {
     if (!targets.has(name)) continue;
@@ -323,7 +323,7 @@ function placeCards(sizes, stage, model) {
         const box = { name: "", left, top, right: left + w, bottom: top + h, scale, above: top + h < y };
         const crossing = (pieces) => pieces.reduce((sum, piece) => sum + lengthIn(box, piece), 0);
         const covered = taken.reduce((sum, other) => sum + shared(box, other), 0);
-        const cost = 4 * covered + 40 * crossing(walls) + 2 * crossing(roads) + 10 * i + 5000 * (1 - scale);
+        const cost = 4 * covered + 40 * crossing(walls) + 2 * crossing(busyRoutes) + 10 * i + 5000 * (1 - scale);
         if (cost < least) [least] = [cost, cards.set(name, box)];
       });
     }

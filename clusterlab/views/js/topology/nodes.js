@@ -1,18 +1,18 @@
 // The nodes as clickable, focusable SVG elements, each with a label that shows its role.
 
-import { bodyPath, leads, put, putAll, putText, roleLook, svg } from "../dom.js";
+import { bodyPath, leads, put, putAll, putText, roleStyle, svg } from "../dom.js";
+import { describeSkew } from "../run/descriptions.js";
 import { healthOf } from "../run/model.js";
-import { clockWords } from "../run/words.js";
-import { wordsBeside } from "./labels.js";
-import { fit, markWordsOf, nodeWords } from "./node_text.js";
-import { CLIENT_LETTERS, CLIENT_RADIUS, SMALL } from "./sizes.js";
+import { nodeLabels } from "./labels.js";
+import { describeMarks, fit, nodeHeadline } from "./node_text.js";
+import { CLIENT_CHARS, CLIENT_RADIUS, MIN_NAMED_RADIUS } from "./sizes.js";
 
 const BOX = "M-12,-14 H12 Q18,-14 18,-8 V8 Q18,14 12,14 H-12 Q-18,14 -18,8 V-8 Q-18,-14 -12,-14 Z";
 // Positions of the disk and clock icons, relative to the node's center.
 export const diskPlace = (radius) => [radius * 0.72 + 7, radius * 0.72 + 7];
 const clockPlace = (radius) => [-radius * 0.72 - 7, radius * 0.72 + 7];
-// The queue length is shown on a badge that grows with the queue, as in picture.py.
-const queueRadius = (waiting, radius) => Math.min(radius < SMALL ? 10 : 22, 6 + Math.sqrt(waiting));
+// The queue length is shown on a badge that grows with the queue, as in cluster_svg.py.
+const queueRadius = (waiting, radius) => Math.min(radius < MIN_NAMED_RADIUS ? 10 : 22, 6 + Math.sqrt(waiting));
 // A shortened name keeps only three letters, because the ellipsis is wide. The label has the full name.
 const serverName = (name) => (name.length <= 6 ? name : fit(name, 4));
 
@@ -34,13 +34,13 @@ export class Nodes {
       focus: svg("circle", { class: "cl-focus" }),
       body: svg("path", { class: "cl-body" }),
       cage: svg("circle", { class: "cl-cage" }),
-      crown: svg("path", { class: "cl-crown", d: LOOKS.signs.crown }),
-      disk: svg("path", { class: "cl-disk", d: LOOKS.signs.disk }),
-      clock: svg("path", { class: "cl-clock", d: LOOKS.signs.clock }),
+      crown: svg("path", { class: "cl-crown", d: PALETTE.signs.crown }),
+      disk: svg("path", { class: "cl-disk", d: PALETTE.signs.disk }),
+      clock: svg("path", { class: "cl-clock", d: PALETTE.signs.clock }),
       skew: svg("text", { class: "cl-skew", "text-anchor": "end" }),
-      trouble: svg("text", { class: "cl-skew" }),
+      diskFaultLabel: svg("text", { class: "cl-skew" }),
       sign: svg("path", { class: "cl-sign" }),
-      name: svg("text", { class: "cl-name", text: node.client ? fit(name, CLIENT_LETTERS) : serverName(name) }),
+      name: svg("text", { class: "cl-name", text: node.client ? fit(name, CLIENT_CHARS) : serverName(name) }),
       queue: svg("g", { class: "cl-queue" }, disc, number),
     };
     const [head, label] = ["cl-head", "cl-label"].map((kind) => svg("text", { class: kind }));
@@ -68,7 +68,7 @@ export class Nodes {
   }
 
   // Update all elements from the stage's model and layout.
-  update(stage, roads) {
+  update(stage, busyRoutes) {
     const { model, layout, data } = stage;
     for (const node of model.nodes.values()) {
       const parts = this.parts.get(node.name) ?? this.make(node);
@@ -82,40 +82,44 @@ export class Nodes {
       this.parts.delete(name);
     }
     const sides = new Map([...this.parts].map(([name, parts]) => [name, parts.side]));
-    for (const [name, words] of wordsBeside(stage, sides, roads)) {
+    for (const [name, text] of nodeLabels(stage, sides, busyRoutes)) {
       const parts = this.parts.get(name);
-      parts.side = words.side;
-      this.putTag(parts, words);
+      parts.side = text.side;
+      this.putTag(parts, text);
     }
   }
 
   draw(data, node, parts, radius) {
-    const look = roleLook(node.role);
+    const style = roleStyle(node.role);
     const starting = node.dead && node.starting;
     const plain = node.dead || node.client;
-    const told = [`${node.name}: ${nodeWords(node) || "up"}`, node.dead ? "" : node.label, markWordsOf(node)];
-    told.push(...data.wordsOf(node.name));
+    const descriptions = [
+      `${node.name}: ${nodeHeadline(node) || "up"}`,
+      node.dead ? "" : node.label,
+      describeMarks(node),
+    ];
+    descriptions.push(...data.descriptionOf(node.name));
     putAll(parts.group, {
       "data-leads": leads(node.role),
       "data-health": starting ? "starting" : healthOf(node),
       "data-role": (!node.dead && node.role) || "",
       "data-isolated": node.isolated,
       "data-selected": this.selected === node.name,
-      "aria-label": told.filter(Boolean).join("; "),
+      "aria-label": descriptions.filter(Boolean).join("; "),
     });
     put(parts.ground, "r", radius + 11);
     put(parts.focus, "r", radius + 12);
-    put(parts.cage, "r", radius + (radius < SMALL ? 6 : 16));
-    put(parts.body, "d", node.client ? BOX : bodyPath(node.dead ? LOOKS.noRole : look, radius));
+    put(parts.cage, "r", radius + (radius < MIN_NAMED_RADIUS ? 6 : 16));
+    put(parts.body, "d", node.client ? BOX : bodyPath(node.dead ? PALETTE.noRole : style, radius));
     this.drawMarks(node, parts, radius);
-    this.drawQueue(data.has(node.name, "queue") && radius >= SMALL ? { waiting: 0 } : node, parts, radius);
-    const colour = node.paused ? `color-mix(in srgb, ${look.colour} 45%, var(--cl-ground))` : look.colour;
-    const edge = look.sides ? radius * 0.2 : 0;
-    put(parts.body, "style", plain ? "" : `fill: ${colour}; stroke: ${colour}; stroke-width: ${edge}`);
-    const ink = plain || node.paused ? "" : look.ink;
+    this.drawQueue(data.has(node.name, "queue") && radius >= MIN_NAMED_RADIUS ? { waiting: 0 } : node, parts, radius);
+    const color = node.paused ? `color-mix(in srgb, ${style.colour} 45%, var(--cl-ground))` : style.colour;
+    const edge = style.sides ? radius * 0.2 : 0;
+    put(parts.body, "style", plain ? "" : `fill: ${color}; stroke: ${color}; stroke-width: ${edge}`);
+    const ink = plain || node.paused ? "" : style.ink;
     const isLong = node.name.length > 4;
     const size = node.client ? (isLong ? 9.5 : 12) : Math.min(16, radius * (isLong ? 0.46 : 0.56));
-    const small = radius < SMALL;
+    const small = radius < MIN_NAMED_RADIUS;
     putAll(parts.name, {
       style: `font-size: ${size}px; ${ink ? `fill: ${ink};` : ""} ${small ? "display: none" : ""}`,
       y: node.client ? 4.2 : node.paused ? -radius * 0.06 : radius * 0.2,
@@ -132,17 +136,17 @@ export class Nodes {
 
   // Draw the state of the node's disk and its clock skew.
   drawMarks(node, parts, radius) {
-    const clock = clockWords(node);
-    const trouble = LOOKS.disks[node.disk];
+    const clock = describeSkew(node);
+    const diskFault = PALETTE.disks[node.disk];
     const [dx, dy] = diskPlace(radius);
     putAll(parts.disk, {
       "data-state": node.disk ?? "",
-      display: node.disk && !node.client && (radius >= 13 || trouble) ? "inline" : "none",
-      d: LOOKS.signs.disk + (trouble?.sign ?? ""),
-      transform: `translate(${dx} ${dy}) scale(${trouble ? 1.3 : 1})`,
+      display: node.disk && !node.client && (radius >= 13 || diskFault) ? "inline" : "none",
+      d: PALETTE.signs.disk + (diskFault?.sign ?? ""),
+      transform: `translate(${dx} ${dy}) scale(${diskFault ? 1.3 : 1})`,
     });
-    putAll(parts.trouble, { x: dx + 12, y: dy + 5 });
-    putText(parts.trouble, radius < SMALL ? "" : (trouble?.words ?? ""));
+    putAll(parts.diskFaultLabel, { x: dx + 12, y: dy + 5 });
+    putText(parts.diskFaultLabel, radius < MIN_NAMED_RADIUS ? "" : (diskFault?.words ?? ""));
     const [x, y] = clockPlace(radius);
     putAll(parts.clock, { display: clock ? "inline" : "none", transform: `translate(${x},${y})` });
     putAll(parts.skew, { x: x - 10, y: y + 4 });

@@ -2,10 +2,10 @@
 
 import { html, icon, pushButton, putAll, svg } from "../dom.js";
 
-export class Cuts {
+export class PartitionButtons {
   constructor(view) {
     const cut = (side) => pushButton({ "data-do": "partition", "data-side": side, onclick: () => view.cut(side) });
-    this.cuts = { majority: cut("majority"), minority: cut("minority") };
+    this.partitionButtons = { majority: cut("majority"), minority: cut("minority") };
     const title = "Heal all network faults (h)";
     const heal = pushButton({ "data-do": "heal", title, text: "Heal", onclick: () => view.command({ do: "heal" }) });
     this.both = [
@@ -13,8 +13,8 @@ export class Cuts {
       html(
         "div",
         { class: "cl-segments", role: "group", "aria-label": "partition the network in two" },
-        this.cuts.majority,
-        this.cuts.minority,
+        this.partitionButtons.majority,
+        this.partitionButtons.minority,
       ),
     ];
     this.element = html("div", { class: "cl-actions" }, ...this.both, heal);
@@ -28,18 +28,21 @@ export class Cuts {
     const key = `${small} ${large} ${Boolean(leader)}`;
     for (const part of this.both) part.hidden = servers.length < 2;
     this.led ||= Boolean(leader);
-    this.cuts.minority.hidden = !this.led; // without a leader, both buttons would do the same thing
+    this.partitionButtons.minority.hidden = !this.led; // without a leader, both buttons would do the same thing
     if (key === this.key) return;
     this.key = key;
-    const crown = () => (leader ? icon([-13, -10, 26, 18], 15, 11, svg("path", { d: LOOKS.signs.crown })) : "");
+    const crown = () => (leader ? icon([-13, -10, 26, 18], 15, 11, svg("path", { d: PALETTE.signs.crown })) : "");
     // During an election, there is no crown to tell the buttons apart.
     const [first, second] = this.led && !leader ? [large, small] : [small, large];
-    this.cuts.majority.replaceChildren(`${first} | `, crown(), `${second}`);
-    this.cuts.minority.replaceChildren(crown(), `${small} | ${large}`);
+    this.partitionButtons.majority.replaceChildren(`${first} | `, crown(), `${second}`);
+    this.partitionButtons.minority.replaceChildren(crown(), `${small} | ${large}`);
     const where = leader ? "the leader is on the side with" : "neighboring nodes form a group of";
     for (const [side, size] of Object.entries({ majority: large, minority: small })) {
       const title = `Partition the network into ${small} and ${large} nodes: ${where} ${size}`;
-      putAll(this.cuts[side], { title, "aria-label": `${this.cuts[side].textContent}: ${title}` });
+      putAll(this.partitionButtons[side], {
+        title,
+        "aria-label": `${this.partitionButtons[side].textContent}: ${title}`,
+      });
     }
   }
 }

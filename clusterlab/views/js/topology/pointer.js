@@ -1,10 +1,10 @@
 // Pointer and keyboard input on the stage: menus, drawing a partition, selecting groups of nodes and holding messages.
 
-import { pointIn, put, svg, takeOver } from "../dom.js";
-import { CutLine } from "./cutline.js";
-import { isHeld, messageWords } from "./flights.js";
+import { consumeEvent, pointIn, put, svg } from "../dom.js";
+import { describeMessage, isHeld } from "./flights.js";
 import { Menu } from "./menu.js";
 import { linkItems, messageItems, nodeItems } from "./menu_items.js";
+import { PartitionLine } from "./partition_line.js";
 
 const LONG_PRESS_MS = 500;
 export const GRAB_REACH = 13; // px
@@ -13,7 +13,7 @@ export class Pointer {
   constructor(stage, view) {
     this.stage = stage;
     this.view = view;
-    this.cut = new CutLine();
+    this.cut = new PartitionLine();
     this.linkFrom = null; // the first node of a link that is being selected
     this.marked = new Set(); // the nodes selected for one side of a partition
     this.message = null; // the seq of the message with the keyboard focus
@@ -55,8 +55,8 @@ export class Pointer {
     this.menu.close();
   }
 
-  say(words) {
-    this.view.status.write(words, false);
+  announce(text) {
+    this.view.status.write(text, false);
   }
 
   // --- the pointer ---
@@ -104,7 +104,7 @@ export class Pointer {
 
   context(event) {
     if (!this.view.canAct || this.onControl(event)) return;
-    if (this.openAt(this.at(event), event.target)) takeOver(event);
+    if (this.openAt(this.at(event), event.target)) consumeEvent(event);
   }
 
   // Open the menu of the node, message or link at a point, in that order of priority. Returns whether there was one.
@@ -158,7 +158,7 @@ export class Pointer {
   }
 
   openMessage(m, at) {
-    this.menu.open(at, messageWords(m).split("\n").slice(0, 2).join(" "), messageItems(m, this), this.spot);
+    this.menu.open(at, describeMessage(m).split("\n").slice(0, 2).join(" "), messageItems(m, this), this.spot);
   }
 
   beside(name) {
@@ -170,7 +170,7 @@ export class Pointer {
     this.linkFrom = name;
     this.stage.element.classList.add("cl-linking");
     this.stage.nodes.elementOf(name)?.focus();
-    this.say(`Link from ${name}: select the other node, or press Escape.`);
+    this.announce(`Link from ${name}: select the other node, or press Escape.`);
   }
 
   endLink() {
@@ -184,9 +184,9 @@ export class Pointer {
   anyKey(event) {
     if (!this.view.canAct || this.menu.element.contains(event.target)) return;
     if (event.key === "Escape" && (this.busy || this.marked.size)) this.escape();
-    else if (event.key === "P" && this.marked.size) this.cutOff();
+    else if (event.key === "P" && this.marked.size) this.partitionSelected();
     else return;
-    takeOver(event);
+    consumeEvent(event);
   }
 
   escape() {
@@ -194,7 +194,7 @@ export class Pointer {
     this.endLink();
     this.marked.clear();
     this.stage.nodes.showMarked(this.marked);
-    this.say("Selection cleared.");
+    this.announce("Selection cleared.");
   }
 
   // Handle a key press on a node, and return whether it was used.
@@ -204,14 +204,14 @@ export class Pointer {
     else if (event.key === "Enter") this.openNode(this.stage.model.nodes.get(name));
     else if (event.key === " ") this.mark(name);
     else return false;
-    takeOver(event);
+    consumeEvent(event);
     return true;
   }
 
   mark(name) {
     if (!this.marked.delete(name)) this.marked.add(name);
     this.stage.nodes.showMarked(this.marked);
-    this.say(
+    this.announce(
       this.marked.size
         ? `${[...this.marked].join(", ")}: press Shift+P to partition them from the others.`
         : "No node is selected.",
@@ -219,13 +219,13 @@ export class Pointer {
   }
 
   // Partition the selected nodes from all others.
-  cutOff() {
+  partitionSelected() {
     const servers = this.stage.model.servers.filter((name) => !this.marked.has(name));
     const groups = [[...this.marked], servers];
     this.marked.clear();
     this.stage.nodes.showMarked(this.marked);
     if (servers.length) this.view.command({ do: "partition", groups });
-    else this.say("All nodes are selected. Leave at least one out to create a partition.");
+    else this.announce("All nodes are selected. Leave at least one out to create a partition.");
   }
 
   // --- selecting a message by keyboard ---
@@ -239,7 +239,7 @@ export class Pointer {
       this.spot,
       "aria-label",
       next
-        ? `${messageWords(next).replace("\n", ": ")}, ${messages.indexOf(next) + 1} of ${messages.length} in flight`
+        ? `${describeMessage(next).replace("\n", ": ")}, ${messages.indexOf(next) + 1} of ${messages.length} in flight`
         : "no messages in flight",
     );
   }
@@ -251,7 +251,7 @@ export class Pointer {
     else if ((event.key === "Enter" || event.key === " ") && entry && this.view.canAct)
       this.openMessage(entry.m, [entry.x + 12, entry.y]);
     else return;
-    takeOver(event);
+    consumeEvent(event);
   }
 
   // Called in each frame. The focus ring follows its message, and moves to another one when that message is gone.

@@ -10,7 +10,7 @@ const ROWS_TOP = 26; // px for log indexes, and for a crown
 const ROWS_BOTTOM = 28; // px for the key and the corner's buttons
 const WALL_GAP = 22;
 const PITCH_MAX = 104;
-const ROOMY = 480; // px; with less room, a row's label goes above its figures
+const SIDE_LABEL_MIN_WIDTH = 480; // px; with less room, a row's label goes above its figures
 const GRID_ROWS = 25;
 
 export function inRows({ servers, clients, groups }, peers, width, height) {
@@ -81,7 +81,7 @@ export const clockwiseRows = (peers) => peers.map((_, row) => peers.at(row % 2 ?
 
 // Where a row's label and figures go, and how much the figures are scaled.
 function rowMetrics(left, right, pitch) {
-  const roomy = right - left >= ROOMY;
+  const roomy = right - left >= SIDE_LABEL_MIN_WIDTH;
   const beside = roomy || pitch < 54;
   const labelWidth = !beside ? right - left : roomy ? 122 : 72;
   const scale = Math.min(right - left > 640 ? 1.2 : roomy ? 1.1 : 1, (pitch - (beside ? 8 : 22)) / FIGURE_HEIGHT);
@@ -111,11 +111,11 @@ export function besideGrid(cluster, peers, width, height, arrangement) {
   const columns = Math.ceil(peers.length / GRID_ROWS);
   const count = Math.ceil(peers.length / columns);
   const pitch = (height - ROWS_TOP - ROWS_BOTTOM) / count;
-  const wide = (width - left - 8) / columns;
+  const boxWidth = (width - left - 8) / columns;
   const rowOf = (i) => ({
-    x: left + wide * Math.floor(i / count) + 32,
+    x: left + boxWidth * Math.floor(i / count) + 32,
     y: ROWS_TOP + pitch * ((i % count) + 0.5),
-    width: wide - 36,
+    width: boxWidth - 36,
   });
   return Object.assign(layout, {
     rows: new Map(peers.map((name, i) => [name, rowOf(i)])),

@@ -21,12 +21,12 @@ export class Shapes {
     for (const shape of shapes) {
       const { key, x, y, scale = 1, ...rest } = shape;
       const place = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px) scale(${scale.toFixed(3)})`;
-      const look = JSON.stringify(rest);
+      const style = JSON.stringify(rest);
       const part = before.get(key) ?? this.create(shape, place, animate);
       before.delete(key);
-      if (part.look !== look) fillShape(part.element, shape);
+      if (part.look !== style) fillShape(part.element, shape);
       if (part.place !== place) part.element.style.transform = place;
-      this.drawn.set(key, Object.assign(part, { look, place, id: shape.id }));
+      this.drawn.set(key, Object.assign(part, { look: style, place, id: shape.id }));
     }
     for (const { element } of before.values()) {
       if (!animate) element.remove();
@@ -65,9 +65,9 @@ function fillShape(element, { kind, w, h, d, shade, filled, texts = [], node, fa
   element.setAttribute("class", `cl-shape cl-is-${kind}${faded ? " cl-faded" : ""}${small ? " cl-tiny" : ""}`);
   if (node !== undefined) element.setAttribute("data-of", node);
   if (shade !== undefined) {
-    const { cells } = LOOKS;
-    const { colour, ink } = cells[((shade % cells.length) + cells.length) % cells.length];
-    element.style.setProperty("--cl-shade", colour);
+    const { cells } = PALETTE;
+    const { colour: color, ink } = cells[((shade % cells.length) + cells.length) % cells.length];
+    element.style.setProperty("--cl-shade", color);
     element.style.setProperty("--cl-shade-ink", ink);
   }
   const rx = kind === "band" ? Math.min(h / 2, 14) : kind === "alert" ? h / 2 : Math.min(4, w / 3, h / 2);

@@ -1,41 +1,47 @@
 // The topology view. Links, node data and nodes are SVG layers, and everything that moves is on a canvas between them.
 
 import { button, html, leads, msText, pointIn, put, putText, svg } from "../dom.js";
-import { Flights, messageWords } from "./flights.js";
-import { holdingsOf } from "./holdings.js";
+import { figureHistoryOf } from "./figure_history.js";
+import { describeMessage, MessageLayer } from "./flights.js";
 import { layOut, NARROW } from "./layout.js";
 import { Links } from "./links.js";
 import { NodeData } from "./node_data.js";
-import { markWordsOf, nodeWords, operationWords } from "./node_text.js";
+import { describeMarks, describeOperation, nodeHeadline } from "./node_text.js";
 import { Nodes } from "./nodes.js";
 import { GRAB_REACH, Pointer } from "./pointer.js";
+import { crossing, routeAvoiding, routeBetween, segmentsOf } from "./routes.js";
 import { besideGrid, clockwiseRows, inRows, ROWS_MAX } from "./rows.js";
-import { CROWD, STAGE_HEIGHT } from "./sizes.js";
-import { crossing, piecesOf, wayBetween, wayPast } from "./ways.js";
+import { LABELED_NODES_MAX, STAGE_HEIGHT } from "./sizes.js";
 
 const MOVE_MS = 380;
-const DOCKED_LETTERS = 1.25; // how much larger text is in the docked view; must match dock.css
+const DOCKED_CHARS = 1.25; // how much larger text is in the docked view; must match dock.css
 const RING_WITH_CARDS = 760; // px
 const AROUND_MAX = 16; // with more nodes than this, routes don't bend around them
 
 export class Stage {
   constructor(view) {
     this.view = view;
-    this.flights = new Flights(this);
+    this.flights = new MessageLayer(this);
     this.links = new Links(this);
     this.data = new NodeData(this);
     this.data.element.prepend(this.links.boxes); // regions are behind the cards
     this.height = STAGE_HEIGHT;
-    this.hands = new Pointer(this, view);
+    this.pointerInput = new Pointer(this, view);
     this.nodes = new Nodes({
-      choose: (name) => this.hands.choose(name) || view.touch(name),
-      key: (event, name) => this.hands.key(event, name) || view.key(event, name),
+      choose: (name) => this.pointerInput.choose(name) || view.touch(name),
+      key: (event, name) => this.pointerInput.key(event, name) || view.key(event, name),
       focus: (name) => this.select(name),
     });
     this.under = svg("svg", { class: "cl-svg", "aria-hidden": "true" }, this.links.element, this.nodes.tags);
-    this.over = svg("svg", { class: "cl-svg" }, this.nodes.element, this.hands.spot, this.hands.cut.element);
+    this.over = svg(
+      "svg",
+      { class: "cl-svg" },
+      this.nodes.element,
+      this.pointerInput.spot,
+      this.pointerInput.cut.element,
+    );
     this.hint = html("div", { class: "cl-tip", hidden: true });
-    this.corner = new Corner(
+    this.corner = new CornerControls(
       (name) => this.choose(name),
       () => view.command({ do: "undo" }),
       () => view.saveSvg("cluster"),
@@ -50,12 +56,12 @@ export class Stage {
       this.corner.element,
       this.hint,
     );
-    this.hands.listen(this.element);
+    this.pointerInput.listen(this.element);
     this.places = new Map(); // name -> current position
     this.targets = new Map(); // name -> position after the current move
     this.moves = new Map(); // name -> [from, to]
     this.sides = new Map(); // name -> index of its side of the partition
-    this.ways = new Map(); // "src dst" -> route, cached while no node moves
+    this.routes = new Map(); // "src dst" -> route, cached while no node moves
     this.walls = []; // each wall as a list of points
     this.known = new Set(); // "src dst" for every pair of nodes that communicate
     this.arrangement = null;
@@ -68,7 +74,7 @@ export class Stage {
   }
 
   close() {
-    this.hands.close();
+    this.pointerInput.close();
   }
 
   get selected() {
@@ -87,26 +93,26 @@ export class Stage {
   }
 
   // Update the SVG layers from the model.
-  update(model, width, still) {
+  update(model, width, reducedMotion) {
     this.model = model;
     if (this.past !== model.past) {
       this.past = model.past;
       this.known = new Set((this.past.links ?? []).map((pair) => pair.join("\u0000")));
-      this.holdings = holdingsOf(this.past);
-      if (this.data.holdings !== this.holdings) this.data.reset(this.holdings);
-      this.corner.take(model.past, this.holdings.peers.length > 1);
+      this.figureHistory = figureHistoryOf(this.past);
+      if (this.data.figureHistory !== this.figureHistory) this.data.reset(this.figureHistory);
+      this.corner.take(model.past, this.figureHistory.peers.length > 1);
       this.choose(this.corner.chosen);
     }
     const height = this.element.clientHeight || STAGE_HEIGHT;
-    const seen = `${model.version} ${width} ${height} ${this.selected} ${this.corner.width} ${this.holdings.arrows.size}`;
+    const seen = `${model.version} ${width} ${height} ${this.selected} ${this.corner.width} ${this.figureHistory.arrows.size}`;
     const changed = seen !== this.seen;
     this.seen = seen;
-    if (changed) this.arrange(model, width, height, still);
-    if (this.data.update(model, this.view.cursor.seq, this.view.clock.shown, still) || changed)
-      this.nodes.update(this, this.roads(model));
+    if (changed) this.arrange(model, width, height, reducedMotion);
+    if (this.data.update(model, this.view.cursor.seq, this.view.clock.shown, reducedMotion) || changed)
+      this.nodes.update(this, this.busyRoutes(model));
   }
 
-  arrange(model, width, height, still) {
+  arrange(model, width, height, reducedMotion) {
     const { servers, clients } = model;
     const groups = this.withClients(model);
     const key = JSON.stringify([
@@ -116,14 +122,14 @@ export class Stage {
       clients,
       groups,
       this.corner.chosen,
-      this.holdings.arrows.size,
-      this.holdings.onlyArrows,
+      this.figureHistory.arrows.size,
+      this.figureHistory.onlyArrows,
     ]);
     if (key !== this.layoutKey) {
       const resized = this.width !== width || this.height !== height;
       this.height = height;
       this.layout = { ...this.layoutFor({ servers, clients, groups }, width), height };
-      this.place(model, width, still || resized);
+      this.place(model, width, reducedMotion || resized);
     }
     this.layoutKey = key;
     this.width = width;
@@ -133,47 +139,54 @@ export class Stage {
   }
 
   layoutFor(cluster, width) {
-    const { height, arrangement, holdings } = this;
-    const peers = holdings.peers.filter((name) => cluster.servers.includes(name));
+    const { height, arrangement, figureHistory } = this;
+    const peers = figureHistory.peers.filter((name) => cluster.servers.includes(name));
     const others = cluster.servers.length - peers.length;
     // Arrows are easiest to follow on a real ring, as long as there is room for cards around it.
-    const ring = holdings.arrows.size > 0 && (holdings.onlyArrows || (width >= RING_WITH_CARDS && peers.length <= 6));
+    const ring =
+      figureHistory.arrows.size > 0 && (figureHistory.onlyArrows || (width >= RING_WITH_CARDS && peers.length <= 6));
     if (this.corner.chosen === "rows" && !ring && peers.length) {
-      const order = holdings.arrows.size ? clockwiseRows(peers) : peers;
+      const order = figureHistory.arrows.size ? clockwiseRows(peers) : peers;
       if (peers.length <= ROWS_MAX && others <= 4) return inRows(cluster, order, width, height);
       if (width >= NARROW) return besideGrid(cluster, peers, width, height, arrangement);
     }
-    const layout = layOut({ ...cluster, cards: peers.length > 1 && !holdings.onlyArrows }, width, height, arrangement);
+    const layout = layOut(
+      { ...cluster, cards: peers.length > 1 && !figureHistory.onlyArrows },
+      width,
+      height,
+      arrangement,
+    );
     // Bend the arrows outward, so that together they form the ring.
-    if (holdings.arrows.size && !layout.fixed) layout.bulge = -Math.tan(Math.PI / (2 * cluster.servers.length)) / 2.3;
+    if (figureHistory.arrows.size && !layout.fixed)
+      layout.bulge = -Math.tan(Math.PI / (2 * cluster.servers.length)) / 2.3;
     return layout;
   }
 
   // The sides of the partition. A client that no side lists joins the side that it talks to, if there is only one.
   withClients({ groups, clients }) {
-    const talk = (...two) => this.known.has(two.join("\u0000")) || this.known.has(two.reverse().join("\u0000"));
+    const communicate = (...two) => this.known.has(two.join("\u0000")) || this.known.has(two.reverse().join("\u0000"));
     const homes = new Map();
     for (const client of clients.filter((name) => !groups.flat().includes(name))) {
-      const near = groups.filter((group) => group.some((name) => talk(client, name)));
+      const near = groups.filter((group) => group.some((name) => communicate(client, name)));
       if (near.length === 1) homes.set(client, near[0]);
     }
     return groups.map((group) => [...group, ...clients.filter((name) => homes.get(name) === group)]);
   }
 
-  place(model, width, still) {
-    this.layout.letters = this.element.closest(".cl-dockframe") ? DOCKED_LETTERS : 1;
+  place(model, width, reducedMotion) {
+    this.layout.letters = this.element.closest(".cl-dockframe") ? DOCKED_CHARS : 1;
     this.targets = new Map([...this.layout.places, ...this.layout.clients]);
     put(this.corner.element, "data-low", Boolean(this.layout.rows));
     this.moves.clear();
     for (const [name, to] of this.targets) {
       const from = this.places.get(name);
-      if (from && !still) this.moves.set(name, [from, to]);
+      if (from && !reducedMotion) this.moves.set(name, [from, to]);
       else this.places.set(name, to);
     }
     this.movedAt = performance.now();
     this.replaced = true;
-    this.ways.clear();
-    this.roadsKey = "";
+    this.routes.clear();
+    this.busyRoutesKey = "";
     for (const part of [this.data.element, this.under, this.over]) put(part, "viewBox", `0 0 ${width} ${this.height}`);
     this.sides.clear();
     model.groups.forEach((group, i) => group.forEach((name) => this.sides.set(name, i)));
@@ -184,24 +197,24 @@ export class Stage {
   }
 
   // The route of a message between two nodes, or null if one of them isn't shown.
-  wayOf(src, dst) {
+  routeOf(src, dst) {
     const key = `${src}\u0000${dst}`;
-    let way = this.ways.get(key);
-    if (way) return way;
-    way = this.wayAmong(this.places, src, dst);
-    if (way) this.ways.set(key, way);
-    return way;
+    let route = this.routes.get(key);
+    if (route) return route;
+    route = this.routeAround(this.places, src, dst);
+    if (route) this.routes.set(key, route);
+    return route;
   }
 
   // Find a route that avoids the nodes in between.
-  wayAmong(places, src, dst) {
+  routeAround(places, src, dst) {
     const a = places.get(src);
     const b = places.get(dst);
     if (!a || !b) return null;
     const ends = [a, b, this.reach(src), this.reach(dst)];
-    if (this.layout.bulge || places.size > AROUND_MAX) return wayBetween(...ends, this.layout.bulge);
+    if (this.layout.bulge || places.size > AROUND_MAX) return routeBetween(...ends, this.layout.bulge);
     const others = [...places].filter(([name]) => name !== src && name !== dst);
-    return wayPast(
+    return routeAvoiding(
       ...ends,
       others.map(([name, at]) => [at, this.reach(name)]),
     );
@@ -213,25 +226,27 @@ export class Stage {
   }
 
   // Whether a partition separates two nodes.
-  isParted(a, b) {
+  isPartitioned(a, b) {
     const [one, other] = [this.sides.get(a), this.sides.get(b)];
     return one !== other && one !== undefined && other !== undefined;
   }
 
   // The busiest routes, as line segments. If there is a leader, these are the routes to and from it.
-  roads({ nodes }) {
+  busyRoutes({ nodes }) {
     const names = [...this.targets.keys()].filter((name) => !nodes.get(name).dead);
-    if (names.length > 2 * CROWD) return [];
-    const arrows = [...this.holdings.arrows.values()].map((ends) => this.wayAmong(this.targets, ...ends));
-    if (arrows.length) return arrows.filter(Boolean).flatMap(piecesOf);
+    if (names.length > 2 * LABELED_NODES_MAX) return [];
+    const arrows = [...this.figureHistory.arrows.values()].map((ends) => this.routeAround(this.targets, ...ends));
+    if (arrows.length) return arrows.filter(Boolean).flatMap(segmentsOf);
     const leading = names.filter((name) => leads(nodes.get(name).role));
     const key = JSON.stringify([names, leading, this.known.size]);
-    if (key === this.roadsKey) return this.kept;
-    this.roadsKey = key;
+    if (key === this.busyRoutesKey) return this.kept;
+    this.busyRoutesKey = key;
     this.kept = names.flatMap((a, i) =>
       names.slice(i + 1).flatMap((b) => {
         const quiet = leading.length && !leading.includes(a) && !leading.includes(b);
-        return this.isParted(a, b) || quiet || !this.isLinked(a, b) ? [] : piecesOf(this.wayAmong(this.targets, a, b));
+        return this.isPartitioned(a, b) || quiet || !this.isLinked(a, b)
+          ? []
+          : segmentsOf(this.routeAround(this.targets, a, b));
       }),
     );
     return this.kept;
@@ -251,8 +266,8 @@ export class Stage {
 
   // The fraction of its route at which a message hits a wall, or null.
   atWall(m) {
-    const way = this.walls.length ? this.wayAmong(this.targets, m.src, m.dst) : null;
-    const met = way && crossing(way, this.walls);
+    const route = this.walls.length ? this.routeAround(this.targets, m.src, m.dst) : null;
+    const met = route && crossing(route, this.walls);
     return met === null ? null : Math.max(0.05, Math.min(0.95, met));
   }
 
@@ -261,31 +276,31 @@ export class Stage {
     if (!model.groups.length) return 1;
     if (m.seenWall !== model.groups) {
       m.seenWall = model.groups;
-      const wall = this.isParted(m.src, m.dst) ? this.atWall(m) : null;
+      const wall = this.isPartitioned(m.src, m.dst) ? this.atWall(m) : null;
       m.limit = wall !== null && part < wall ? wall : 1;
     }
     return m.limit;
   }
 
   // Draw one frame. `now` is the cluster time shown, and `dt` is the real time since the last frame, in ms.
-  draw(model, now, dt, theme, still) {
-    const moving = this.moveNodes(still);
-    if (moving) this.ways.clear();
+  draw(model, now, dt, theme, reducedMotion) {
+    const moving = this.moveNodes(reducedMotion);
+    if (moving) this.routes.clear();
     if (moving || this.rewire) this.links.draw(model);
     this.rewire = false;
-    this.flights.draw(model, now, dt, theme, still);
+    this.flights.draw(model, now, dt, theme, reducedMotion);
     const { canAct, acted, toolbar } = this.view;
     this.corner.undo.hidden = !canAct || !acted;
     put(this.element, "data-in-hand", canAct ? toolbar.tool : "");
-    const lit = this.hands.update();
-    if (lit && document.activeElement === this.hands.spot)
-      showTip(this.hint, messageWords(lit.m), lit.x, lit.y, this.width, this.height);
-    else if (this.hands.menu.isOpen) this.hint.hidden = true;
+    const lit = this.pointerInput.update();
+    if (lit && document.activeElement === this.pointerInput.spot)
+      showTip(this.hint, describeMessage(lit.m), lit.x, lit.y, this.width, this.height);
+    else if (this.pointerInput.menu.isOpen) this.hint.hidden = true;
     else if (this.pointer) this.showTip(model, now);
   }
 
-  moveNodes(still) {
-    const done = still ? 1 : Math.min(1, (performance.now() - this.movedAt) / MOVE_MS);
+  moveNodes(reducedMotion) {
+    const done = reducedMotion ? 1 : Math.min(1, (performance.now() - this.movedAt) / MOVE_MS);
     const eased = 1 - (1 - done) ** 3;
     for (const [name, [from, to]] of this.moves) {
       this.places.set(name, [from[0] + (to[0] - from[0]) * eased, from[1] + (to[1] - from[1]) * eased]);
@@ -318,20 +333,20 @@ export class Stage {
   showTip(model, now) {
     const { x, y, node: name } = this.pointer;
     const node = name === null ? null : model.nodes.get(name);
-    const message = node || this.hands.busy ? null : this.flights.nearest(x, y, GRAB_REACH);
-    const text = this.hands.cut.active
+    const message = node || this.pointerInput.busy ? null : this.flights.nearest(x, y, GRAB_REACH);
+    const text = this.pointerInput.cut.active
       ? ""
       : node
-        ? tipOf(node, now, this.data.wordsOf(name))
+        ? tipOf(node, now, this.data.descriptionOf(name))
         : message
-          ? messageWords(message.m)
+          ? describeMessage(message.m)
           : "";
     showTip(this.hint, text, x, y, this.width, this.height);
   }
 }
 
 // The controls in the top right corner: undo, layout and export.
-class Corner {
+class CornerControls {
   constructor(choose, undo, save) {
     this.layouts = new Map();
     this.select = html("select", {
@@ -374,11 +389,11 @@ class Corner {
 }
 
 function tipOf(node, now, held) {
-  const lines = [`${node.name}  ${nodeWords(node)}`.trim()];
-  if (node.dead) return [...lines, markWordsOf(node), ...held].filter(Boolean).join("\n");
+  const lines = [`${node.name}  ${nodeHeadline(node)}`.trim()];
+  if (node.dead) return [...lines, describeMarks(node), ...held].filter(Boolean).join("\n");
   if (node.label) lines.push(node.label);
-  if (node.client) lines.push(operationWords(node));
-  lines.push(markWordsOf(node), ...held);
+  if (node.client) lines.push(describeOperation(node));
+  lines.push(describeMarks(node), ...held);
   for (const timer of node.timers.values())
     lines.push(`${timer.name} in ${msText(Math.max(0, timer.from + timer.after - now))}`);
   return lines.filter(Boolean).join("\n");

@@ -1,12 +1,12 @@
 // The routes of messages, from the edge of one node to another. Each is offset to one side to separate the two directions.
 // In the line layout, routes are curved so that they don't cross other nodes.
 
-const ASIDE = 5;
+const SIDE_OFFSET = 5;
 const BEND_LIMIT = 118; // px: the maximum height of a curve
-const BULGES = [0, 0.1, -0.1, 0.2, -0.2, 0.32, -0.32];
-const PIECES = 12; // line segments that approximate a curve when computing intersections
+const CURVATURES = [0, 0.1, -0.1, 0.2, -0.2, 0.32, -0.32];
+const SEGMENTS = 12; // line segments that approximate a curve when computing intersections
 const LABELS_AT = [0.36, 0.5, 0.64]; // fractions of a route at which a label can go
-const CLEAR = [12, 26, 40]; // px between a route and its label, to leave room for messages
+const LABEL_GAPS = [12, 26, 40]; // px between a route and its label, to leave room for messages
 
 // The point that is `far` px from a, in the direction of b.
 function towards([ax, ay], [bx, by], far) {
@@ -15,14 +15,14 @@ function towards([ax, ay], [bx, by], far) {
 }
 
 // A route from a to b that leaves gaps of `gapA` and `gapB` at its ends. `cx` is null if it is straight.
-export function wayBetween(a, b, gapA, gapB, bulge) {
+export function routeBetween(a, b, gapA, gapB, bulge) {
   const length = Math.hypot(b[0] - a[0], b[1] - a[1]) || 1;
   const ux = (b[0] - a[0]) / length;
   const uy = (b[1] - a[1]) / length;
   if (!bulge) {
     const [x1, y1] = towards(a, b, gapA);
     const [x2, y2] = towards(b, a, gapB);
-    const [dx, dy] = [-uy * ASIDE, ux * ASIDE];
+    const [dx, dy] = [-uy * SIDE_OFFSET, ux * SIDE_OFFSET];
     return { x1: x1 + dx, y1: y1 + dy, x2: x2 + dx, y2: y2 + dy, cx: null, cy: null };
   }
   const bend = 2 * Math.min(bulge * length, BEND_LIMIT);
@@ -33,20 +33,20 @@ export function wayBetween(a, b, gapA, gapB, bulge) {
 }
 
 // The least curved route that avoids the other nodes, each given as [position, radius].
-export function wayPast(a, b, gapA, gapB, others) {
+export function routeAvoiding(a, b, gapA, gapB, others) {
   let best = null;
   let least = Infinity;
-  for (const bulge of BULGES) {
-    const way = wayBetween(a, b, gapA, gapB, bulge);
-    const hidden = others.reduce((sum, [[x, y], reach]) => sum + Math.max(0, reach - distanceTo(way, x, y)), 0);
-    if (hidden < least - 0.5) [best, least] = [way, hidden];
+  for (const bulge of CURVATURES) {
+    const route = routeBetween(a, b, gapA, gapB, bulge);
+    const hidden = others.reduce((sum, [[x, y], reach]) => sum + Math.max(0, reach - distanceTo(route, x, y)), 0);
+    if (hidden < least - 0.5) [best, least] = [route, hidden];
     if (hidden === 0) break;
   }
   return best;
 }
 
-export function pointOn(way, part) {
-  const { x1, y1, x2, y2, cx, cy } = way;
+export function pointOn(route, part) {
+  const { x1, y1, x2, y2, cx, cy } = route;
   if (cx === null) return [x1 + (x2 - x1) * part, y1 + (y2 - y1) * part];
   const rest = 1 - part;
   return [
@@ -56,48 +56,48 @@ export function pointOn(way, part) {
 }
 
 // Add the part of a route between two fractions to a path.
-export function addStretch(path, way, from, to) {
-  const [x, y] = pointOn(way, from);
+export function addRoutePart(path, route, from, to) {
+  const [x, y] = pointOn(route, from);
   path.moveTo(x, y);
-  if (way.cx === null) {
-    path.lineTo(...pointOn(way, to));
+  if (route.cx === null) {
+    path.lineTo(...pointOn(route, to));
     return;
   }
   // A part of a quadratic curve is also quadratic. Its control point is where the tangents at its ends meet.
   const mix = (a, c, b) => (1 - from) * (1 - to) * a + (from + to - 2 * from * to) * c + from * to * b;
-  path.quadraticCurveTo(mix(way.x1, way.cx, way.x2), mix(way.y1, way.cy, way.y2), ...pointOn(way, to));
+  path.quadraticCurveTo(mix(route.x1, route.cx, route.x2), mix(route.y1, route.cy, route.y2), ...pointOn(route, to));
 }
 
-export function wayPath(way) {
-  const { x1, y1, x2, y2, cx, cy } = way;
+export function routePath(route) {
+  const { x1, y1, x2, y2, cx, cy } = route;
   return cx === null ? `M${x1},${y1} L${x2},${y2}` : `M${x1},${y1} Q${cx},${cy} ${x2},${y2}`;
 }
 
 // The direction of a route at a fraction of its length, in degrees.
-export function turnAt(way, part) {
-  const [ax, ay] = pointOn(way, Math.max(0, part - 0.02));
-  const [bx, by] = pointOn(way, Math.min(1, part + 0.02));
+export function turnAt(route, part) {
+  const [ax, ay] = pointOn(route, Math.max(0, part - 0.02));
+  const [bx, by] = pointOn(route, Math.min(1, part + 0.02));
   return (Math.atan2(by - ay, bx - ax) * 180) / Math.PI;
 }
 
 // Find a place for a label of this size: next to the route, clear of its messages and inside the view.
 // Try the side to which the route is offset first, so that the labels of the two directions stay apart.
 // Choose the first place with the least overlap with the boxes in `taken`.
-export function besideWay(way, [wide, high], [width, height], taken) {
+export function labelPositionFor(route, [boxWidth, high], [width, height], taken) {
   let best = null;
   let least = Infinity;
-  for (const clear of CLEAR) {
+  for (const clear of LABEL_GAPS) {
     for (const [side, part] of [1, -1].flatMap((one) => LABELS_AT.map((at) => [one, at]))) {
-      const [x, y] = pointOn(way, part);
-      const turn = (turnAt(way, part) * Math.PI) / 180;
+      const [x, y] = pointOn(route, part);
+      const turn = (turnAt(route, part) * Math.PI) / 180;
       const over = -Math.sin(turn);
       const down = Math.cos(turn);
-      const off = side * (clear + (Math.abs(over) * wide + Math.abs(down) * high) / 2);
-      const left = Math.max(0, Math.min(width - wide, x + over * off - wide / 2));
+      const off = side * (clear + (Math.abs(over) * boxWidth + Math.abs(down) * high) / 2);
+      const left = Math.max(0, Math.min(width - boxWidth, x + over * off - boxWidth / 2));
       const top = Math.max(0, Math.min(height - high, y + down * off - high / 2));
-      const box = { left, top, right: left + wide, bottom: top + high };
-      const moved = Math.hypot(left + wide / 2 - x - over * off, top + high / 2 - y - down * off);
-      const hidden = moved * wide + taken.reduce((sum, other) => sum + shared(box, other), 0);
+      const box = { left, top, right: left + boxWidth, bottom: top + high };
+      const moved = Math.hypot(left + boxWidth / 2 - x - over * off, top + high / 2 - y - down * off);
+      const hidden = moved * boxWidth + taken.reduce((sum, other) => sum + shared(box, other), 0);
       if (hidden < least - 1) [best, least] = [box, hidden];
     }
   }
@@ -106,15 +106,15 @@ export function besideWay(way, [wide, high], [width, height], taken) {
 
 // The area in which two boxes overlap.
 export function shared(a, b) {
-  const wide = Math.min(a.right, b.right) - Math.max(a.left, b.left);
+  const boxWidth = Math.min(a.right, b.right) - Math.max(a.left, b.left);
   const high = Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top);
-  return Math.max(0, wide) * Math.max(0, high);
+  return Math.max(0, boxWidth) * Math.max(0, high);
 }
 
 // A route as line segments, each from [ax, ay] to [bx, by].
-export function piecesOf(way) {
-  const count = way.cx === null ? 1 : PIECES;
-  return Array.from({ length: count }, (_, i) => [pointOn(way, i / count), pointOn(way, (i + 1) / count)]);
+export function segmentsOf(route) {
+  const count = route.cx === null ? 1 : SEGMENTS;
+  return Array.from({ length: count }, (_, i) => [pointOn(route, i / count), pointOn(route, (i + 1) / count)]);
 }
 
 // The length of the part of a segment that lies inside a box (Liang and Barsky 1984).
@@ -134,10 +134,10 @@ export function lengthIn({ left, top, right, bottom }, [[ax, ay], [bx, by]]) {
 }
 
 // The fraction of a route at which it first crosses one of these polylines, or null.
-export function crossing(way, lines) {
-  const pieces = piecesOf(way);
+export function crossing(route, lines) {
+  const pieces = segmentsOf(route);
   for (const [i, [a, b]] of pieces.entries()) {
-    const shares = lines.flatMap((line) => line.slice(1).map((end, k) => meet(a, b, line[k], end)));
+    const shares = lines.flatMap((line) => line.slice(1).map((end, k) => intersection(a, b, line[k], end)));
     const first = Math.min(...shares);
     if (first < Infinity) return (i + first) / pieces.length;
   }
@@ -145,7 +145,7 @@ export function crossing(way, lines) {
 }
 
 // The fraction of the segment from a to b at which it intersects the segment from p to q, or Infinity.
-function meet(a, b, p, q) {
+function intersection(a, b, p, q) {
   const dx = b[0] - a[0];
   const dy = b[1] - a[1];
   const wx = q[0] - p[0];
@@ -157,8 +157,8 @@ function meet(a, b, p, q) {
 }
 
 // The distance from a point to a route.
-export function distanceTo(way, x, y) {
-  const distances = piecesOf(way).map(([[ax, ay], [bx, by]]) => {
+export function distanceTo(route, x, y) {
+  const distances = segmentsOf(route).map(([[ax, ay], [bx, by]]) => {
     const [dx, dy] = [bx - ax, by - ay];
     const share = Math.max(0, Math.min(1, ((x - ax) * dx + (y - ay) * dy) / (dx * dx + dy * dy || 1)));
     return Math.hypot(ax + dx * share - x, ay + dy * share - y);

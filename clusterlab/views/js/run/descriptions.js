@@ -3,12 +3,12 @@
 import { msText } from "../dom.js";
 
 // Whether a node's label already includes its epoch, under the protocol's own name ("view 3").
-export function tellsEpoch(node) {
+export function labelHasEpoch(node) {
   return typeof node.epoch === "number" && new RegExp(`[A-Za-z] ${node.epoch}(\\D|$)`).test(node.label);
 }
 
 // Describe a clock's skew, such as `+500 ms ×1.5`. Returns "" for an accurate clock.
-export function clockWords(node) {
+export function describeSkew(node) {
   const offset = node.offset ? `${node.offset > 0 ? "+" : "−"}${msText(Math.abs(node.offset))}` : "";
   return [offset, node.rate === 1 ? "" : `×${node.rate}`].filter(Boolean).join(" ");
 }
@@ -20,17 +20,17 @@ export const LOSSES = {
   blocked: "dropped by a blocked link",
   dead: "lost because the receiver has crashed",
 };
-export const FAULTS = new Set([...LOOKS.faults, "error"]);
+export const FAULTS = new Set([...PALETTE.faults, "error"]);
 
-const byHand = (verb) => () => `a message is ${verb} manually`;
+const manualAction = (verb) => () => `a message is ${verb} manually`;
 
 // List the groups of a partition by node name, or by size in a large cluster.
-export function cutWords(groups) {
+export function describePartition(groups) {
   const many = groups.flat().length > 12;
   return groups.map((group) => (many ? group.length : group.join(" "))).join(" | ");
 }
 
-export function linkWords(d) {
+export function describeLink(d) {
   const parts = [];
   if (d.block) parts.push("blocked");
   if (d.loss) parts.push(`loses ${Math.round(d.loss * 100)} %`);
@@ -40,7 +40,7 @@ export function linkWords(d) {
   return parts.join(", ");
 }
 
-function clockSentence({ offset_ms: offset, rate }) {
+function describeClock({ offset_ms: offset, rate }) {
   const parts = [];
   if (offset) parts.push(`is ${msText(Math.abs(offset))} ${offset > 0 ? "ahead" : "behind"}`);
   if (rate !== 1) parts.push(`runs ${rate} times as fast as it should`);
@@ -48,7 +48,7 @@ function clockSentence({ offset_ms: offset, rate }) {
 }
 
 // A sentence for each kind of record. `what` describes the message involved.
-const SENTENCES = {
+const DESCRIPTIONS = {
   start: (r) => `${r.node} starts`,
   kill: (r) => `${r.node} was killed`,
   restart: (r, { disk }) =>
@@ -64,42 +64,42 @@ const SENTENCES = {
   set_timer: (r, d) => `${r.node} sets ${d.timer} to ${msText(d.after_ms)}`,
   cancel_timer: (r, d) => `${r.node} cancels ${d.timer}`,
   fire: (r, d) => `${r.node}: ${d.timer} fires`,
-  note: (r) => `${r.node}: ${markWords(r)}`,
+  note: (r) => `${r.node}: ${markLabel(r)}`,
   save: (r, d) => `${r.node} writes ${Object.keys(d.values).join(", ")}`,
   state(r, d) {
-    const parts = [d.role, d.epoch === null || tellsEpoch(d) ? "" : `epoch ${d.epoch}`, d.label];
+    const parts = [d.role, d.epoch === null || labelHasEpoch(d) ? "" : `epoch ${d.epoch}`, d.label];
     return `${r.node} is now: ${parts.filter(Boolean).join(" · ") || "unchanged"}`;
   },
   invoke: (r, d) => `${r.node} requests ${d.text}`,
   return: (r, d) => `${r.node} gets the result ${d.outcome} ${d.text}`,
   partition: (r, { groups }) =>
-    groups.length > 1 ? `the network is partitioned: ${cutWords(groups)}` : "the partition has ended",
+    groups.length > 1 ? `the network is partitioned: ${describePartition(groups)}` : "the partition has ended",
   heal: () => "the network has healed",
-  link: (r, d) => `the link from ${d.src} to ${d.dst} ${linkWords(d) || "has healed"}`,
-  hold_message: byHand("held"),
-  release_message: byHand("released"),
-  drop_message: byHand("dropped"),
-  duplicate_message: byHand("duplicated"),
+  link: (r, d) => `the link from ${d.src} to ${d.dst} ${describeLink(d) || "has healed"}`,
+  hold_message: manualAction("held"),
+  release_message: manualAction("released"),
+  drop_message: manualAction("dropped"),
+  duplicate_message: manualAction("duplicated"),
   disk_lies: (r, d) =>
     d.lies
       ? `${r.node}'s disk acknowledges writes that are only in its cache`
       : `${r.node}'s disk has flushed all acknowledged writes`,
   corrupt_disk: (r, d) => `a bit flips in ${d.field} on ${r.node}'s disk`,
-  skew: (r, d) => `${r.node}'s clock ${clockSentence(d)}`,
+  skew: (r, d) => `${r.node}'s clock ${describeClock(d)}`,
 };
 
 // Describe any other kind of record by its name and fields.
-function kindWords(r) {
+function describeKind(r) {
   const fields = Object.entries(r.data).map(([name, value]) => `${name} ${value}`);
   return r.kind.replaceAll("_", " ") + (fields.length ? ` (${fields.join(", ")})` : "");
 }
 
 // Describe a record, without a final period. `sent` is the record of the message involved, if it is known. A fault that
-// has no entry in SENTENCES gets the description from its Python class.
-export const sentenceOf = (r, sent) =>
-  SENTENCES[r.kind]?.(r, r.data, sent?.data.text ?? "a message") ??
+// has no entry in DESCRIPTIONS gets the description from its Python class.
+export const describeRecord = (r, sent) =>
+  DESCRIPTIONS[r.kind]?.(r, r.data, sent?.data.text ?? "a message") ??
   r.description ??
-  `${r.node ?? ""} ${kindWords(r)}`.trim();
+  `${r.node ?? ""} ${describeKind(r)}`.trim();
 
 // The labels next to the symbols in the space-time diagram.
 const MARKS = {
@@ -110,12 +110,12 @@ const MARKS = {
   error: () => "error",
   note: (d) => (d.text ? `${d.name} ${d.text}` : d.name),
   restart: (d) => (d.disk === "lose" ? "restarted without its disk" : "restarted"),
-  link: (d) => `${d.src} → ${d.dst} ${linkWords(d) || "has healed"}`,
-  partition: (d) => (d.groups.length > 1 ? `partition: ${cutWords(d.groups)}` : "partition ended"),
+  link: (d) => `${d.src} → ${d.dst} ${describeLink(d) || "has healed"}`,
+  partition: (d) => (d.groups.length > 1 ? `partition: ${describePartition(d.groups)}` : "partition ended"),
   heal: () => "healed",
-  skew: (d) => `clock ${clockWords({ offset: d.offset_ms, rate: d.rate }) || "accurate again"}`,
+  skew: (d) => `clock ${describeSkew({ offset: d.offset_ms, rate: d.rate }) || "accurate again"}`,
   disk_lies: (d) => (d.lies ? "disk ignores fsync" : "disk honors fsync"),
   corrupt_disk: (d) => `${d.field} corrupted on disk`,
 };
 
-export const markWords = (r) => MARKS[r.kind]?.(r.data) ?? kindWords(r);
+export const markLabel = (r) => MARKS[r.kind]?.(r.data) ?? describeKind(r);

@@ -1,7 +1,7 @@
 // A line that the user draws across the view. The nodes on its two sides become the sides of a partition.
 
 import { put, putAll, putText, svg } from "../dom.js";
-import { cutWords } from "../run/words.js";
+import { describePartition } from "../run/descriptions.js";
 
 const LINE_MIN = 24; // px; a shorter drag counts as a click
 
@@ -16,7 +16,7 @@ function sidesOfLine(p, q, model, places) {
   return sides.every((side) => side.some((node) => !node.client)) ? names : null;
 }
 
-export class CutLine {
+export class PartitionLine {
   constructor() {
     this.line = svg("line", { class: "cl-cutline" });
     this.words = svg("text", { class: "cl-cutwords" });
@@ -44,7 +44,7 @@ export class CutLine {
     const [dx, dy] = [(to[0] - from[0]) * reach, (to[1] - from[1]) * reach];
     putAll(this.line, { x1: from[0] - dx, y1: from[1] - dy, x2: to[0] + dx, y2: to[1] + dy });
     put(this.element, "data-cuts", Boolean(this.groups));
-    putText(this.words, this.groups ? cutWords(this.groups) : "Draw the line between nodes to partition them");
+    putText(this.words, this.groups ? describePartition(this.groups) : "Draw the line between nodes to partition them");
     putAll(this.words, { x: width / 2, y: 24 });
     return this.groups;
   }

@@ -2,7 +2,7 @@
 
 const CHANGES_KEPT = 20000; // per node; a running cluster drops older changes
 
-class Holdings {
+class FigureHistory {
   constructor(drawings) {
     this.peers = drawings?.peers ?? []; // the servers that are drawn in rows
     this.reached = 0; // the figures are known for the events before this one
@@ -39,12 +39,12 @@ class Holdings {
   }
 }
 
-const holdingsByPast = new WeakMap();
+const figureHistories = new WeakMap();
 
 // The holdings of a run, given the message that began it.
-export function holdingsOf(past) {
-  if (!holdingsByPast.has(past)) holdingsByPast.set(past, new Holdings(past.drawings));
-  return holdingsByPast.get(past);
+export function figureHistoryOf(past) {
+  if (!figureHistories.has(past)) figureHistories.set(past, new FigureHistory(past.drawings));
+  return figureHistories.get(past);
 }
 
 const NO_FIGURES = Object.freeze([]);

@@ -3,7 +3,7 @@
 // output has settled. It stops as soon as the learner scrolls, clicks or types, and it never moves the focus.
 
 const CHECK_MS = 150;
-const SETTLED = 12; // the number of checks without a change after which a finished cell is no longer followed
+const SETTLED_CHECKS = 12; // the number of checks without a change after which a finished cell is no longer followed
 const MARGIN = 8; // px
 
 const OUTPUT = ".jp-Cell-outputWrapper";
@@ -11,7 +11,7 @@ const RUN_BUTTON = '[data-command^="notebook:run-cell"]';
 const following = (window[Symbol.for("clusterlab.sight")] ??= { timer: null, listens: false });
 
 // Follow this cell's output, and from now on also the output of every cell that the learner runs.
-export function keepInSight(cell) {
+export function keepInView(cell) {
   followCellsThatRun();
   if (cell?.closest(".jp-NotebookPanel")) followCell(cell);
 }
@@ -48,7 +48,7 @@ function followCell(cell) {
     unchanged = height === lastHeight && !running ? unchanged + 1 : 0;
     lastHeight = height;
     if (height > MARGIN) reveal(output); // on every check, because JupyterLab may scroll again in the meantime
-    if (unchanged > SETTLED) stopFollowing();
+    if (unchanged > SETTLED_CHECKS) stopFollowing();
   }, CHECK_MS);
 }
 

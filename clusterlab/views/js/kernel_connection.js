@@ -1,18 +1,18 @@
 // Make sure that a widget and its kernel can exchange messages, even on a busy machine. Returns the notebook's model of
 // the widget, or undefined.
-export async function hearKernel(model) {
+export async function connectToKernel(model) {
   const widget = await model.widget_manager?.get_model(model.get("_widget"));
   const comm = widget?.comm?.jsServicesComm;
   // Since JupyterLab 4.7, a widget has to ask for a subshell to be served while a cell is running.
   if (comm?.commsOverSubshells === "disabled") comm.commsOverSubshells = "perCommTarget";
   // If a script takes more than two seconds to start, anywidget drops all later messages, so receive them directly.
-  const receive = below(widget, "_handle_comm_msg");
+  const receive = inheritedMethod(widget, "_handle_comm_msg");
   if (receive) widget.comm?.on_msg(receive.bind(widget));
   return widget;
 }
 
 // Return the inherited method that the object's own method of this name overrides.
-function below(object, name) {
+function inheritedMethod(object, name) {
   let owner = object;
   while (owner && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
   return owner && Object.getPrototypeOf(owner)[name];

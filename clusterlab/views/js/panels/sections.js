@@ -3,7 +3,7 @@
 
 import { pushButton, put } from "../dom.js";
 
-const KEPT = "clusterlab.unfolded";
+const STORAGE_KEY = "clusterlab.unfolded";
 const PARTS = {
   diagram: ["Diagram", "Show the space-time diagram, the playback controls and the search box"],
   tools: ["More tools", "Pause or isolate nodes, change the layout, or save an image"],
@@ -11,13 +11,13 @@ const PARTS = {
 
 function remembered() {
   try {
-    return JSON.parse(localStorage.getItem(KEPT)) ?? {};
+    return JSON.parse(localStorage.getItem(STORAGE_KEY)) ?? {};
   } catch {
     return {}; // storage may be disabled
   }
 }
 
-export class Folds {
+export class Sections {
   // `asked` lists the sections to open at first. `on` is called when a section opens or closes.
   constructor(asked, on) {
     this.on = on;
@@ -44,7 +44,7 @@ export class Folds {
     if (open) this.open.add(name);
     else this.open.delete(name);
     try {
-      localStorage.setItem(KEPT, JSON.stringify({ ...remembered(), [name]: open }));
+      localStorage.setItem(STORAGE_KEY, JSON.stringify({ ...remembered(), [name]: open }));
     } catch {
       // storage may be disabled
     }

@@ -8,8 +8,8 @@ import { NodeBar, Notice, Toolbar } from "./panels/controls.js";
 import { Detail } from "./panels/detail.js";
 import { Help } from "./panels/help.js";
 import { Legend } from "./panels/legend.js";
+import { Sections } from "./panels/sections.js";
 import { Transport, WindowTools } from "./panels/transport.js";
-import { Folds } from "./panels/unfold.js";
 import { watchableSpeed } from "./run/clock.js";
 import { SearchBox } from "./run/search.js";
 import { Dock } from "./topology/dock.js";
@@ -18,14 +18,14 @@ import { TraitorPanel } from "./traitor.js";
 
 const REVEAL_DELAY_MS = 300;
 
-export function buildParts(view, past) {
+export function buildComponents(view, past) {
   view.speed = view.live ? (past.speed ?? 1) : watchableSpeed(view.timeline.records);
   view.toolbar = new Toolbar(view);
   view.stage = new Stage(view);
   view.bar = new NodeBar((action) => view.act(action, view.stage.selected));
   view.legend = new Legend();
   view.noticed = new Notice();
-  view.tape = new SpaceTime(view);
+  view.spaceTime = new SpaceTime(view);
   view.detail = new Detail(view);
   view.transport = new Transport(view, past.can_pace);
   view.box = new SearchBox(view);
@@ -33,10 +33,10 @@ export function buildParts(view, past) {
   const chapters = chaptersOf(past);
   view.chapters = chapters.length ? new ChapterPanel(view, chapters) : null;
   view.game = past.game ? new (past.game.traitors ? TraitorPanel : GamePanel)(view) : null;
-  view.windowTools = new WindowTools(view.tape, () => view.saveSvg("diagram"));
+  view.windowTools = new WindowTools(view.spaceTime, () => view.saveSvg("diagram"));
   view.panelPlace = html("div", { class: "cl-panels" });
-  view.folds = new Folds(past.unfold ?? [], (name) => {
-    showFolds(view);
+  view.folds = new Sections(past.unfold ?? [], (name) => {
+    showSections(view);
     revealInSidePanel(view, name);
   });
   const scene = html("div", { class: "cl-scene" }, view.stage.element, view.game?.list);
@@ -54,7 +54,7 @@ export function buildParts(view, past) {
       view.windowTools.element,
     ),
     view.legend.diagram,
-    view.tape.element,
+    view.spaceTime.element,
     view.detail.element,
   );
   view.root.replaceChildren(
@@ -76,7 +76,7 @@ export function buildParts(view, past) {
     view.timePart,
     view.panelPlace,
   );
-  showFolds(view);
+  showSections(view);
 }
 
 // In the side panel, the diagram and the state table open below the visible area. Scroll to them once they are drawn.
@@ -86,7 +86,7 @@ function revealInSidePanel(view, name) {
     setTimeout(() => section.scrollIntoView({ block: "nearest" }), REVEAL_DELAY_MS);
 }
 
-function showFolds(view) {
+function showSections(view) {
   const tools = view.folds.has("tools");
   view.timePart.hidden = !view.folds.has("diagram");
   view.bar.element.hidden = !tools;
@@ -95,16 +95,16 @@ function showFolds(view) {
   view.stage.seen = "";
 }
 
-export function drawParts(view, now, dt, still) {
+export function drawComponents(view, now, dt, reducedMotion) {
   const width = view.stage.element.clientWidth;
   if (!width) return; // the stage is being moved to or from the dock
-  view.stage.update(view.model, width, still);
+  view.stage.update(view.model, width, reducedMotion);
   view.chapters?.draw();
   view.game?.update();
-  view.stage.draw(view.model, now, view.clock.moving ? dt : 0, view.theme, still);
+  view.stage.draw(view.model, now, view.clock.moving ? dt : 0, view.theme, reducedMotion);
   if (view.dock?.alone) return;
   if (!view.timePart.hidden)
-    view.tape.draw(
+    view.spaceTime.draw(
       {
         history: view.history,
         model: view.model,
@@ -116,9 +116,9 @@ export function drawParts(view, now, dt, still) {
       },
       view.width,
       view.theme,
-      still,
+      reducedMotion,
     );
-  view.toolbar.cuts.update(view.model);
+  view.toolbar.partitionButtons.update(view.model);
   view.toolbar.element.hidden = !view.live;
   view.noticed.update(view.notice);
   view.bar.update(view.model, view.stage, view.live);
