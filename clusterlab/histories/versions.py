@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.core.values import freeze
@@ -91,6 +92,7 @@ def describe_operations(operations: Sequence[Operation]) -> str:
     return ", then ".join(words)
 
 
+@aliases(judged="checked")
 class Versions:
     """The versions that each operation of a history has written and read."""
 

@@ -53,7 +53,7 @@ class Member(Node):
     """A placeholder node that represents an external server in a cluster."""
 
 
-@aliases(uncut="network_faults_error")
+@aliases(doors="proxies", uncut="network_faults_error")
 class ServerCluster(BaseCluster):
     """The base class for all real systems. Each subclass knows how to run one system.
 

@@ -28,7 +28,10 @@ def chatter(count, delay_ms, gap_ms, start_ms=0.0):
 )
 def test_the_diagram_keeps_a_usable_time_range(show_page, delay_ms, gap_ms, start_ms, live):
     screen = show_page(chatter(2500, delay_ms, gap_ms, start_ms), live=live)
-    shown = "view.spaceTime.tiles.overlapping(view.history, view.spaceTime.view.left, view.spaceTime.view.right)"
+    shown = (
+        "view.spaceTime.tiles.overlapping(view.history, view.spaceTime.view.left, "
+        "view.spaceTime.view.right)"
+    )
     assert screen.js(f"{shown}.length") >= 20
     canvas = screen.page.locator(".cl-tapecanvas")
     for key in ["+"] * 20 + ["0", "-"]:

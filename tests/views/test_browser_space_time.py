@@ -183,7 +183,8 @@ def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
     screen.page.keyboard.press("0")
     screen.wait(50)
     left, right, start, end = screen.js(
-        "[view.spaceTime.right - view.spaceTime.span, view.spaceTime.right, view.timeline.from, view.timeline.to]"
+        "[view.spaceTime.right - view.spaceTime.span, view.spaceTime.right, view.timeline.from, "
+        "view.timeline.to]"
     )
     assert left <= start + 1
     assert right >= end - 1
@@ -225,11 +226,14 @@ def test_a_message_is_a_line_from_send_to_delivery_in_print_too(show_page: Any) 
     builder, sent = relay()
     screen = show_page(builder.trace)
     lines = screen.js(
-        "Object.values(given).map(seq => (l => [l.x1, l.y1, l.x2, l.y2])(view.spaceTime.tiles.lineOf("
-        "view.spaceTime.view, view.history.messages.find(m => m.seq === seq))))",
+        "Object.values(given).map(seq => (l => [l.x1, l.y1, l.x2, "
+        "l.y2])(view.spaceTime.tiles.lineOf(view.spaceTime.view, view.history.messages.find(m => "
+        "m.seq === seq))))",
         sent,
     )
-    times = [screen.js("given.map(x => view.spaceTime.timeAt(x))", [x1, x2]) for x1, _, x2, _ in lines]
+    times = [
+        screen.js("given.map(x => view.spaceTime.timeAt(x))", [x1, x2]) for x1, _, x2, _ in lines
+    ]
     assert times == [
         pytest.approx(ends, abs=0.01) for ends in ((10, 20), (12, 22), (20, 30), (30, 40))
     ]
