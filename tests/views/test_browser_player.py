@@ -210,7 +210,8 @@ def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None
     before = diagram.screenshot()
     middle = screen.js(
         "(() => "
-        "{ const v = view.spaceTime.view, m = view.history.messages.find(m => m.seq === given); const l = view.spaceTime.tiles.lineOf(v, m), b = "
+        "{ const v = view.spaceTime.view, m = view.history.messages.find(m => m.seq === given); "
+        "const l = view.spaceTime.tiles.lineOf(v, m), b = "
         "view.spaceTime.canvas.getBoundingClientRect(); return [b.left + (l.x1 + l.x2) / 2, b.top "
         "+ (l.y1 + l.y2) / 2]; })()",
         sent["second"],
