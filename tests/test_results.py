@@ -8,7 +8,6 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from clusterlab.exercises.labeling import LabelFeedback
 
 import clusterlab
 from clusterlab import (
@@ -31,6 +30,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.course.planted_bugs.hunts import by_model
 from clusterlab.exercises.exercise import CheckResult
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.labeling import LabelFeedback
 from clusterlab.experiments.base import Check, Outcome
 from clusterlab.fuzz import deep_search, play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.run import SeedResult
