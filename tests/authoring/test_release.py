@@ -36,12 +36,12 @@ BEGIN, END, STUB = "# BEGIN SOLUTION", "# END SOLUTION", "# YOUR CODE HERE"
     ],
     ids=["alone", "below a text", "beside other lines", "with a mistake instead", "twice"],
 )
-def test_a_solution_becomes_a_line_that_asks_for_code(source, left):
+def test_a_solution_is_replaced_by_a_placeholder_line(source, left):
     (cell,) = release.release(notebook(source))["cells"]
     assert cell["source"] == left
 
 
-def test_outputs_counts_and_the_machine_are_removed_and_tags_kept():
+def test_outputs_counts_and_machine_metadata_are_removed_and_tags_are_kept():
     original = notebook("1 + 1")
     released = release.release(original)
     (cell,) = released["cells"]
@@ -52,12 +52,12 @@ def test_outputs_counts_and_the_machine_are_removed_and_tags_kept():
 
 
 @pytest.mark.parametrize("alone", ["# BEGIN SOLUTION\nx = 1", "x = 1\n# END SOLUTION"])
-def test_a_solution_that_does_not_end_is_a_sentence(alone):
+def test_an_unterminated_solution_gives_a_clear_error(alone):
     with pytest.raises(ScenarioError, match="Cell 1 has an unmatched"):
         release.release(notebook(alone))
 
 
-def test_main_writes_what_is_stale_and_check_only_tells(tmp_path, monkeypatch, capsys):
+def test_main_rewrites_stale_labs_and_check_only_reports_them(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     for name in ("00_a", "01_b"):
         (tmp_path / "solutions" / name).mkdir(parents=True)
@@ -77,13 +77,13 @@ def test_main_writes_what_is_stale_and_check_only_tells(tmp_path, monkeypatch, c
     assert "labs/ is up to date" in capsys.readouterr().out
 
 
-def test_without_solutions_there_is_a_sentence(tmp_path, monkeypatch, capsys):
+def test_a_missing_solutions_folder_gives_a_clear_error(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     assert release.main([]) == 2
     assert "the project's root folder" in capsys.readouterr().err
 
 
-def test_labs_are_what_solutions_make():
+def test_labs_match_their_solutions():
     behind = release.stale(ROOT / "solutions", ROOT / "labs")
     assert not behind, f"run `make labs`: {behind}"
 
@@ -95,7 +95,7 @@ def test_notebooks_are_committed_without_outputs_and_each_cell_has_its_own_id():
         assert len({cell["id"] for cell in cells}) == len(cells), path
 
 
-def test_a_lab_is_no_longer_than_a_learner_s_hour():
+def test_a_lab_takes_no_longer_than_an_hour():
     for path in (ROOT / "labs").glob("*/*.ipynb"):
         cells = ["".join(cell["source"]) for cell in json.loads(path.read_text())["cells"]]
         # A question stands in a cell of its own, and is answered with a click.

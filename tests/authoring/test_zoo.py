@@ -90,7 +90,7 @@ def toy(**changes: Any) -> Mutant:
     return dataclasses.replace(mutant, **changes)
 
 
-def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
+def test_unnecessary_prefix_steps_are_left_out_of_the_counterexample() -> None:
     detour = [timer_move("b", Tick()), timer_move("a", Tick())]
     caught = hunt_within(after=detour)(CountsOn, None)
     assert (caught.checker, caught.depth) == ("prefix", 3)
@@ -107,7 +107,7 @@ def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
     ],
     ids=["a prefix that cannot be", "nothing happens", "it does not replay"],
 )
-def test_a_hunt_that_proves_nothing_says_why(
+def test_an_inconclusive_search_says_why(
     node: type[Node], bounds: dict[str, Any], told: str
 ) -> None:
     with pytest.raises(ScenarioError, match=told):
@@ -115,7 +115,7 @@ def test_a_hunt_that_proves_nothing_says_why(
 
 
 @pytest.mark.slow
-def test_seeds_see_that_a_leader_is_stuck_and_are_shrunk_to_the_faults_it_needs() -> None:
+def test_fuzzing_finds_a_stuck_leader_and_shrinks_to_the_necessary_faults() -> None:
     hunt = by_seeds(replication.storm_and_peace, range(20))
     caught, silence = hunt(replication.StopsAtAnOldTerm, None), hunt(Raft, None)
     assert (caught.property, caught.checker) == ("Converges", "seeds")
@@ -145,7 +145,7 @@ WRONG: list[tuple[dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("changes", "complaint"), WRONG, ids=lambda value: str(value)[:20])
-def test_the_zoo_fails_if(
+def test_the_planted_bug_check_fails_on_each_kind_of_problem(
     changes: dict[str, Any], complaint: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert zoo.main([], {"T1": toy(**changes)}) == 1
@@ -154,7 +154,7 @@ def test_the_zoo_fails_if(
     assert "0 of 1 mutants killed" in out
 
 
-def test_the_zoo_fails_if_a_kill_takes_too_long() -> None:
+def test_the_planted_bug_check_fails_if_a_search_takes_too_long() -> None:
     slow = dataclasses.replace(accused(Counts, None), seconds=61.0)
     silent = dataclasses.replace(slow, property=None, seconds=1.0)
     mutant = toy(hunt=lambda node, progress: slow if node is CountsOn else silent)
@@ -162,7 +162,7 @@ def test_the_zoo_fails_if_a_kill_takes_too_long() -> None:
     assert zoo.hunt(mutant, seconds=70).killed
 
 
-def test_the_zoo_is_in_order_if_all_are_killed_and_nobody_else_is_accused(
+def test_the_planted_bug_check_passes_if_every_bug_is_found_without_false_alarms(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     assert zoo.main(["T1", "--traces", str(tmp_path / "runs")], {"T1": toy()}) == 0
@@ -174,7 +174,7 @@ def test_the_zoo_is_in_order_if_all_are_killed_and_nobody_else_is_accused(
     assert len(Trace.load(tmp_path / "runs" / "T1.jsonl").of("fire")) == 3
 
 
-def test_the_zoo_tells_whom_it_hunts_and_how_far_the_hunt_is() -> None:
+def test_the_planted_bug_check_reports_its_progress() -> None:
     def hunt(node: type[Node], progress: Callable[[str], None]) -> Caught:
         progress("5 states, depth 3")
         return accused(node, progress)
@@ -184,7 +184,7 @@ def test_the_zoo_tells_whom_it_hunts_and_how_far_the_hunt_is() -> None:
     assert lines == ["broken: 5 states, depth 3", "healthy: 5 states, depth 3"]
 
 
-def test_ctrl_c_shows_what_is_known_so_far(capsys: pytest.CaptureFixture[str]) -> None:
+def test_ctrl_c_prints_partial_results(capsys: pytest.CaptureFixture[str]) -> None:
     def interrupted(node: type[Node], progress: Callable[[str], None] | None) -> Caught:
         raise KeyboardInterrupt
 
@@ -203,7 +203,7 @@ def test_ctrl_c_shows_what_is_known_so_far(capsys: pytest.CaptureFixture[str]) -
         (["--traces", "{file}"], "a folder that you can write to."),
     ],
 )
-def test_wrong_usage_is_a_sentence(
+def test_wrong_usage_gives_a_clear_error(
     arguments: list[str], sentence: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     (tmp_path / "file").write_text("not a folder", encoding="utf-8")

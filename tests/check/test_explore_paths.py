@@ -197,7 +197,7 @@ def test_a_bounded_clock_ticks_as_a_move() -> None:
     assert fine.states == 5
 
 
-def test_moves_read_as_sentences() -> None:
+def test_moves_have_readable_descriptions() -> None:
     assert str(Move("restart", "n1", disk="lose")) == "n1 restarts with an empty disk"
     assert str(Move("drop", "n1", "n2", Token(1))) == "n2 -> n1 Token(hops=1) is lost"
     assert str(Move("deliver", "n1", "n2", Token(1), is_duplicate=True)).endswith("(a duplicate)")

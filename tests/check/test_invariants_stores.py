@@ -200,7 +200,7 @@ def test_detector_accuracy_and_completeness(kind: type[Swim | HeartbeatDetector]
     assert membership.COMPLETENESS.predicate(alone) is True
 
 
-def test_every_property_of_these_files_is_shown() -> None:
+def test_every_store_property_has_a_test() -> None:
     files = Path(__file__).parent.glob("test_invariants*.py")
     text = "".join(file.read_text("utf-8") for file in files)
     for module in (primary_backup, quorums, crdt, membership):

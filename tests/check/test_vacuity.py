@@ -152,7 +152,7 @@ def test_a_spec_that_checked_no_operation_does_not_hold(clients):
     assert str(report).startswith("VACUOUS: nothing was violated, but the spec KeyValue checked no")
 
 
-def test_a_busy_trial_does_not_cover_for_an_idle_one():
+def test_an_active_model_does_not_hide_an_idle_one():
     busy = Trial(Raft.group, store_clients, spec=KeyValue(), fault_phase_ms=0)
     idle = Trial(Raft.group, spec=KeyValue(), fault_phase_ms=0)
     assert fuzz_model(busy, range(1), check_determinism=False).ok

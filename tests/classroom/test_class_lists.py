@@ -138,7 +138,7 @@ def test_an_unusual_student_is_kept_whole(read, text, names):
     assert [student.name for student in read(text).students.values()] == names
 
 
-def test_a_row_that_was_taken_for_a_header_can_still_get_a_grade(read):
+def test_a_row_that_was_mistaken_for_a_header_can_still_get_a_grade(read):
     roster = Roster(read(f"Sukarno\n{NAMES}").path)
     assert roster.match([Student("sukarno")]) == {Student("sukarno"): 0}
 
@@ -155,7 +155,7 @@ def test_a_row_that_was_taken_for_a_header_can_still_get_a_grade(read):
         ("mac_roman", ["Jörg Müller", "José Núñez"]),
     ],
 )
-def test_a_legacy_encoding_is_guessed_and_the_lecturer_is_told(read, encoding, names):
+def test_a_legacy_encoding_is_guessed_with_a_warning(read, encoding, names):
     class_list = read("Name;ID\r\n" + "".join(f"{name};4711\r\n" for name in names), encoding)
     assert [student.name for student in class_list.students.values()] == names
     (warning,) = class_list.warnings

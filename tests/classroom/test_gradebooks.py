@@ -101,7 +101,7 @@ def test_a_moodle_groups_grade_reaches_every_member_and_nobody_else(grade, group
     assert "No submission (1): Bo Ek (4)" in grade.printed
 
 
-def test_a_groups_number_is_never_taken_for_a_participants(grade):
+def test_a_group_number_is_never_mistaken_for_a_participant_number(grade):
     graded = grade({"Owls_1_assignsubmission_file/a.py": RIGHT}, worksheet((1, "Al Wu"), extra=()))
     assert column(graded, "Grade") == [""]
     assert "needs its column Group" in grade.printed
@@ -271,7 +271,7 @@ def test_a_moodle_group_gets_one_report_under_its_own_number(grade):
 
 
 @pytest.mark.parametrize("version", [0, 3])
-def test_the_lecturer_is_told_if_landlock_is_missing(grade, monkeypatch, tmp_path, version):
+def test_a_missing_landlock_is_reported_to_the_lecturer(grade, monkeypatch, tmp_path, version):
     monkeypatch.setattr(landlock, "version", lambda: version)
     grade({"mia/a.py": RIGHT})
     for text in (grade.printed, (tmp_path / "graded" / "index.html").read_text("utf-8")):
@@ -315,12 +315,12 @@ def test_an_answer_in_a_text_cell_is_recognized(cells, expected):
         assert f"`class Mine(Raft):` is in a {expected} cell" in message["15/request-vote"]
 
 
-def test_the_text_of_a_lab_is_not_taken_for_an_answer():
+def test_the_text_of_a_lab_is_not_mistaken_for_an_answer():
     for path in labs_folder().glob("*/*.ipynb"):
         assert misplaced(path.read_text("utf-8")) == {}, path
 
 
-def test_the_student_is_told_that_the_answer_is_in_a_markdown_cell(grade, tmp_path):
+def test_an_answer_in_a_markdown_cell_is_reported_to_the_student(grade, tmp_path):
     (row,) = grade({"mia/lab.ipynb": mixed_notebook(("markdown", RIGHT))})
     assert row["points"] == "0"
     assert "No submitted file" not in row["problems"]

@@ -192,7 +192,7 @@ def test_a_hunt_may_belong_to_any_submitter(tmp_path, check_with, users, score):
     assert gradescope.grade_submission(tmp_path, assignment, "visible")["score"] == score
 
 
-def test_only_the_lecturer_is_told_that_landlock_is_missing(tmp_path, monkeypatch, capsys):
+def test_a_missing_landlock_is_reported_only_to_the_lecturer(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(landlock, "version", lambda: 0)
     submit(tmp_path, {"a.py": "x = 1"})
     results = gradescope.grade_submission(tmp_path, homework(tmp_path, "exercise"), "visible")
@@ -269,7 +269,7 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
     ("kind", "options", "minutes"),
     [("exercise", [], 10), ("project", [], 40), ("project", ["--timeout", "20"], 20)],
 )
-def test_the_lecturer_is_told_the_timeout_that_the_autograder_keeps(
+def test_the_autograders_actual_timeout_is_reported_to_the_lecturer(
     tmp_path, monkeypatch, capsys, kind, options, minutes
 ):
     monkeypatch.chdir(tmp_path)

@@ -191,7 +191,7 @@ def test_the_same_browser_is_the_same_guest(room: Room) -> None:
     assert again.last("room")["question"]["chosen"] == 0
 
 
-def test_a_full_room_lets_nobody_in(room: Room) -> None:
+def test_a_full_room_rejects_new_guests(room: Room) -> None:
     room.guests.update({str(number): Guest(number) for number in range(GUESTS_MAX)})
     assert Tab(room, "late").guest is None
 

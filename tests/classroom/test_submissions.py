@@ -247,7 +247,7 @@ def test_students_are_matched_by_id(text, tmp_path):
     assert roster_of(tmp_path, text).match(students) == {students[0]: 2, students[1]: 1}
 
 
-def test_a_column_of_unrelated_numbers_is_not_taken_for_ids(tmp_path):
+def test_a_column_of_unrelated_numbers_is_not_mistaken_for_ids(tmp_path):
     students = [Student("Erin Guo", "2"), Student("李 小例", "1")]
     roster = roster_of(tmp_path, "No,Name\n1,Guo Erin\n2,李 小例\n")
     assert roster.match(students) == {students[0]: 1, students[1]: 2}

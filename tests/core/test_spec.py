@@ -62,7 +62,7 @@ def results(spec: Spec, *operations: Message) -> list[Any]:
         ),
     ],
 )
-def test_an_object_returns_what_it_should(
+def test_each_spec_returns_the_expected_results(
     spec: Spec, asked: tuple[Message, ...], returned: tuple[Any, ...]
 ) -> None:
     assert results(spec, *asked) == list(returned)

@@ -96,7 +96,7 @@ def test_faults_that_took_effect_are_counted() -> None:
     }
 
 
-def test_events_read_well() -> None:
+def test_events_have_readable_descriptions() -> None:
     lines = [str(event) for event in conversation()]
     assert lines[3] == "    3       1.0 ms  n1   send n1 -> n2 Hello(words='hi')"
     assert lines[5] == "    5       1.0 ms  n3   drop n1 -> n3 Hello(words='hi') (lost)"
@@ -105,7 +105,7 @@ def test_events_read_well() -> None:
     assert lines[0] == "    0       0.0 ms  n1   start"
 
 
-def test_a_trace_is_read_back_whole_from_a_file_with_one_line_an_event(tmp_path: Path) -> None:
+def test_a_trace_round_trips_with_one_line_per_event(tmp_path: Path) -> None:
     trace = conversation()
     path = trace.save(tmp_path / "run.jsonl")
     back = Trace.load(path)
@@ -201,7 +201,7 @@ def test_a_failed_save_leaves_the_old_file_intact(tmp_path: Path) -> None:
     assert path.read_text(encoding="utf-8") == before
 
 
-def test_two_classes_of_the_same_name_keep_apart_in_a_file() -> None:
+def test_two_classes_with_the_same_name_stay_distinct_in_a_file() -> None:
     from clusterlab.protocols.membership.heartbeat import HeartbeatDue
     from clusterlab.protocols.raft import messages
 

@@ -92,7 +92,7 @@ ANSWERS = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ANSWERS)
 @pytest.mark.thorough
-def test_a_property_that_is_too_weak_or_too_strong_is_told_so(name):
+def test_a_property_that_is_too_weak_or_too_strong_gets_feedback(name):
     """The correct answers are in the solution notebook."""
     weak, finds, strong = ANSWERS[name]
     told = check_exercise(name, weak)
@@ -103,18 +103,18 @@ def test_a_property_that_is_too_weak_or_too_strong_is_told_so(name):
     assert told.property == strong.__name__
 
 
-def test_an_error_in_a_property_is_told_with_its_line():
+def test_an_error_in_a_property_is_reported_with_its_line():
     with pytest.raises(ScenarioError, match=r"'str'.* in <genexpr>, line \d+: `"):
         check_exercise("21/copies", lambda world: all(node.log for node in world))
 
 
-def test_all_hunts_have_such_answers():
+def test_every_hunt_has_a_too_weak_and_a_too_strong_answer():
     hunts = [quiz.name for quiz in exercises.EXERCISES if "holds(" in str(quiz.question())]
     assert sorted(hunts) == sorted(ANSWERS)
 
 
 @pytest.mark.parametrize("wrong", [True, None.__class__, partial(leads_alone)])
-def test_what_is_no_property_is_told(wrong):
+def test_an_answer_that_is_not_a_property_is_reported(wrong):
     with pytest.raises(ScenarioError, match="is not a function"):
         check_exercise("21/leaders", wrong)
 
@@ -126,7 +126,7 @@ def test_a_property_that_prints_does_not_fill_the_screen(capsys):
     assert len(capsys.readouterr().out.strip()) < 100
 
 
-def test_a_run_of_the_quiz_is_shown_without_the_story_that_names_its_bug():
+def test_a_quiz_run_is_shown_without_the_explanation_that_names_its_bug():
     assert ViolationDisplay.of(RUNS["B"].trace) is None
 
 
@@ -140,13 +140,13 @@ def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):
     assert progress.latest_values("passed").keys() >= {"21/runs"}
 
 
-def test_a_story_without_the_bug_is_shown():
+def test_a_scenario_without_the_bug_is_shown():
     told = check_exercise("21/provoke", "nodes n1 n2 n3\nfire n1 ElectionTimeout")
     assert not told.ok
     assert "No server has voted yet" in told.sentence
 
 
-def test_a_property_that_is_not_begun_is_no_error():
+def test_an_unwritten_property_is_not_an_error():
     def holds(world):
         """Whether it is right."""
 
@@ -291,7 +291,7 @@ def test_a_scenario_chooses_its_own_servers(names):
     assert check_exercise("21/provoke", "\n".join(double_vote(names.split()))).ok
 
 
-def test_an_unfinished_scenario_is_told_about_double_and_rejected_votes():
+def test_an_unfinished_scenario_gets_feedback_on_double_and_rejected_votes():
     lines = double_vote(["n1", "n2", "n3"])
     assert "n2 has voted twice" in check_exercise("21/provoke", "\n".join(lines[:-1])).sentence
     remembered = "\n".join(line for line in lines if "AppendEntries" not in line)

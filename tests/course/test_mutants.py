@@ -45,7 +45,7 @@ WITHOUT_THE_CURE = {"R12", "R13"}
 """Bugs whose healthy class is derived from the broken one."""
 
 
-def test_the_zoo_has_every_bug() -> None:
+def test_every_planted_bug_is_registered() -> None:
     assert list(MUTANTS) == ALL.split()
 
 
@@ -60,7 +60,7 @@ def test_a_mutant_overrides_what_it_breaks_and_copies_nothing() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", QUICK.split())
-def test_a_wrong_class_is_caught_by_its_property(name: str) -> None:
+def test_a_buggy_class_is_caught_by_its_property(name: str) -> None:
     mutant = MUTANTS[name]
     caught = mutant.hunt(mutant.broken, None)
     assert caught.property == mutant.caught_by
@@ -70,7 +70,7 @@ def test_a_wrong_class_is_caught_by_its_property(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SMALL.split())
-def test_the_right_class_is_silent_in_the_same_whole_world(name: str) -> None:
+def test_the_correct_class_passes_the_same_exhaustive_search(name: str) -> None:
     silence = MUTANTS[name].hunt(MUTANTS[name].healthy, None)
     assert (silence.property, silence.trace) == (None, None)
     assert "the whole model" in silence.covered
@@ -80,7 +80,7 @@ def test_the_right_class_is_silent_in_the_same_whole_world(name: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
+def test_a_leader_may_read_too_early_even_without_a_rival() -> None:
     """It holds the write, and does not know yet that it is committed (R43)."""
 
     def too_early_or_two_leaders(state: GlobalState) -> bool:
@@ -101,6 +101,6 @@ def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
     assert [note.data["data"] for note in report.trace.notes("leader")] == [1, 2]
 
 
-def test_its_docstring_says_what_is_wrong() -> None:
+def test_each_planted_bugs_docstring_describes_the_bug() -> None:
     title = "Never tells a member that it is suspected, so it can't refute the suspicion"
     assert (MUTANTS["M1"].title, MUTANTS["M1"].healthy.__name__) == (title, "Swim")

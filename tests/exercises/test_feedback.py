@@ -57,7 +57,7 @@ def test_the_view_reuses_the_explanation_from_the_examiner(failing):
     show(failing).close()
 
 
-def test_a_passing_answer_has_no_picture(displayed):
+def test_a_passing_answer_has_no_view(displayed):
     Feedback("14/acceptor", True, "", ("4 unit tests",))._ipython_display_()
     (text,) = displayed
     assert "✓" in text["text/html"]

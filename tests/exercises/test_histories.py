@@ -48,7 +48,7 @@ def test_missing_and_unknown_labels_are_reported():
 
 
 @pytest.mark.parametrize("name", HISTORIES)
-def test_the_picture_of_a_question_does_not_give_the_answer(name):
+def test_the_chart_of_a_question_does_not_give_away_the_answer(name):
     assert not any(f"not {level}" in show(HISTORIES[name]).svg() for level in LEVELS)
     assert not HISTORIES[name].order
 

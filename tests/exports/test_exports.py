@@ -48,7 +48,7 @@ def _parsed(log: str) -> list[tuple[str, dict[str, int], str]]:
     return ways[0]
 
 
-def test_a_host_s_own_entry_grows_by_one_and_clocks_name_events_that_are_there(
+def test_a_hosts_own_clock_entry_increments_and_clocks_refer_to_existing_events(
     trace: Trace,
 ) -> None:
     counts: Counter[str] = Counter()
@@ -59,7 +59,7 @@ def test_a_host_s_own_entry_grows_by_one_and_clocks_name_events_that_are_there(
     assert {"n1", "n2", "n3", "ann", "bob", "the-network"} == set(counts)
 
 
-def test_clocks_tell_what_happened_before_what(trace: Trace) -> None:
+def test_vector_clocks_encode_happens_before(trace: Trace) -> None:
     events = _parsed(shiviz(trace))
     shown = [e for e in trace if e.kind not in ("save", "set_timer", "cancel_timer", "duplicate")]
     shown = [e for e in shown if e.kind != "drop"]
@@ -74,7 +74,7 @@ def test_clocks_tell_what_happened_before_what(trace: Trace) -> None:
         assert before == (event.seq in past), event
 
 
-def test_names_with_spaces_are_one_word() -> None:
+def test_names_with_spaces_become_one_word() -> None:
     trace = Trace()
     trace.append(0, "a node", "note", {"name": "two\nlines"})
     assert _parsed(shiviz(trace)) == [
@@ -91,7 +91,7 @@ def _timeline(trace: Trace) -> tuple[list[dict[str, Any]], dict[int, str]]:
     return [e for e in events if e["ph"] != "M"], names
 
 
-def test_a_timeline_is_what_the_format_says(trace: Trace) -> None:
+def test_a_timeline_conforms_to_its_format(trace: Trace) -> None:
     events, names = _timeline(trace)
     for event in events:
         assert event["ph"] in "Xisf"
@@ -105,7 +105,7 @@ def test_a_timeline_is_what_the_format_says(trace: Trace) -> None:
     assert set(names.values()) == {"the network", "n1", "n2", "n3", "ann", "bob"}
 
 
-def test_each_arrow_ends_once_and_in_a_step(trace: Trace) -> None:
+def test_each_arrow_ends_exactly_once_inside_a_step(trace: Trace) -> None:
     events, _ = _timeline(trace)
     starts = Counter(e["id"] for e in events if e["ph"] == "s")
     ends = Counter(e["id"] for e in events if e["ph"] == "f")
@@ -122,7 +122,7 @@ def test_each_arrow_ends_once_and_in_a_step(trace: Trace) -> None:
         assert any(begin <= arrow["ts"] <= end for begin, end in row), arrow
 
 
-def test_downtime_and_operations_are_as_long_as_they_were(trace: Trace) -> None:
+def test_downtime_and_operations_keep_their_durations(trace: Trace) -> None:
     events, names = _timeline(trace)
     down = [e for e in events if e["name"] in ("crashed", "paused")]
     assert {e["name"] for e in down} == {"crashed", "paused"}
@@ -150,7 +150,7 @@ def test_a_diagram_has_an_arrow_for_each_message_up_to_its_limit(trace: Trace) -
     assert whole.count("-x") == sum(e.kind == "drop" for e in trace)
 
 
-def test_no_run_is_longer_than_mermaid_draws(trace: Trace) -> None:
+def test_a_diagram_never_exceeds_mermaids_size_limit(trace: Trace) -> None:
     assert len(mermaid(trace)) < MERMAID_MAX
     asked = Trace()
     for number in range(3_000):  # as in traces of real servers: operations without messages
@@ -160,7 +160,7 @@ def test_no_run_is_longer_than_mermaid_draws(trace: Trace) -> None:
     assert diagram.endswith("more events follow\n")
 
 
-def test_what_mermaid_would_take_for_its_own_is_written_as_codes() -> None:
+def test_mermaid_syntax_in_text_is_escaped() -> None:
     trace = Trace()
     sent = trace.append(0, "end", "send", {"dst": "x; y", "msg": "<b>#1;"})
     trace.append(1, "x; y", "deliver", {"src": "end", "msg": "<b>#1;"}, cause=sent)
@@ -175,7 +175,9 @@ def test_what_mermaid_would_take_for_its_own_is_written_as_codes() -> None:
 # --- Jepsen ---
 
 
-def test_a_history_is_judged_as_its_trace_is(trace: Trace, tmp_path: Path) -> None:
+def test_an_exported_history_gets_the_same_verdict_as_its_trace(
+    trace: Trace, tmp_path: Path
+) -> None:
     file = tmp_path / "history.edn"
     file.write_text(jepsen(trace), encoding="utf-8")
     assert check_file(file, "kv").ok
@@ -195,7 +197,7 @@ def _knossos(f: str, register: Any, value: Any) -> Any:
     return value if f == "write" else register
 
 
-def test_knossos_and_elle_are_given_what_they_know(trace: Trace) -> None:
+def test_knossos_and_elle_exports_use_their_formats(trace: Trace) -> None:
     one = Trace()
     for number, (call, told) in enumerate(
         [(Put("x", 1), None), (CompareAndSet("x", 1, 2), True), (Get("x"), 2), (Get("y"), None)]
@@ -216,7 +218,9 @@ def test_knossos_and_elle_are_given_what_they_know(trace: Trace) -> None:
 
 
 @pytest.mark.parametrize("write", [knossos, elle])
-def test_what_is_no_register_is_refused(write: Callable[[Trace], str]) -> None:
+def test_operations_on_other_objects_than_registers_are_refused(
+    write: Callable[[Trace], str],
+) -> None:
     of_texts = Trace()
     of_texts.append(1, "c", "invoke", {"operation": AppendText("x", "a")})
     with pytest.raises(
@@ -225,7 +229,7 @@ def test_what_is_no_register_is_refused(write: Callable[[Trace], str]) -> None:
         write(of_texts)
 
 
-def test_a_process_does_one_thing_at_a_time_and_of_unknown_outcome_never_comes_back() -> None:
+def test_a_process_is_sequential_and_is_retired_after_an_unknown_outcome() -> None:
     trace = Trace()
     for number in (1, 2):
         trace.append(number, "d", "invoke", {"operation": Put("x", number)})
@@ -259,7 +263,7 @@ def test_the_command_writes_every_format(
     assert json.loads((tmp_path / "x.json").read_text())["traceEvents"]
 
 
-def test_a_wrong_format_or_file_is_a_sentence(
+def test_an_invalid_format_or_file_gives_a_clear_error(
     trace: Trace, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     saved = trace.save(tmp_path / "run.jsonl")

@@ -117,7 +117,7 @@ def lost_vote() -> Simulation:
     return sim
 
 
-def test_a_lost_message_that_arrives_after_all_makes_a_leader() -> None:
+def test_delivering_a_lost_message_elects_a_leader() -> None:
     sim = lost_vote()
     lost = sim.trace.of("drop")[0]
     as_it_was = fork(sim.trace, Raft.group(3), lost)

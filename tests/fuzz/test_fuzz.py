@@ -86,7 +86,7 @@ def test_a_handler_that_raises_is_a_violation_with_its_seed():
 # --- a seed is a run --------------------------------------------------------------------------
 
 
-def test_a_seed_is_the_same_run_with_its_own_schedule_and_another_with_none():
+def test_a_seed_reproduces_with_its_own_schedule_and_differs_without_faults():
     seeded = partial(
         run_seed, partial(Raft.group, 3), seed=3, clients=store_clients, spec=KeyValue()
     )

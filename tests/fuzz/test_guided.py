@@ -111,7 +111,7 @@ def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
     assert not FORGETFUL.run(first.seed).ok
 
 
-def test_a_passing_report_says_how_hard_it_tried():
+def test_a_passing_report_states_the_search_effort():
     report = deep_search(
         Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, check_determinism=False
     )

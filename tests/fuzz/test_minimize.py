@@ -98,7 +98,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_a_search_of_a_smaller_cluster_finishes_the_job() -> None:
+def test_model_checking_a_smaller_cluster_shrinks_further() -> None:
     five = vote_given_twice()
     found = shrink_trace(
         five.trace,
@@ -295,7 +295,7 @@ class Diary(Node):
         self.set_timer(t, 30)
 
 
-def test_a_run_with_a_damaged_disk_is_shrunk_to_the_bit_that_matters(tmp_path: Path) -> None:
+def test_a_run_with_a_corrupted_disk_shrinks_to_the_relevant_bit(tmp_path: Path) -> None:
     readable = always(
         "Readable", lambda state: all(type(one) is int for n in state.nodes for one in n.log)
     )

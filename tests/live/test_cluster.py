@@ -69,7 +69,7 @@ def until(cluster: LiveCluster, condition: object, limit_ms: float = 60_000) -> 
 # --- operations and what is recorded ---
 
 
-def test_an_operation_is_carried_out_and_is_in_history_and_trace(cluster: LiveCluster) -> None:
+def test_an_operation_runs_and_appears_in_the_history_and_the_trace(cluster: LiveCluster) -> None:
     before = len(cluster.history)
     first = cluster.invoke("n1", Add(3))
     assert cluster.invoke("n1", Add(4)) == first + 4
@@ -87,7 +87,7 @@ def test_an_operation_is_carried_out_and_is_in_history_and_trace(cluster: LiveCl
             assert (sent.kind, sent.data["msg"]) == ("send", event.data["msg"])
 
 
-def test_each_server_is_a_process_and_the_picture_knows_the_leader(cluster: LiveCluster) -> None:
+def test_each_server_is_a_process_and_the_view_shows_the_leader(cluster: LiveCluster) -> None:
     assert len({cluster.pid(node) for node in cluster.servers} | {os.getpid()}) == 4
     assert cluster.run_until_leader() == "n1"
     assert cluster.status("n2")["role"] == "follower"
@@ -97,7 +97,7 @@ def test_each_server_is_a_process_and_the_picture_knows_the_leader(cluster: Live
 # --- kill, pause, restart ---
 
 
-def test_kill_is_the_death_of_the_process_and_restart_reads_the_disk(cluster: LiveCluster) -> None:
+def test_kill_ends_the_process_and_restart_reads_the_disk(cluster: LiveCluster) -> None:
     cluster.invoke("n1", Add(7))
     until(cluster, lambda: cluster.state("n3")["log"][-1:] == cluster.state("n1")["log"][-1:])
     log, pid = cluster.state("n3")["log"], cluster.pid("n3")
@@ -122,7 +122,7 @@ def test_kill_is_the_death_of_the_process_and_restart_reads_the_disk(cluster: Li
     assert {e.kind for e in after[: [e.kind for e in after].index("restart")]} <= {"drop"}
 
 
-def test_a_flipped_bit_is_seen_and_a_lost_disk_is_lost(cluster: LiveCluster) -> None:
+def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster) -> None:
     cluster.invoke("n1", Add(7))
     cluster.invoke("n1", Add(8))
     until(cluster, lambda: cluster.state("n2")["log"] == cluster.state("n1")["log"])
@@ -154,7 +154,9 @@ def test_recover_cancels_a_pending_kill() -> None:
         assert cluster.invoke("n1", Add(1)) == 8
 
 
-def test_pause_stops_the_process_and_resume_lets_its_mail_in(cluster: LiveCluster) -> None:
+def test_pause_stops_the_process_and_resume_delivers_its_queued_messages(
+    cluster: LiveCluster,
+) -> None:
     assert cluster.pause("n3")
     assert psutil.Process(cluster.pid("n3")).status() == psutil.STATUS_STOPPED
     assert cluster.health("n3") == "paused"
@@ -174,7 +176,7 @@ def test_pause_stops_the_process_and_resume_lets_its_mail_in(cluster: LiveCluste
     assert not is_alive(pid)
 
 
-def test_a_process_that_somebody_else_kills_is_noticed(cluster: LiveCluster) -> None:
+def test_an_externally_killed_process_is_detected(cluster: LiveCluster) -> None:
     psutil.Process(cluster.pid("n3")).kill()
     until(cluster, lambda: cluster.health("n3") == "dead")
     until(cluster, lambda: cluster.trace.of(node="n3")[-1].kind in ("kill", "drop"))
@@ -185,7 +187,7 @@ def test_a_process_that_somebody_else_kills_is_noticed(cluster: LiveCluster) -> 
 # --- the network ---
 
 
-def test_a_partition_lets_nothing_pass_until_it_is_healed(cluster: LiveCluster) -> None:
+def test_a_partition_blocks_all_messages_until_it_heals(cluster: LiveCluster) -> None:
     cluster.partition(["n1"], ["n2", "n3"])
     with pytest.raises(OperationUnknown, match="no reply within 300 ms"):
         cluster.invoke("n1", Add(1), limit_ms=300)
@@ -196,7 +198,7 @@ def test_a_partition_lets_nothing_pass_until_it_is_healed(cluster: LiveCluster) 
     assert [e.kind for e in cluster.trace.of("partition", "heal")][-2:] == ["partition", "heal"]
 
 
-def test_single_messages_are_held_released_and_dropped_on_their_way(cluster: LiveCluster) -> None:
+def test_single_messages_are_held_released_and_dropped_in_flight(cluster: LiveCluster) -> None:
     for node in ("n2", "n3"):
         cluster.link("n1", node, delay_ms=(2000, 2000))
     before = len(cluster.trace)
@@ -224,7 +226,7 @@ def test_single_messages_are_held_released_and_dropped_on_their_way(cluster: Liv
 
 
 @pytest.mark.long
-def test_clients_share_one_process_and_can_be_struck_alone() -> None:
+def test_clients_share_one_process_and_faults_affect_them_individually() -> None:
     def client(name: str, servers: tuple[str, ...]) -> Counter:
         return Counter(name, members=(name, servers[0]))
 
@@ -387,7 +389,7 @@ class Trap:
         return operator.truediv, (1, 0)
 
 
-def test_a_start_that_fails_half_way_leaves_nothing(shared: LiveCluster) -> None:
+def test_a_failed_start_leaves_nothing_running(shared: LiveCluster) -> None:
     class Caught(Counter):
         trap: object = None
 
@@ -407,7 +409,7 @@ def test_a_start_that_fails_half_way_leaves_nothing(shared: LiveCluster) -> None
     assert wait_for(lambda: files() <= known_files and hosts() <= known_hosts, 60)
 
 
-def test_a_process_that_is_older_than_the_code_is_not_used_again(monkeypatch) -> None:
+def test_a_process_with_outdated_code_is_not_reused(monkeypatch) -> None:
     kept = Spares()
     assert kept.keep(Spare("handle", os.getpid(), time.time()))
     monkeypatch.setattr("clusterlab.live.idle.newest_change_s", lambda: time.time() + 1)
@@ -418,7 +420,7 @@ def test_a_process_that_is_older_than_the_code_is_not_used_again(monkeypatch) ->
     assert kept.take() is not None
 
 
-def test_a_cluster_that_the_notebook_forgets_ends_itself() -> None:
+def test_an_unreferenced_cluster_stops_itself() -> None:
     cluster: LiveCluster | None = LiveCluster(counters(1), progress=quiet)
     assert isinstance(cluster, LiveCluster)
     directory = cluster._directory
@@ -439,7 +441,7 @@ def test_classes_made_in_a_function_work_live() -> None:
 
 
 @pytest.mark.long
-def test_a_paused_server_understands_a_client_that_came_meanwhile() -> None:
+def test_a_paused_server_handles_a_client_that_joined_during_the_pause() -> None:
     class Parcel(Message):
         holds: Any
 

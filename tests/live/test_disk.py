@@ -69,7 +69,7 @@ VALUES = [
 ]  # fmt: skip
 
 
-def test_every_kind_of_value_comes_back_with_its_class(opened: Opened, path: Path) -> None:
+def test_every_kind_of_value_round_trips_with_its_class(opened: Opened, path: Path) -> None:
     fields = {f"field {number}": value for number, value in enumerate(VALUES)}
     opened(path).save([("n1", fields)])
     back = opened(path).read("n1", WIRE)
@@ -110,9 +110,7 @@ def test_many_saves_of_one_turn_are_one_transaction(opened: Opened, path: Path) 
     assert newest_frame(path, 5) == -1
 
 
-def test_a_flipped_bit_takes_what_it_struck_until_the_next_write(
-    opened: Opened, path: Path
-) -> None:
+def test_a_flipped_bit_corrupts_its_value_until_the_next_write(opened: Opened, path: Path) -> None:
     disk = opened(path)
     disk.save([("n1", {"log": (Entry(1, "ü"), 2, 3), "term": 4})])
     assert disk.corrupt("n1", "log", 0)
@@ -135,7 +133,7 @@ def test_a_commit_that_fails_leaves_the_disk_as_it_was(opened: Opened, path: Pat
     assert disk.read("n1", WIRE) == {"a": 1, "c": 3}
 
 
-def test_it_is_durable_and_open_to_readers(opened: Opened, path: Path) -> None:
+def test_the_disk_is_durable_and_open_to_readers(opened: Opened, path: Path) -> None:
     disk = opened(path)
     disk.save([("n1", {"log": (Entry(1, None),)})])
     assert disk._db.execute("PRAGMA synchronous").fetchone() == (2,)  # FULL
@@ -143,9 +141,7 @@ def test_it_is_durable_and_open_to_readers(opened: Opened, path: Path) -> None:
     assert read_disk(path, "n1", WIRE) == {"log": (Entry(1, None),)}
 
 
-def test_a_commit_that_its_process_did_not_survive_is_there_for_all_or_for_none(
-    opened: Opened, path: Path
-) -> None:
+def test_a_commit_interrupted_by_a_crash_is_atomic(opened: Opened, path: Path) -> None:
     """Killed after the write-ahead log was written and before its index was."""
     disk = opened(path)
     disk.save([("n1", {"a": 1})], 1, 1)
@@ -162,7 +158,9 @@ def test_a_commit_that_its_process_did_not_survive_is_there_for_all_or_for_none(
     assert not (path.parent / "n9.sqlite-wal").read_bytes()
 
 
-def test_a_disk_that_lies_keeps_what_it_confirms_to_itself(opened: Opened, path: Path) -> None:
+def test_a_lying_disk_acknowledges_writes_without_persisting_them(
+    opened: Opened, path: Path
+) -> None:
     disk = opened(path)
     disk.save([("n1", {"log": (1,)}), ("n2", {"log": (1,)})], 1, 1)
     disk.cache_writes("n1", True)
@@ -178,7 +176,7 @@ def test_a_disk_that_lies_keeps_what_it_confirms_to_itself(opened: Opened, path:
     assert disk.read("n1", WIRE) == {"log": (1, 2, 4)}
 
 
-def test_a_snapshot_comes_back_from_the_disk_whole(opened: Opened, path: Path) -> None:
+def test_a_snapshot_round_trips_through_the_disk(opened: Opened, path: Path) -> None:
     wire = Wire(vocabulary(Snapshots.group(1)))
     state = {"machine": {"x": {"y": 1}}, "sessions": {"c1": (1, None)}}
     snapshot = Snapshot(2, 1, pieces(state))
@@ -187,7 +185,7 @@ def test_a_snapshot_comes_back_from_the_disk_whole(opened: Opened, path: Path) -
     assert (back, back.state()) == (snapshot, state)
 
 
-def test_a_file_that_is_no_disk_does_not_stay_open(path: Path) -> None:
+def test_an_invalid_disk_file_is_closed(path: Path) -> None:
     path.write_text("something else, and longer than the header of a database is\n" * 9)
     with pytest.raises(sqlite3.DatabaseError) as failed:
         Disk(path)
@@ -195,7 +193,7 @@ def test_a_file_that_is_no_disk_does_not_stay_open(path: Path) -> None:
     assert str(path) not in [file.path for file in psutil.Process().open_files()]
 
 
-def test_losing_it_loses_all(opened: Opened, path: Path) -> None:
+def test_losing_the_disk_loses_all_fields(opened: Opened, path: Path) -> None:
     disk = opened(path)
     disk.save([("n1", {"a": (1,)}), ("n2", {"a": 2})])
     disk.erase("n1")

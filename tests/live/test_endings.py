@@ -176,7 +176,7 @@ def temporary(program: Program) -> list[Path]:
 
 
 @pytest.mark.long
-def test_a_program_that_ends_by_itself_leaves_nothing_and_says_nothing(
+def test_a_program_that_exits_normally_leaves_nothing_running_and_prints_nothing(
     start: Callable[..., Program],
 ) -> None:
     program = start("-c", PROGRAM + STORY + SHUTDOWN)
@@ -227,7 +227,7 @@ def test_a_programs_own_signal_handlers_keep_working(start: Callable[..., Progra
     assert temporary(program) == []
 
 
-def test_a_driver_that_is_killed_takes_everything_with_it(start: Callable[..., Program]) -> None:
+def test_killing_the_driver_ends_all_its_processes(start: Callable[..., Program]) -> None:
     program = start("-c", PROGRAM + PAUSED)
     program.wait_for("paused")
     assert len(marked_processes(program.session)) > 4

@@ -30,7 +30,7 @@ def world(tmp_path: Path) -> Iterator[World]:
         host._control_stop()
 
 
-def test_an_operation_goes_there_and_back_and_the_trace_has_all_of_it(world: World) -> None:
+def test_an_operation_completes_and_all_its_events_are_traced(world: World) -> None:
     a, _ = world.pair()
     waiting = add(a, 5)
     world.turn()
@@ -46,7 +46,7 @@ def test_an_operation_goes_there_and_back_and_the_trace_has_all_of_it(world: Wor
     assert [e.kind for e in trace.causes(returned.seq) if e.node == "b"][2] == "deliver"
 
 
-def test_nothing_leaves_before_its_save_is_on_the_disk_and_its_record_in_the_journal(
+def test_messages_are_sent_only_after_the_save_and_the_journal_record(
     world: World,
 ) -> None:
     a, _ = world.pair()
@@ -81,7 +81,7 @@ def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: World) -
     assert read_disk(disk_path(world.folder, "a"), "a", world.wire)["log"] == tuple(range(20))
 
 
-def test_a_partition_eats_what_is_in_flight(world: World) -> None:
+def test_a_partition_drops_messages_in_flight(world: World) -> None:
     world.network, world.clock = Network(delay_ms=(30, 30)), ByHand
     a, b = world.pair()
     add(a, 5)
@@ -97,7 +97,7 @@ def test_a_partition_eats_what_is_in_flight(world: World) -> None:
     assert {(event.data["why"], event.at_ms) for event in drops} == {("partition", 30)}
 
 
-def test_loss_duplication_and_delay_are_the_switch_s(world: World) -> None:
+def test_the_switch_decides_loss_duplication_and_delay(world: World) -> None:
     a, b = world.pair()
     for host in (a, b):
         host._control_switch([faults.Link("a", "b", duplicate=1.0)])
@@ -114,7 +114,7 @@ def test_loss_duplication_and_delay_are_the_switch_s(world: World) -> None:
     assert [e.data["why"] for e in world.trace()[0].of("drop")] == ["lost"]
 
 
-def test_a_message_that_waits_in_its_receiver_is_taken_hold_of_by_its_name(world: World) -> None:
+def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: World) -> None:
     world.network = Network(delay_ms=(30, 30))
     world.clock = ByHand
     a, b = world.pair()
@@ -167,7 +167,7 @@ def test_a_kill_within_a_step_performs_its_first_effects(
     assert kill.data == {"effects": effects}
 
 
-def test_the_steps_before_the_one_that_it_dies_in_are_whole(world: World) -> None:
+def test_steps_before_a_crash_are_complete(world: World) -> None:
     a, _ = world.pair()
     add(a, 1)
     a._take(0.0)
@@ -190,7 +190,7 @@ def test_the_steps_before_the_one_that_it_dies_in_are_whole(world: World) -> Non
          ["deliver", "save", "send", "error"]),
     ],
 )  # fmt: skip
-def test_a_wrong_node_says_so_and_dies(
+def test_a_failing_node_reports_its_error_and_crashes(
     world: World, how: str, kind: str, words: str, recorded: list[str]
 ) -> None:
     a, b = world.pair()
@@ -210,14 +210,14 @@ def test_a_wrong_node_says_so_and_dies(
     assert "Traceback" in deaths[0].details
 
 
-def test_a_value_that_cannot_travel_is_a_sentence_too() -> None:
+def test_an_unserializable_value_gives_a_clear_error() -> None:
     kind, told = r.failure("a", __import__("pickle").PicklingError("a lock"))[2:0:-1]
     assert kind == "BadValue"
     assert "ints, strings, tuples" in told
     assert r.failure("a", ZeroDivisionError())[2] == "ClusterlabError"
 
 
-def test_clients_share_a_process_and_faults_strike_them_alone(world: World) -> None:
+def test_clients_share_a_process_and_faults_affect_them_individually(world: World) -> None:
     both = world.host("clients", *world.nodes)
     world.turn()
     both._control_strike(faults.Pause("b"))
@@ -245,7 +245,7 @@ def test_clients_share_a_process_and_faults_strike_them_alone(world: World) -> N
     ]  # fmt: skip
 
 
-def test_a_skewed_clock_shows_it_and_its_timers_run_at_its_rate(world: World) -> None:
+def test_a_skewed_clock_changes_readings_and_timer_rates(world: World) -> None:
     a, _ = world.pair()
     world.turn()
     host = a._nodes["a"]
@@ -261,7 +261,7 @@ def test_a_skewed_clock_shows_it_and_its_timers_run_at_its_rate(world: World) ->
     assert host.timers[Soon()][1] == at + 300_000
 
 
-def test_a_timer_that_is_set_anew_fires_once_when_it_was_set_last(world: World) -> None:
+def test_a_reset_timer_fires_once_at_its_latest_deadline(world: World) -> None:
     world.clock = ByHand
     a, _ = world.pair()
     host = a._nodes["a"]
@@ -274,7 +274,7 @@ def test_a_timer_that_is_set_anew_fires_once_when_it_was_set_last(world: World) 
     assert fired == [0, 0, 1, 1]
 
 
-def test_a_host_that_stops_lets_go_of_everything_even_if_its_last_effects_fail(
+def test_a_stopping_host_releases_everything_even_if_its_last_effects_fail(
     world: World,
 ) -> None:
     a, _ = world.pair()
@@ -305,7 +305,7 @@ class Impatient(Node):
         self.set_timer(Soon(), 1)
 
 
-def test_the_clock_stands_still_within_a_step_so_a_replay_agrees(world: World) -> None:
+def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: World) -> None:
     node = Impatient("i")
     world.clock = Hurrying
     host = world.host("i", node)
@@ -321,7 +321,7 @@ def test_the_clock_stands_still_within_a_step_so_a_replay_agrees(world: World) -
     assert found.steps["i"] == len(shown) + 1
 
 
-def test_without_record_the_rare_things_are_still_told(world: World) -> None:
+def test_rare_events_are_recorded_even_without_record(world: World) -> None:
     a = world.host("a", world.nodes[0], record=False)
     world.host("b", world.nodes[1], record=False)
     waiting = add(a, 5)
@@ -330,7 +330,7 @@ def test_without_record_the_rare_things_are_still_told(world: World) -> None:
     assert set(world.kinds("a")) == {"start", "state", "invoke", "note", "return"}
 
 
-def test_a_batch_that_goes_to_several_is_written_once(world: World) -> None:
+def test_a_batch_for_several_receivers_is_serialized_once(world: World) -> None:
     a, _ = world.pair()
     world.batches.clear()
     calls: list[Any] = []

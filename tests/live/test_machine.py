@@ -11,7 +11,9 @@ from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.machine import MEMORY_VARIABLE, available_mib, check_memory
 
 
-def test_too_little_memory_is_said_before_anything_starts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_insufficient_memory_is_reported_before_anything_starts(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     with pytest.raises(EngineUnavailable, match=r"needs about 700 MiB .* 450 MiB are free"):
         check_memory(lambda: 450)
     check_memory(lambda: 701)
@@ -29,7 +31,7 @@ def limit(group: Path, limit_mib: int, used_mib: int = 0, given_up_mib: int = 0)
     (group / "memory.stat").write_text(f"anon 5\ninactive_file {given_up_mib << 20}\n")
 
 
-def test_the_least_limit_of_a_container_a_user_or_a_service_counts(tmp_path: Path) -> None:
+def test_the_lowest_of_the_container_user_and_service_limits_applies(tmp_path: Path) -> None:
     own, groups = tmp_path / "own", tmp_path / "groups"
     groups.mkdir()
     whole = available_mib(groups, own)
@@ -46,7 +48,7 @@ def test_the_least_limit_of_a_container_a_user_or_a_service_counts(tmp_path: Pat
     assert available_mib(groups, own) == 200
 
 
-def test_a_limit_of_the_first_version_counts(tmp_path: Path) -> None:
+def test_a_cgroup_v1_limit_applies(tmp_path: Path) -> None:
     own, group = tmp_path / "own", tmp_path / "memory" / "user"
     own.write_text("5:cpu:/user\n4:memory,hugetlb:/user\n0::/user\n")
     group.mkdir(parents=True)

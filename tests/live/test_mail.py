@@ -74,7 +74,9 @@ def read(box: Mail, count: int, *, pushing: Mail | None = None) -> list[bytes]:
 
 
 @pytest.mark.parametrize("tcp", [False, True], ids=["within a machine", "between machines"])
-def test_batches_arrive_whole_and_in_order_and_no_sender_waits(office: Office, tcp: bool) -> None:
+def test_batches_arrive_intact_and_in_order_without_blocking_the_sender(
+    office: Office, tcp: bool
+) -> None:
     a, b = office.pair(tcp)
     sent = [bytes([number]) * number for number in range(200)]
     sent += [b"x" * BIG, b"y" * BIG, b"last"]
@@ -86,7 +88,7 @@ def test_batches_arrive_whole_and_in_order_and_no_sender_waits(office: Office, t
     assert a.life("b") == 2
 
 
-def test_a_box_waits_until_something_comes(office: Office) -> None:
+def test_a_mailbox_blocks_until_a_batch_arrives(office: Office) -> None:
     a, b = office.pair()
     assert b.receive(0.0) == []
     threading.Timer(0.1, lambda: a.send("b", b"late")).start()
@@ -94,7 +96,7 @@ def test_a_box_waits_until_something_comes(office: Office) -> None:
     assert b.receive(10.0) == [b"late"]
 
 
-def test_another_thread_can_wake_a_box(office: Office) -> None:
+def test_another_thread_can_wake_a_mailbox(office: Office) -> None:
     box = office.open("a")
     threading.Timer(0.1, box.wake).start()
     assert box.receive(None) == []
@@ -103,14 +105,14 @@ def test_another_thread_can_wake_a_box(office: Office) -> None:
     assert box.receive(None) == []
 
 
-def test_what_was_sent_arrives_although_its_sender_dies(office: Office) -> None:
+def test_a_sent_batch_arrives_even_if_its_sender_crashes(office: Office) -> None:
     b = office.open("b")
     paths = [str(office.folder / name) for name in ("a", "b")]
     subprocess.run([sys.executable, "-c", DIES_AT_ONCE, *paths], check=False, timeout=60)
     assert read(b, 100) == [str(number).encode() for number in range(100)]
 
 
-def test_mail_to_the_dead_vanishes_until_they_live_again(office: Office) -> None:
+def test_messages_to_a_crashed_process_are_dropped_until_it_restarts(office: Office) -> None:
     a, b = office.pair()
     a.send("b", b"read")
     assert read(b, 1) == [b"read"]
@@ -124,7 +126,7 @@ def test_mail_to_the_dead_vanishes_until_they_live_again(office: Office) -> None
     assert a.life("b") == 3
 
 
-def test_what_waits_for_a_reader_is_lost_with_it(office: Office) -> None:
+def test_queued_messages_are_lost_when_their_reader_crashes(office: Office) -> None:
     a, b = office.pair()
     a.send("b", b"x" * BIG)
     b.close()
@@ -137,7 +139,7 @@ def test_what_waits_for_a_reader_is_lost_with_it(office: Office) -> None:
     a.send("b", b"nobody is there")
 
 
-def test_what_a_sender_did_not_finish_was_not_sent(office: Office) -> None:
+def test_a_partially_sent_batch_is_discarded(office: Office) -> None:
     a, b = office.pair()
     a.send("b", b"whole")
     a.send("b", b"x" * BIG)
@@ -150,7 +152,7 @@ def test_what_a_sender_did_not_finish_was_not_sent(office: Office) -> None:
     assert read(b, 1) == [b"somebody else"]
 
 
-def test_nobody_else_is_heard(office: Office) -> None:
+def test_unauthenticated_senders_are_ignored(office: Office) -> None:
     b, other, right = office.over_tcp(), office.over_tcp(b"theirs"), office.over_tcp()
     with socket.create_connection(b.address) as silent, socket.create_connection(b.address) as loud:
         loud.sendall(b"\0\0\0\5hello" * 10)
@@ -167,7 +169,7 @@ def test_nobody_else_is_heard(office: Office) -> None:
             assert loud.recv(100) == b"", "it was hung up on"
 
 
-def test_an_answer_cannot_be_used_on_somebody_else(office: Office) -> None:
+def test_an_authentication_response_cannot_be_replayed_to_another_receiver(office: Office) -> None:
     """A program that took the port of a dead process passes on the question of a living one."""
     a, b = office.over_tcp(), office.over_tcp()
     with socket.create_server(("127.0.0.1", 0)) as taken, socket.create_connection(b.address) as to:
@@ -184,7 +186,7 @@ def test_an_answer_cannot_be_used_on_somebody_else(office: Office) -> None:
             assert b.receive(5.0) == []
 
 
-def test_a_machine_that_was_cut_off_is_called_again(office: Office) -> None:
+def test_a_disconnected_machine_is_reconnected(office: Office) -> None:
     a, b = office.over_tcp(), office.over_tcp()
     a.meet({"b": (b.address, 1)})
     a.send("b", b"heard")

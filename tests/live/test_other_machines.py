@@ -131,7 +131,7 @@ def find(folder: Path, wanted: int = 5, address: str | None = "10.0.0.1:6379") -
     return Machines.find(address, folder, folder, wanted)
 
 
-def test_nodes_take_turns_on_the_machines_that_live(ray: StandIn, tmp_path: Path) -> None:
+def test_nodes_are_placed_round_robin_on_healthy_machines(ray: StandIn, tmp_path: Path) -> None:
     machines = find(tmp_path)
     assert [machine.name for machine in machines.spread] == ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
     assert sorted(ray.made) == ["b", "c"]
@@ -156,7 +156,7 @@ def test_one_machine_needs_no_network_and_several_do(ray: StandIn, tmp_path: Pat
     assert find(tmp_path, wanted=1).here.address(7) == str(tmp_path / "7")
 
 
-def test_a_head_without_processors_is_left_alone(ray: StandIn, tmp_path: Path) -> None:
+def test_a_head_without_cpus_gets_no_nodes(ray: StandIn, tmp_path: Path) -> None:
     ray.machines = (node("a", 1, cpus=0), node("b", 2))
     machines = find(tmp_path)
     assert [machine.name for machine in machines.spread] == ["10.0.0.2"]
@@ -196,7 +196,7 @@ def test_a_node_may_be_restarted_while_journals_are_copied(ray: StandIn, tmp_pat
     assert (tmp_path / "n.2.journal").exists()
 
 
-def test_what_goes_wrong_while_collecting_is_told_and_it_goes_on() -> None:
+def test_a_collection_error_is_reported_and_collection_continues() -> None:
     class Cluster:
         _stopped = False
         _failures: ClassVar[list[Exception]] = []
@@ -213,7 +213,7 @@ def test_what_goes_wrong_while_collecting_is_told_and_it_goes_on() -> None:
     assert [error.args for error in cluster._failures] == [(1,)]
 
 
-def test_a_process_that_died_there_is_seen_here(ray: StandIn, tmp_path: Path) -> None:
+def test_a_remote_process_crash_is_detected(ray: StandIn, tmp_path: Path) -> None:
     other = find(tmp_path).spread[1]
     dead = subprocess.Popen([sys.executable, "-c", ""])
     dead.wait()
@@ -223,7 +223,7 @@ def test_a_process_that_died_there_is_seen_here(ray: StandIn, tmp_path: Path) ->
     assert (other.is_alive(dead.pid), other.is_alive(os.getpid())) == (False, True)
 
 
-def test_a_machine_that_is_silent_may_come_back_and_one_that_is_gone_does_not(
+def test_a_silent_machine_may_return_but_a_removed_one_does_not(
     ray: StandIn, tmp_path: Path
 ) -> None:
     other = find(tmp_path).spread[1]

@@ -10,7 +10,7 @@ pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
 
 @pytest.mark.long
-def test_what_a_killed_process_was_doing_is_done_again_by_ray():
+def test_ray_retries_the_task_of_a_killed_process():
     seen = []
     watched = lambda trace: seen.append(len(trace))  # noqa: E731
     options = {"pieces": 4, "kill": (2,), "watch": watched}
@@ -21,7 +21,7 @@ def test_what_a_killed_process_was_doing_is_done_again_by_ray():
     assert type_errors(outcome.trace) == []
 
 
-def test_tasks_are_timed_on_ray_and_alone():
+def test_tasks_are_timed_on_ray_and_sequentially():
     (tiny,) = time_tasks((0.01,), work_ms=1, rounds=1)
     assert tiny.tasks == 100
     assert min(tiny.on_ray_s, tiny.alone_s) > 0

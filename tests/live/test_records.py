@@ -47,7 +47,7 @@ def journal(path: Path, *frames: tuple[list[r.Record], bool]) -> bytes:
     return path.read_bytes()
 
 
-def test_frames_are_read_whole_however_the_bytes_arrive(tmp_path: Path) -> None:
+def test_frames_are_reassembled_however_the_bytes_arrive(tmp_path: Path) -> None:
     data = journal(tmp_path / "j", ([(1,)], True), ([(2, Ping(3))], True), ([(4,)], True))
     for size in (1, 7, len(data)):
         frames = r.Frames(WIRE)
@@ -136,7 +136,7 @@ def test_the_order_of_each_process_is_kept_in_any_interleaving() -> None:
         assert times == [round(step[1], 3) for step in streams[name]]
 
 
-def test_what_is_on_its_way_to_a_dead_process_is_lost() -> None:
+def test_messages_in_flight_to_a_crashed_process_are_lost() -> None:
     merge, trace, _ = merger()
     merge.feed("a", [sends(1.0, "a", 1, "b", 2), sends(2.0, "a", 2, "b", 2)])
     merge.feed("b", [delivers(3.0, "b", (1, 1)), (r.END, 4.0, 2, ("b",))])
@@ -151,7 +151,7 @@ def test_what_is_on_its_way_to_a_dead_process_is_lost() -> None:
     assert all(trace[e.cause or 0].kind == "send" for e in drops)
 
 
-def test_a_node_that_told_of_its_own_end_is_not_killed_again() -> None:
+def test_a_node_that_reported_its_own_crash_is_not_killed_again() -> None:
     merge, trace, deaths = merger()
     step = (r.STEP, 2.0, "b", (r.STARTED,), [(r.FAILED, "b is wrong.", "BadValue", "...")])
     merge.feed("b", [step, (r.END, 4.0, 2, ("b",))])
@@ -160,7 +160,7 @@ def test_a_node_that_told_of_its_own_end_is_not_killed_again() -> None:
     assert deaths == [Death("b", "b is wrong.", "BadValue", "...")]
 
 
-def test_a_restart_is_the_cause_of_the_start_and_clears_what_was_shown() -> None:
+def test_a_restart_causes_the_start_event_and_clears_the_status() -> None:
     merge, trace, _ = merger()
     merge._statuses["a"] = {"role": "leader"}
     merge.feed("a", [(r.FAULT, 1.0, "a", "restart", {"disk": "keep"})])
@@ -183,7 +183,7 @@ def test_a_duplicate_has_the_send_as_its_cause_and_its_own_arrival() -> None:
     assert by_kind["duplicate"].data["reordered"] is True
 
 
-def test_a_full_trace_says_so_and_keeps_what_is_rare() -> None:
+def test_a_full_trace_is_reported_and_keeps_rare_events() -> None:
     merge, trace, _ = merger(limit=3)
     merge.feed("a", [sends(1.0 * n, "a", n, "b", 2) for n in range(5)])
     merge.feed("b", [delivers(9.0, "b", (1, 4))])
@@ -193,7 +193,7 @@ def test_a_full_trace_says_so_and_keeps_what_is_rare() -> None:
     assert trace.notes("got")
 
 
-def test_what_waits_for_a_cause_that_never_comes_is_released_at_the_end() -> None:
+def test_events_with_a_missing_cause_are_released_at_the_end() -> None:
     merge, trace, _ = merger()
     merge.feed("b", [delivers(1.0, "b", (9, 9)), delivers(2.0, "b", (9, 8))])
     merge.merge()
@@ -202,7 +202,7 @@ def test_what_waits_for_a_cause_that_never_comes_is_released_at_the_end() -> Non
     assert kinds(trace) == ["b note", "b note"]
 
 
-def test_nobody_waits_for_what_a_lost_machine_has_not_told() -> None:
+def test_the_merge_does_not_wait_for_a_lost_machines_records() -> None:
     merge, trace, _ = merger()
     merge.feed("a", [sends(1.0, "a", 1, "b", 2)])
     merge.feed(
@@ -218,7 +218,7 @@ def test_nobody_waits_for_what_a_lost_machine_has_not_told() -> None:
     assert kinds(trace)[len(told) :] == ["b note", "b fire", "b send", "c deliver", "c note"]
 
 
-def test_a_machine_that_was_cut_off_tells_later_what_it_had_sent() -> None:
+def test_a_reconnected_machine_reports_its_earlier_sends() -> None:
     merge, trace, _ = merger()
     merge.feed("b", [delivers(2.0, "b", (1, 1))])
     merge.silent = {1}
@@ -262,7 +262,7 @@ def test_the_collector_follows_growing_files_and_a_restart(tmp_path: Path) -> No
         writer.close()
 
 
-def test_a_busy_journal_waits_until_it_is_long_or_its_writer_calls_or_rests(
+def test_a_busy_journal_is_flushed_when_it_is_long_or_its_writer_asks_or_idles(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     trace = Trace()
@@ -283,9 +283,7 @@ def test_a_busy_journal_waits_until_it_is_long_or_its_writer_calls_or_rests(
     collector.finish()
 
 
-def test_a_collector_that_is_behind_says_so(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_lagging_collector_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(collect, "BEHIND_BYTES", 10_000)
     monkeypatch.setattr(collect, "PENDING_MAX", 10)
     monkeypatch.setattr(r, "READ_BYTES", 5_000)

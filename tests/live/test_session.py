@@ -168,7 +168,7 @@ def fails(error: Exception) -> Callable[..., None]:
 # --- ours ---
 
 
-def test_without_an_address_ray_is_started_here_and_ended_by_us(fake: FakeRay) -> None:
+def test_without_an_address_a_local_ray_is_started_and_stopped(fake: FakeRay) -> None:
     session, user, said = joined()
     options = fake.options[0]
     assert options["address"] == "local"
@@ -193,7 +193,7 @@ def test_without_an_address_ray_is_started_here_and_ended_by_us(fake: FakeRay) -
     assert not directory.exists()
 
 
-def test_it_stays_warm_for_a_while_after_the_last_cluster(
+def test_ray_keeps_running_for_a_while_after_the_last_cluster(
     fake: FakeRay, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     (session, first, _), second = joined(), User()
@@ -211,7 +211,7 @@ def test_it_stays_warm_for_a_while_after_the_last_cluster(
     assert not (tmp_path / "another").exists()
 
 
-def test_what_killed_drivers_left_in_the_temporary_directory_is_swept(fake: FakeRay) -> None:
+def test_temporary_files_of_killed_drivers_are_removed(fake: FakeRay) -> None:
     gone = subprocess.Popen([sys.executable, "-c", ""])
     gone.wait()
     left, mine = (Path(f"/tmp/clusterlab-{pid}-abc") for pid in (gone.pid, os.getpid()))
@@ -227,7 +227,7 @@ def test_what_killed_drivers_left_in_the_temporary_directory_is_swept(fake: Fake
 # --- for us alone ---
 
 
-def test_ray_asks_for_a_token_that_only_we_can_read(
+def test_ray_requires_a_token_that_only_its_owner_can_read(
     fake: FakeRay, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     token = tmp_path / ".ray" / "auth_token"
@@ -255,7 +255,7 @@ def test_sockets_are_kept_where_their_paths_stay_short(monkeypatch: pytest.Monke
 # --- borrowed ---
 
 
-def test_a_ray_that_this_process_has_is_borrowed(fake: FakeRay) -> None:
+def test_an_existing_ray_in_this_process_is_reused(fake: FakeRay) -> None:
     fake.up = True
     session, user, _ = joined()
     session.leave(user)
@@ -270,7 +270,7 @@ def listener() -> Iterator[str]:
 
 
 @pytest.mark.parametrize("mode", ["disabled", "token"])
-def test_an_address_is_borrowed(fake: FakeRay, listener: str, mode: str) -> None:
+def test_a_ray_at_a_given_address_is_reused(fake: FakeRay, listener: str, mode: str) -> None:
     fake.asks_for = (mode,)
     session, user, said = joined(listener)
     assert any("require a token" in one for one in said) == (mode == "disabled")
@@ -283,14 +283,14 @@ def test_an_address_is_borrowed(fake: FakeRay, listener: str, mode: str) -> None
     assert fake.ended == 0
 
 
-def test_one_that_wants_another_token_is_not_waited_for(fake: FakeRay, listener: str) -> None:
+def test_a_ray_with_another_token_fails_immediately(fake: FakeRay, listener: str) -> None:
     fake.asks_for = ()
     with pytest.raises(EngineUnavailable, match=r"rejected .* token.*Set RAY_AUTH_TOKEN"):
         joined(listener)
     assert fake.options == []
 
 
-def test_one_that_listens_on_loopback_only_is_found_there(fake: FakeRay, listener: str) -> None:
+def test_a_ray_that_listens_only_on_loopback_is_found(fake: FakeRay, listener: str) -> None:
     """Ray makes the machine's outside address of 127.0.0.1."""
     port = listener.rpartition(":")[2]
     fake._private.services.canonicalize_bootstrap_address = lambda _: f"127.0.0.2:{port}"
@@ -299,7 +299,7 @@ def test_one_that_listens_on_loopback_only_is_found_there(fake: FakeRay, listene
     assert fake.options[0]["loopback"]
 
 
-def test_an_address_takes_the_place_of_our_own_ray_unless_that_is_in_use(
+def test_an_address_replaces_the_local_ray_unless_that_is_in_use(
     fake: FakeRay, listener: str
 ) -> None:
     session, user, _ = joined()
@@ -310,7 +310,7 @@ def test_an_address_takes_the_place_of_our_own_ray_unless_that_is_in_use(
     assert (fake.ended, fake.options[-1]["address"], session.ours) == (1, listener, False)
 
 
-def test_where_nobody_listens_ray_is_not_even_asked(fake: FakeRay) -> None:
+def test_an_address_with_no_listener_fails_before_ray_is_called(fake: FakeRay) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
     with pytest.raises(EngineUnavailable, match=f"No Ray cluster responded at '127.0.0.1:{port}'"):
@@ -333,7 +333,7 @@ def test_where_nobody_listens_ray_is_not_even_asked(fake: FakeRay) -> None:
         (RuntimeError("something else" * 999), None, "Run `clusterlab doctor`"),
     ],
 )  # fmt: skip
-def test_a_start_that_fails_is_one_sentence(
+def test_a_failed_start_gives_a_clear_error(
     fake: FakeRay, error: Exception, address: str | None, sentence: str
 ) -> None:
     fake._init = fails(error)
@@ -348,7 +348,7 @@ def test_a_start_that_fails_is_one_sentence(
     assert not session.ours
 
 
-def test_a_start_that_takes_too_long_is_given_up_and_cleaned_up_later(
+def test_a_start_that_times_out_is_abandoned_and_cleaned_up_later(
     fake: FakeRay, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     go_on = threading.Event()
@@ -394,7 +394,7 @@ def test_an_interrupted_start_is_ended_before_anything_else_happens(fake: FakeRa
     assert not session.ours
 
 
-def test_another_interruption_does_not_wait(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_second_interrupt_does_not_wait(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> None:
     session = Session()
 
     def interrupt(*_: Any) -> None:
@@ -410,7 +410,7 @@ def test_another_interruption_does_not_wait(fake: FakeRay, monkeypatch: pytest.M
     session._await_abandoned()
 
 
-def test_who_interrupts_the_end_of_python_leaves_nothing_behind(
+def test_an_interrupt_during_exit_leaves_nothing_running(
     fake: FakeRay, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (session, _, _), before = joined(), signal.getsignal(signal.SIGINT)
@@ -426,7 +426,7 @@ def test_who_interrupts_the_end_of_python_leaves_nothing_behind(
     assert not directory.exists()
 
 
-def test_missing_ray_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_ray_gives_installation_instructions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(EngineUnavailable, match=r"pip install ray.*engine='sim'"):
         load_ray()
@@ -639,7 +639,7 @@ with LiveCluster(counters(1, wait_for=0), address=sys.argv[1]) as cluster:
 
 @pytest.mark.ray
 @pytest.mark.slow
-def test_a_running_ray_is_borrowed_for_real_and_listens_on_loopback_only() -> None:
+def test_a_running_ray_is_reused_and_listens_only_on_loopback() -> None:
     import ray
 
     from clusterlab.live import LiveCluster
@@ -664,7 +664,7 @@ def test_a_running_ray_is_borrowed_for_real_and_listens_on_loopback_only() -> No
         assert cluster.invoke("n1", Add(1)) == 1
 
 
-def test_somebody_may_look_while_a_process_starts() -> None:
+def test_status_can_be_read_while_a_process_starts() -> None:
     """So a cell that restarts a node on a busy machine says what it waits for."""
     starting: Any = types.SimpleNamespace(settled=Future(), pid=0)
     processes = Processes.__new__(Processes)

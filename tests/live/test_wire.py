@@ -41,7 +41,7 @@ class Walker(Node):
         self.at = m.to
 
 
-def test_messages_and_named_tuples_come_back_as_what_they_were() -> None:
+def test_messages_and_named_tuples_round_trip() -> None:
     wire = Wire(vocabulary([Walker("w")]))
     value = [Move(Spot(1, "a"), (1, 2)), Tick(), Way.UP, {Spot(2): {3, 4}}, ("x", None, 1.5)]
     back = wire.loads(wire.dumps(value))
@@ -54,7 +54,7 @@ def test_messages_and_named_tuples_come_back_as_what_they_were() -> None:
     assert len(data) < 150
 
 
-def test_the_vocabulary_holds_what_the_nodes_see_hold_and_what_is_registered() -> None:
+def test_the_vocabulary_includes_the_nodes_classes_and_registered_classes() -> None:
     class Held(NamedTuple):
         number: int
 
@@ -66,7 +66,7 @@ def test_the_vocabulary_holds_what_the_nodes_see_hold_and_what_is_registered() -
     assert Spot in vocabulary([Walker("w")])
 
 
-def test_a_class_of_the_same_name_and_fields_is_the_one_in_the_list() -> None:
+def test_a_class_with_the_same_name_and_fields_maps_to_the_listed_one() -> None:
     """After a cell was run again, the new class's messages are the old cluster's."""
 
     def cell() -> type[Message]:
@@ -82,7 +82,7 @@ def test_a_class_of_the_same_name_and_fields_is_the_one_in_the_list() -> None:
     assert back == first(7)
 
 
-def test_a_class_that_nobody_listed_travels_whole() -> None:
+def test_an_unlisted_class_is_sent_by_value() -> None:
     class Late(Message):
         number: int
 
@@ -105,7 +105,7 @@ def test_a_class_that_nobody_listed_travels_whole() -> None:
     assert dataclasses.asdict(back[4]) == {"votes": {"n2", "n3"}}
 
 
-def test_a_class_of_the_same_name_with_other_fields_is_another() -> None:
+def test_a_class_with_the_same_name_and_other_fields_is_distinct() -> None:
     class Old(Message):
         a: int
 
@@ -118,7 +118,7 @@ def test_a_class_of_the_same_name_with_other_fields_is_another() -> None:
     assert back.b == 5
 
 
-def test_classes_that_came_later_are_appended_so_that_numbers_stay() -> None:
+def test_later_classes_are_appended_so_that_numbers_are_stable() -> None:
     class Later(Message):
         n: int
 
@@ -149,7 +149,7 @@ except dataclasses.FrozenInstanceError:
 """
 
 
-def test_classes_that_no_other_process_can_import_work_there() -> None:
+def test_unimportable_classes_work_in_another_process() -> None:
     class Pair(NamedTuple):
         a: int
         b: str = "b"

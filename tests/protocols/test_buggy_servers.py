@@ -71,7 +71,7 @@ def fails(test: Callable[[], None]) -> bool:
 
 
 @pytest.mark.parametrize("wrong", WRONG, ids=lambda cls: cls.__name__)
-def test_a_wrong_server_is_noticed(wrong: type[Node], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_buggy_server_is_detected(wrong: type[Node], monkeypatch: pytest.MonkeyPatch) -> None:
     right = next(one for one in ALL if issubclass(wrong, one))
     monkeypatch.setattr(bench, right.__name__.upper(), wrong)
     assert any(fails(test) for test in all_of(ALL[right]))

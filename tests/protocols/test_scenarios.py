@@ -55,7 +55,9 @@ def nodes_of(file: str, scenario: str) -> Sequence[Node]:
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.txt")), ids=lambda path: path.stem)
-def test_scenario(path: Path, golden: Callable[[Path, str], None]) -> None:
+def test_each_golden_scenario_matches_its_stored_output(
+    path: Path, golden: Callable[[Path, str], None]
+) -> None:
     blocks = commands(path.read_text(encoding="utf-8"))
     nodes = nodes_of(path.stem, blocks[0])
     traces = [

@@ -71,7 +71,7 @@ def test_a_double_vote_without_a_crash_is_also_pointed_out() -> None:
     assert "votes for n3 in term 1, although it voted for n1 in that term" in story
 
 
-def test_paxos_steps_use_in_words_and_field_values() -> None:
+def test_paxos_steps_use_describe_change_and_field_values() -> None:
     report = explore(
         duel(IgnoresItsPromise),
         properties=paxos.ACCEPTOR_MONOTONIC,

@@ -51,7 +51,7 @@ def test_an_operation_without_an_answer_is_unknown_at_the_limit() -> None:
     assert (operation.outcome, operation.returned_ms) == ("info", None)
 
 
-def test_a_late_answer_is_not_taken_for_that_of_the_next_call() -> None:
+def test_a_late_reply_is_not_mistaken_for_the_next_calls_reply() -> None:
     sim = cluster()
     sim.link("n1", "c1", delay_ms=(300, 300))
     with pytest.raises(OperationUnknown):
@@ -60,7 +60,7 @@ def test_a_late_answer_is_not_taken_for_that_of_the_next_call() -> None:
     assert [op.value for op in sim.history] == [1, 2]
 
 
-def test_an_abandoned_call_that_was_not_begun_is_not_mixed_up_with_the_next() -> None:
+def test_an_abandoned_call_that_never_started_is_not_confused_with_the_next() -> None:
     sim = cluster()
     sim.pause("c1")
     with pytest.raises(OperationUnknown):

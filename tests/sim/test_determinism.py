@@ -16,7 +16,7 @@ def test_the_reference_run_includes_every_source_of_nondeterminism() -> None:
     assert {"effects": 1} in [event.data for event in kills], "the crash within a step is missing"
 
 
-def test_other_seeds_are_other_runs() -> None:
+def test_different_seeds_give_different_runs() -> None:
     digests = {gossip(seed).trace.digest() for seed in range(5)}
     assert len(digests) == 5
 

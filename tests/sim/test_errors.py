@@ -10,7 +10,7 @@ from tests.sim.nodes import Client, Fragile, Lost, Number, Peer, Server, Store, 
 STEADY = Network(delay_ms=(10, 10))
 
 
-def test_a_handler_that_raises_kills_its_node_and_says_where() -> None:
+def test_a_handler_that_raises_crashes_its_node_and_reports_the_line() -> None:
     nodes = [Fragile("f"), Peer("a", to=("f", "b"), count=5), Peer("b")]
     sim = Simulation(nodes, network=STEADY)
     with pytest.raises(HandlerRaised) as caught:

@@ -92,7 +92,7 @@ def test_a_named_message_class_is_delivered_out_of_order() -> None:
     assert sim.state("j")["log"] == ("x", "x")
 
 
-def test_fire_lets_the_next_timer_go_off_now() -> None:
+def test_fire_triggers_the_next_timer_now() -> None:
     sim = sending()
     sim.fire("a")
     assert sim.state("a")["sent"] == 4
@@ -112,7 +112,7 @@ def test_manual_delivery_respects_partitions() -> None:
     assert got(sim, "b", "a") == []
 
 
-def test_a_submitted_operation_comes_from_the_world_and_can_be_delivered_by_hand() -> None:
+def test_a_submitted_operation_is_external_and_can_be_delivered_manually() -> None:
     sim = Simulation([Server("n1")], network=STEADY)
     sim.add_client(Client("c1", servers=("n1",)))
     sim.submit("c1", Store("v"))

@@ -36,7 +36,7 @@ def in_order(numbers: list[int]) -> bool:
     return numbers == sorted(numbers)
 
 
-def test_the_trace_predicts_the_flight() -> None:
+def test_the_trace_records_each_messages_delay() -> None:
     sim = pair(delay_ms=(1, 80), duplicate=0.2, reorder=0.2)
     sim.run(10_000)
     predicted = [sim.trace[event.cause or 0].data["delay_ms"] for event in sim.trace.of("deliver")]
@@ -108,7 +108,7 @@ def test_a_message_to_oneself_needs_no_network() -> None:
     assert got(sim, "a", "a") == [1, 2, 3, 4, 5]
 
 
-def test_a_link_fault_holds_in_one_direction_only_until_the_heal() -> None:
+def test_a_link_fault_applies_in_one_direction_until_it_is_healed() -> None:
     sim = pair(count=300)
     assert sim.link("a", "b", loss=1)
     sim.run(1000)

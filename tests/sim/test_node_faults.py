@@ -33,7 +33,7 @@ def hand_another(sim: Simulation) -> None:
 # ---- kill and restart ----------------------------------------------------------------------------
 
 
-def test_a_kill_takes_memory_and_timers_and_leaves_the_disk() -> None:
+def test_a_kill_clears_memory_and_timers_and_keeps_the_disk() -> None:
     sim = journal()
     sim.run(15)
     assert sim.state("j") == {"log": ("x",), "appended": 1, "reminded": 0}
@@ -259,7 +259,7 @@ def test_the_clock_rate_affects_readings_and_timers(rate: float, fires_ms: float
     assert shown == {"n1": 100, "n2": 100}, "each believes that 100 ms have passed"
 
 
-def test_a_timer_that_is_pending_when_the_rate_changes_runs_on_at_the_new_rate() -> None:
+def test_a_pending_timer_continues_at_the_new_clock_rate() -> None:
     sim = Simulation([Watch("n1", alarms=(("a", 100),))])
     sim.run(40)
     sim.skew("n1", rate=3.0)  # 60 ms of the node's clock are left: 20 ms of true time
@@ -268,7 +268,7 @@ def test_a_timer_that_is_pending_when_the_rate_changes_runs_on_at_the_new_rate()
     assert fire.at_ms == pytest.approx(60)
 
 
-def test_a_clock_stays_skewed_over_a_restart_and_can_be_set_right_again() -> None:
+def test_clock_skew_survives_a_restart_and_can_be_reset() -> None:
     sim = Simulation([Watch("n1"), Peer("n2", to=("n1",), count=3, every_ms=100)], network=STEADY)
     sim.skew("n1", offset_ms=-30, rate=2.0)
     sim.run(50)
