@@ -67,7 +67,7 @@ def build(course: Course, target: Path, *, allow_matches: bool = False) -> list[
     with tempfile.TemporaryDirectory(prefix="clusterlab-") as draft:
         _write(files, Path(draft))
         _try_as_student(Path(draft), course)
-    with explain_write_errors("the student version", target, better="a folder"):
+    with explain_write_errors("the student version", target, alternative="a folder"):
         if is_ours:
             shutil.rmtree(target)
         _write(files, target)

@@ -31,7 +31,7 @@ def create_course(folder: Path) -> list[Path]:
         raise ScenarioError(f"Python already has a module {package}. Choose another folder name.")
     values = {"package": package, "secret": secrets.token_hex(16)}
     created = []
-    with explain_write_errors("the course", folder, better="a folder"):
+    with explain_write_errors("the course", folder, alternative="a folder"):
         for source in sorted(TEMPLATE.rglob("*.txt")):
             parts = source.relative_to(TEMPLATE).with_suffix("").parts
             path = folder.joinpath(*(package if part == "package" else part for part in parts))

@@ -157,7 +157,7 @@ def main(arguments: Sequence[str] | None = None, known: dict[str, Mutant] | None
     try:
         chosen = _choose(options.names, find_mutants() if known is None else known)
         if options.traces is not None:
-            with explain_write_errors("traces", options.traces, better="a folder"):
+            with explain_write_errors("traces", options.traces, alternative="a folder"):
                 options.traces.mkdir(parents=True, exist_ok=True)
         if options.seconds <= 0:
             raise ScenarioError(f"--seconds must be greater than 0, not {options.seconds:g}.")

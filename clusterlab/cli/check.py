@@ -127,7 +127,7 @@ def run(options: argparse.Namespace) -> int:
     require_positive("--runs", options.runs)
     require_positive("--seconds", options.seconds)
     if options.save is not None:
-        with explain_write_errors("traces", options.save, better="a folder"):
+        with explain_write_errors("traces", options.save, alternative="a folder"):
             options.save.mkdir(parents=True, exist_ok=True)
     models = targets.find_models(options.what, options.like, options.nodes)
     console = Console(quiet=options.json, highlight=False)

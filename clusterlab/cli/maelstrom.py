@@ -424,7 +424,7 @@ def _check(options: argparse.Namespace) -> int:
 def _new(options: argparse.Namespace) -> int:
     folder: Path = options.folder
     build, program = NEXT_STEPS[options.language]
-    with explain_write_errors("the starter", folder, better="a new folder"):
+    with explain_write_errors("the starter", folder, alternative="a new folder"):
         if folder.exists() and has_files(folder):
             raise ScenarioError(f"{folder} already contains files. Choose a new folder.")
         leftovers = shutil.ignore_patterns("__pycache__", "target")

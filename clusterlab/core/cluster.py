@@ -530,23 +530,23 @@ class BaseCluster(ABC):
             else:
                 self.add_client(self._client_factory(client, self.servers))
         try:
-            answer = self._invoke(client, operation, limit_ms)
+            result = self._invoke(client, operation, limit_ms)
         except LimitReached as error:
             raise OperationUnknown(
                 f"{operation!r} got no reply, and may or may not take effect. {error}"
             ) from None
-        if answer is None or answer.outcome == "info":
+        if result is None or result.outcome == "info":
             raise OperationUnknown(
                 f"{operation!r} got no reply within {limit_ms:.0f} ms. It may or may not have "
                 "taken effect, and it still could. Make sure that a majority of the servers are "
                 "up and connected, then do a read to find out."
             )
-        if answer.outcome == "fail":
+        if result.outcome == "fail":
             raise OperationFailed(
-                f"{operation!r} was rejected ({answer.value!r}) and had no effect. You can safely "
+                f"{operation!r} was rejected ({result.value!r}) and had no effect. You can safely "
                 "retry it."
             )
-        return thawed(copy_value(answer.value))
+        return thawed(copy_value(result.value))
 
     def submit(self, node: NodeId, operation: Message) -> None:
         """Submit an operation without waiting. Its result will appear in `history`."""
@@ -595,8 +595,10 @@ class BaseCluster(ABC):
         If several running nodes claim to be the leader, the one with the highest epoch is returned.
         """
         # This can run after every event, so check the health of only the nodes that claim to lead.
-        shown = ((node, self.status(node)) for node in self.servers)
-        leaders = [(node, status) for node, status in shown if status.get("role") in LEADER_ROLES]
+        statuses = ((node, self.status(node)) for node in self.servers)
+        leaders = [
+            (node, status) for node, status in statuses if status.get("role") in LEADER_ROLES
+        ]
         up = [
             ((status.get("epoch", 0), status.get("ballot", ())), node)
             for node, status in leaders
@@ -627,17 +629,19 @@ class BaseCluster(ABC):
         )
 
 
-def _is_same_node(one: Node, other: Node) -> bool:
+def _is_same_node(first: Node, second: Node) -> bool:
     """Whether two nodes have the same class name and configuration.
 
     Classes are compared by name because rerunning a notebook cell redefines them.
     """
 
     def settings(node: Node) -> dict[str, Any]:
-        given = node.configuration().items()
-        return {name: getattr(value, "__code__", value) for name, value in given}
+        configuration = node.configuration().items()
+        return {name: getattr(value, "__code__", value) for name, value in configuration}
 
-    return type(one).__qualname__ == type(other).__qualname__ and settings(one) == settings(other)
+    return type(first).__qualname__ == type(second).__qualname__ and settings(first) == settings(
+        second
+    )
 
 
 def check_nodes(nodes: list[Node]) -> None:

@@ -8,8 +8,8 @@ distribution as an arbitrary delay.
 >>> draw = Random(1).random
 >>> round(Exponential(10).draw(draw), 1), mean_ms(Exponential(10))
 (1.4, 10)
->>> slow_now_and_then = Sometimes(5, 1000, share=0.01)
->>> mean_ms(slow_now_and_then)
+>>> sometimes_slow = Sometimes(5, 1000, share=0.01)
+>>> mean_ms(sometimes_slow)
 14.95
 """
 
@@ -22,6 +22,7 @@ from math import log
 from typing import TypeAlias
 
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 
 Draw: TypeAlias = Callable[[], float]
 """A random number generator that returns values in [0, 1)."""
@@ -184,8 +185,9 @@ def is_valid_delay(delay: Delay) -> bool:
     return 0 <= delay[0] <= delay[1] if isinstance(delay, tuple) else delay >= 0
 
 
-def check_delay(whose: object, delay: Delay) -> None:
-    """Raise BadValue unless `delay` is valid. `whose` names its owner in the error message."""
+@aliases(whose="owner")
+def check_delay(owner: object, delay: Delay) -> None:
+    """Raise BadValue unless `delay` is valid. `owner` names its owner in the error message."""
     if isinstance(delay, Distribution):
         return
     try:
@@ -195,13 +197,13 @@ def check_delay(whose: object, delay: Delay) -> None:
         is_valid = False
     if not is_valid:
         raise BadValue(
-            f"{whose} has an invalid delay of {delay!r} ms. Use a number of at least 0, a range "
+            f"{owner} has an invalid delay of {delay!r} ms. Use a number of at least 0, a range "
             "(low, high) or a distribution such as Exponential(10)."
         )
 
 
-def _check_positive(whose: object, *numbers: float) -> None:
+def _check_positive(owner: object, *numbers: float) -> None:
     if not all(0 < number < math.inf for number in numbers):
         raise BadValue(
-            f"{whose} is not a valid distribution. Its parameters must be finite and above 0."
+            f"{owner} is not a valid distribution. Its parameters must be finite and above 0."
         )

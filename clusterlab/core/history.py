@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, TypeVar, cast
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import AnyEvent, InvokeData, ReturnData
@@ -60,24 +61,26 @@ def event_data(m: Invoked | Returned) -> InvokeData | ReturnData:
     return cast("InvokeData | ReturnData", attributes(m) if m._has_objects else vars(m))
 
 
+@aliases(answer="result", begun="has_started")
 class Call:
     """An operation that a user has submitted to a node, along with the result when available."""
 
-    __slots__ = ("answer", "begun", "has_caller", "is_current", "operation")
+    __slots__ = ("has_caller", "has_started", "is_current", "operation", "result")
 
     def __init__(self, operation: Message) -> None:
         self.operation = operation
-        self.begun = False
+        self.has_started = False
         self.is_current = False
         """Whether a result that names no operation can belong to this call."""
         self.has_caller = True
-        self.answer: Returned | None = None
+        self.result: Returned | None = None
 
 
 C = TypeVar("C", bound=Call)
 
 
-def complete_call(calls: list[C], said: Invoked | Returned) -> C | None:
+@aliases(said="message")
+def complete_call(calls: list[C], message: Invoked | Returned) -> C | None:
     """Update the list of open calls when a node reports that an operation started or finished.
 
     Results are paired with calls as in `History.of`. A call stays open even after its caller has
@@ -86,39 +89,48 @@ def complete_call(calls: list[C], said: Invoked | Returned) -> C | None:
 
     Args:
         calls: The node's open calls. A finished call is removed from this list.
-        said: The message that the node sent to WORLD.
+        message: The message that the node sent to WORLD.
 
     Returns:
-        The finished call with its `answer` set, or None if no call finished.
+        The finished call with its `result` set, or None if no call finished.
     """
-    if isinstance(said, Invoked):
-        _begin(calls, said.operation)
+    if isinstance(message, Invoked):
+        _mark_started(calls, message.operation)
         return None
     for call in reversed(calls):
-        is_match = call.is_current if said.operation is None else call.operation == said.operation
-        if call.begun and is_match:
+        is_match = (
+            call.is_current if message.operation is None else call.operation == message.operation
+        )
+        if call.has_started and is_match:
             calls.remove(call)
-            call.answer = said
+            call.result = message
             return call if call.has_caller else None
     return None
 
 
-def _begin(calls: list[C], operation: Message) -> None:
+def _mark_started(calls: list[C], operation: Message) -> None:
     """Move the call that has started to the end of the list."""
-    starting = next((one for one in calls if not one.begun and one.operation == operation), None)
+    starting = next(
+        (
+            candidate
+            for candidate in calls
+            if not candidate.has_started and candidate.operation == operation
+        ),
+        None,
+    )
     if not isinstance(operation, AdminOperation):
         for call in calls:
             call.is_current = call.is_current and isinstance(call.operation, AdminOperation)
         calls[:] = [call for call in calls if call.has_caller or call.is_current]
     if starting is not None:
         calls.remove(starting)
-    elif any(call.begun and call.has_caller for call in calls):
+    elif any(call.has_started and call.has_caller for call in calls):
         # The node started this operation by itself, and its result must not reach another caller.
         starting = type(calls[0])(operation)
         starting.has_caller = False
     else:
         return
-    starting.begun = starting.is_current = True
+    starting.has_started = starting.is_current = True
     calls.append(starting)
 
 
@@ -146,9 +158,9 @@ class Operation:
 
     def __str__(self) -> str:
         outcomes = {"ok": f"returned {self.value!r}", "fail": "failed"}
-        begun = f"{self.invoked_ms:.1f}"
+        start = f"{self.invoked_ms:.1f}"
         time = (
-            f"since {begun}" if self.returned_ms is None else f"{begun} to {self.returned_ms:.1f}"
+            f"since {start}" if self.returned_ms is None else f"{start} to {self.returned_ms:.1f}"
         )
         return (
             f"{self.client} {self.call!r} {outcomes.get(self.outcome, 'got no answer')} ({time} ms)"
@@ -217,15 +229,15 @@ class History:
                 index = open_calls[event.node].finish(event.data.get("operation"))
                 if index is None:
                     continue
-                begun = operations[index]
+                started = operations[index]
                 operations[index] = Operation(
-                    begun.client,
-                    begun.call,
-                    begun.invoked_ms,
+                    started.client,
+                    started.call,
+                    started.invoked_ms,
                     event.at_ms,
                     event.data["outcome"],
                     event.data["value"],
-                    begun.invoke_seq,
+                    started.invoke_seq,
                     event.seq,
                 )
         return cls(operations, (event for event in trace.events if event.kind in FAULT_KINDS))
@@ -263,8 +275,8 @@ class History:
         counts = dict.fromkeys(("ok", "fail", "info"), 0)
         for op in self.operations:
             counts[op.outcome] += 1
-        inside = ", ".join(f"{n} {name}" for name, n in counts.items())
-        return f"<History: {len(self.operations)} operations, {inside}>"
+        summary = ", ".join(f"{n} {name}" for name, n in counts.items())
+        return f"<History: {len(self.operations)} operations, {summary}>"
 
 
 # --- kubectl-style operations, for both simulated and real orchestrators --------------------------

@@ -81,7 +81,7 @@ class Log:
             raise ScenarioError(
                 "This run was recorded without its messages. Run it again without record=False."
             )
-        return cls(sorted(_written(trace), key=lambda line: line.clock_ms))
+        return cls(sorted(_log_lines(trace), key=lambda line: line.clock_ms))
 
     def grep(self, pattern: str) -> Log:
         """Return the lines that match a regular expression, such as `"Work 7 |Done 7 "`.
@@ -90,20 +90,20 @@ class Log:
             ScenarioError: The pattern is not a valid regular expression.
         """
         try:
-            found = re.compile(pattern)
+            regex = re.compile(pattern)
         except re.error as error:
             raise ScenarioError(
                 f"{pattern!r} is not a valid regular expression ({error}). Escape special "
                 "characters with a backslash to search for them."
             ) from None
-        return Log((line for line in self.lines if found.search(str(line))), self.held_back)
+        return Log((line for line in self.lines if regex.search(str(line))), self.held_back)
 
     def counts(self) -> Table:
         """Return a table of how many lines of each kind each server wrote."""
-        counted = Counter((" ".join(line.text.split()[:2]), line.node) for line in self.lines)
-        kinds = sorted({kind for kind, _ in counted})
-        nodes = sorted({node for _, node in counted})
-        return Table({kind: {node: counted[kind, node] for node in nodes} for kind in kinds})
+        totals = Counter((" ".join(line.text.split()[:2]), line.node) for line in self.lines)
+        kinds = sorted({kind for kind, _ in totals})
+        nodes = sorted({node for _, node in totals})
+        return Table({kind: {node: totals[kind, node] for node in nodes} for kind in kinds})
 
     def merged_by(self, collector: type[Node]) -> Log:
         """Feed the lines in order to a new `collector` node, and return the merged log."""
@@ -120,58 +120,58 @@ class Log:
         return iter(self.lines)
 
     def __repr__(self) -> str:
-        shown = [str(line) for line in self.lines[:LINES_MAX]]
-        more = len(self.lines) - len(shown)
+        rows = [str(line) for line in self.lines[:LINES_MAX]]
+        more = len(self.lines) - len(rows)
         if more:
-            shown.append(f"... and {more:,} more lines. Use .grep(...) to filter them.")
+            rows.append(f"... and {more:,} more lines. Use .grep(...) to filter them.")
         if self.held_back:
-            shown.append(
+            rows.append(
                 f"({self.held_back:,} lines are still waiting because `is_ready` is false for them)"
             )
-        return "\n".join(shown) or "no lines"
+        return "\n".join(rows) or "no lines"
 
 
-def _written(trace: Trace) -> Iterator[Line]:
+def _log_lines(trace: Trace) -> Iterator[Line]:
     """Yield the log lines of all servers, in trace order."""
     clocks: dict[NodeId | None, Clock] = {}
     numbers: Counter[NodeId] = Counter()
-    known: dict[NodeId, str] = {}
+    last_statuses: dict[NodeId, str] = {}
     servers = frozenset(trace.meta.get("servers", ()))
     for event in trace:
         if event.kind == "skew":
             clocks[event.node] = fault_of(event, Skew).clock(event.at_ms)
         if event.node not in servers or event.node is None:
             continue
-        text = _line_text(event, known)
+        text = _line_text(event, last_statuses)
         if not text:
             continue
         clock_ms = local_time(event.at_ms, clocks.get(event.node, ACCURATE_CLOCK))
         numbers[event.node] += 1
         sent = event.seq if event.kind == "send" else None
         is_from_server = event.kind == "deliver" and event.data["src"] in servers
-        received = _sending(trace, event) if is_from_server else None
+        received = _message_id(trace, event) if is_from_server else None
         yield Line(event.node, numbers[event.node], clock_ms, text, sent, received)
 
 
-def _line_text(event: AnyEvent, known: dict[NodeId, str]) -> str:
+def _line_text(event: AnyEvent, last_statuses: dict[NodeId, str]) -> str:
     """Return the log line for an event, or "" if the event isn't logged."""
     if event.kind == "start":
         return "starts"
     if event.kind == "send":
-        return f"sends {_short(event.data['msg'])} to {event.data['dst']}"
+        return f"sends {_abbreviate(event.data['msg'])} to {event.data['dst']}"
     if event.kind == "deliver":
-        return f"gets {_short(event.data['msg'])} from {event.data['src']}"
+        return f"gets {_abbreviate(event.data['msg'])} from {event.data['src']}"
     if event.kind == "error":
         return f"fails: {event.data['error']}"
     if event.kind == "state" and event.node is not None:
-        now = " ".join(map(str, filter(None, (event.data.get("role"), event.data.get("label")))))
-        before = known.get(event.node, now)
-        known[event.node] = now
-        return "" if now == before else f"is now {now}"
+        status = " ".join(map(str, filter(None, (event.data.get("role"), event.data.get("label")))))
+        before = last_statuses.get(event.node, status)
+        last_statuses[event.node] = status
+        return "" if status == before else f"is now {status}"
     return ""
 
 
-def _sending(trace: Trace, event: AnyEvent) -> int | None:
+def _message_id(trace: Trace, event: AnyEvent) -> int | None:
     """Return a delivered message's ID: the seq of the original send, even for a duplicate."""
     cause = event.cause
     if event.kind == "deliver" and cause is not None and trace[cause].kind == "duplicate":
@@ -179,10 +179,10 @@ def _sending(trace: Trace, event: AnyEvent) -> int | None:
     return cause if event.kind == "deliver" else None
 
 
-def _short(value: Any) -> str:
+def _abbreviate(value: Any) -> str:
     """Abbreviate a message to its class name and first field, such as `Work 7`."""
     if not isinstance(value, Message):
         return str(value)
     first = next((getattr(value, f.name) for f in dataclasses.fields(value)), "")  # type: ignore[arg-type]
-    about = _short(first).rpartition(" ")[2] if isinstance(first, Message) else first
-    return f"{type(value).__name__} {about}".rstrip()
+    detail = _abbreviate(first).rpartition(" ")[2] if isinstance(first, Message) else first
+    return f"{type(value).__name__} {detail}".rstrip()

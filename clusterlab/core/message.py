@@ -88,7 +88,7 @@ class Message:
 
 
 # Python 3.14 evaluates annotations on demand. Format 3 (FORWARDREF) tolerates undefined names.
-_AS_WRITTEN: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}
+_ANNOTATION_OPTIONS: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}
 _MAY_BE_CONTAINER = re.compile(
     r"\b(list|dict|set|any|object|sequence|mapping|iterable|collection)\b", re.IGNORECASE
 )
@@ -99,7 +99,7 @@ def _freeze_containers(cls: Any) -> None:
 
     Checking only these fields keeps most constructors fast. `Node.send` copies any other container.
     """
-    annotations = inspect.get_annotations(cls, **_AS_WRITTEN)
+    annotations = inspect.get_annotations(cls, **_ANNOTATION_OPTIONS)
     own = (
         name
         for name, annotation in annotations.items()
@@ -164,13 +164,13 @@ def pack(value: Any) -> Any:
     >>> pack({"b": {1}, "a": 2})
     Packed(kind='dict', items=(('a', 2), ('b', Packed(kind='set', items=(1,)))))
     """
-    kind = PLAIN_TYPES.get(type(value), type(value))
-    if kind is dict:
+    cls = PLAIN_TYPES.get(type(value), type(value))
+    if cls is dict:
         keys = sorted(value, key=sort_key)
         return Packed("dict", tuple((key, pack(value[key])) for key in keys))
-    if kind is list:
+    if cls is list:
         return Packed("list", tuple(map(pack, value)))
-    if kind is set:
+    if cls is set:
         return Packed("set", tuple(sorted(value, key=sort_key)))
     return value
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from clusterlab.core import faults
 from clusterlab.core.delays import Distribution
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 
 REORDER_DELAYS = 4
@@ -52,15 +53,16 @@ class MessageCopy(NamedTuple):
     reordered: bool
 
 
+@aliases(cut="block_reason", fate="transmit")
 class Switch:
     """The current state of every link in a cluster, including active faults.
 
     >>> switch = Switch(Network())
     >>> switch.apply(faults.Partition((("a",), ("b", "c"))))
-    >>> switch.cut("a", "b"), switch.cut("b", "c")
+    >>> switch.block_reason("a", "b"), switch.block_reason("b", "c")
     ('partition', None)
     >>> switch.apply(faults.Heal())
-    >>> switch.cut("a", "b") is None
+    >>> switch.block_reason("a", "b") is None
     True
     """
 
@@ -72,7 +74,7 @@ class Switch:
         self._isolated: set[NodeId] = set()
         self._links: dict[tuple[NodeId, NodeId], Network] = {}
         # Cached because every message needs it and only faults change it.
-        self._known: dict[tuple[NodeId, NodeId], tuple[str | None, Network]] = {}
+        self._link_cache: dict[tuple[NodeId, NodeId], tuple[str | None, Network]] = {}
         self.plain: dict[tuple[NodeId, NodeId], faults.Range] = {}
         """A fast path for engines: the delay of each fault-free link, as (low, high - low).
 
@@ -81,7 +83,7 @@ class Switch:
 
     def apply(self, fault: faults.Fault) -> None:
         """Update the links for a fault. Node faults don't affect the links."""
-        self._known.clear()
+        self._link_cache.clear()
         self.plain.clear()
         self.faults.append(fault)
         if isinstance(fault, faults.Partition):
@@ -92,33 +94,37 @@ class Switch:
             self._groups, self._isolated, self._links = {}, set(), {}
             self.faults.clear()
         elif isinstance(fault, faults.Link):
-            given = {
+            overrides = {
                 name: getattr(fault, name)
                 for name in ("loss", "delay_ms", "duplicate", "reorder")
                 if getattr(fault, name) is not None
             }
-            self._links[fault.src, fault.dst] = replace(self.default, block=fault.block, **given)
+            self._links[fault.src, fault.dst] = replace(
+                self.default, block=fault.block, **overrides
+            )
 
     def link(self, src: NodeId, dst: NodeId) -> tuple[str | None, Network]:
         """Return a pair: the reason why a link is down, and the link's conditions.
 
         If the link is up, the reason is None.
         """
-        known = self._known.get((src, dst))
-        if known is None:
-            why, link = self._why(src, dst), self._conditions(src, dst)
-            known = self._known[src, dst] = (why, link)
+        cached = self._link_cache.get((src, dst))
+        if cached is None:
+            reason, link = self._find_block_reason(src, dst), self._conditions(src, dst)
+            cached = self._link_cache[src, dst] = (reason, link)
             delay_ms = link.delay_ms
-            bad = why is not None or link.loss or link.duplicate or link.reorder
-            if not bad and not isinstance(delay_ms, Distribution):
+            is_faulty = reason is not None or link.loss or link.duplicate or link.reorder
+            if not is_faulty and not isinstance(delay_ms, Distribution):
                 self.plain[src, dst] = (delay_ms[0], delay_ms[1] - delay_ms[0])
-        return known
+        return cached
 
-    def cut(self, src: NodeId, dst: NodeId) -> str | None:
+    def block_reason(self, src: NodeId, dst: NodeId) -> str | None:
         """Return "partition", "isolated" or "blocked" if a link is down, or None if it is up."""
         return self.link(src, dst)[0]
 
-    def fate(self, src: NodeId, dst: NodeId, draw: Callable[[], float]) -> list[MessageCopy] | str:
+    def transmit(
+        self, src: NodeId, dst: NodeId, draw: Callable[[], float]
+    ) -> list[MessageCopy] | str:
         """Decide whether a message is lost, delayed, duplicated or reordered.
 
         Args:
@@ -130,22 +136,22 @@ class Switch:
         Returns:
             The copies of the message to deliver, or the reason why the message was dropped.
         """
-        why, link = self.link(src, dst)
-        if why is not None:
-            return why
+        reason, link = self.link(src, dst)
+        if reason is not None:
+            return reason
         if link.loss and draw() < link.loss:
             return "lost"
-        flights = [self._flight(link, draw)]
+        copies = [self._draw_copy(link, draw)]
         if link.duplicate and draw() < link.duplicate:
-            flights.append(self._flight(link, draw))
-        return flights
+            copies.append(self._draw_copy(link, draw))
+        return copies
 
-    def _flight(self, link: Network, draw: Callable[[], float]) -> MessageCopy:
-        known = link.delay_ms
-        if isinstance(known, Distribution):
-            delay_ms, high = known.draw(draw), 2 * known.mean_ms
+    def _draw_copy(self, link: Network, draw: Callable[[], float]) -> MessageCopy:
+        delay = link.delay_ms
+        if isinstance(delay, Distribution):
+            delay_ms, high = delay.draw(draw), 2 * delay.mean_ms
         else:
-            low, high = known
+            low, high = delay
             delay_ms = low + draw() * (high - low) if high > low else low
         if link.reorder and draw() < link.reorder:
             return MessageCopy(delay_ms + draw() * REORDER_DELAYS * max(high, 1.0), True)
@@ -154,7 +160,7 @@ class Switch:
     def _conditions(self, src: NodeId, dst: NodeId) -> Network:
         return self._links.get((src, dst), self.default)
 
-    def _why(self, src: NodeId, dst: NodeId) -> str | None:
+    def _find_block_reason(self, src: NodeId, dst: NodeId) -> str | None:
         if src == dst:
             return None
         if src in self._isolated or dst in self._isolated:

@@ -70,7 +70,7 @@ from clusterlab.core.naming.aliases import aliases, aliases_of, class_names, wit
 from clusterlab.core.node_support import components
 from clusterlab.core.node_support.components import (
     component,
-    deliver_reports,
+    deliver_to_containers,
     route,
     start_components,
 )
@@ -285,15 +285,15 @@ class Node(NodeBase):
             src: The ID of the sender.
             m: The message.
         """
-        answer = (self._handlers.get(type(m)) or self._handler(m, src))(self, src, m)
-        if answer is not None:
-            self._reject_return_value(answer, type(m), "src")
+        result = (self._handlers.get(type(m)) or self._handler(m, src))(self, src, m)
+        if result is not None:
+            self._reject_return_value(result, type(m), "src")
 
     def on_timer(self, t: Timer) -> None:
         """Call the handler for a timer that has fired."""
-        answer = (self._handlers.get(type(t)) or self._handler(t, None))(self, t)
-        if answer is not None:
-            self._reject_return_value(answer, type(t), "'n2'")
+        result = (self._handlers.get(type(t)) or self._handler(t, None))(self, t)
+        if result is not None:
+            self._reject_return_value(result, type(t), "'n2'")
 
     def replica_state(self) -> ReplicaState | None:
         """Return this node's role, epoch, log and commit point, if it is a replica of a log.
@@ -389,8 +389,8 @@ class Node(NodeBase):
         fields.update(old_fields)
         # A callback in a volatile field may refer to the node, or to one of its components.
         copies: Copies = {id(self): (self, new), id(old_fields): (old_fields, fields)}
-        held = ("_held_timers",) if "_held_timers" in fields else ()
-        for name in self._durable + self._volatile + held:
+        timer_fields = ("_held_timers",) if "_held_timers" in fields else ()
+        for name in self._durable + self._volatile + timer_fields:
             if type(fields[name]) not in ATOMIC_TYPES:
                 try:
                     fields[name] = copy_graph(fields[name], copies)
@@ -423,10 +423,10 @@ class Node(NodeBase):
         elif new_name := aliases_of(type(self)).get(name):
             setattr(self, new_name, value)
         elif isinstance(value, Node):
-            kind = type(value).__name__
+            type_name = type(value).__name__
             raise UndeclaredField(
                 f"{self} stores a node in self.{name}. To run a node inside another node, add "
-                f"`{name}: {kind} = component({kind})` to the class instead."
+                f"`{name}: {type_name} = component({type_name})` to the class instead."
             )
         else:
             raise UndeclaredField(
@@ -484,8 +484,8 @@ class Node(NodeBase):
         self._handlers[type(m)] = handler
         return handler
 
-    def _undeclared_field_message(self, name: str, access: str, kind: str) -> str:
-        if kind in ("Logger", "RootLogger", "LoggerAdapter"):
+    def _undeclared_field_message(self, name: str, access: str, type_name: str) -> str:
+        if type_name in ("Logger", "RootLogger", "LoggerAdapter"):
             return (
                 f"{type(self).__name__} {access} self.{name}, but a logger isn't part of a node's "
                 f"state. Write `{name} = logging.getLogger(...)` in the class or the module, or "
@@ -498,11 +498,11 @@ class Node(NodeBase):
             known.update(public, self._config)
         matches = ["id"] if name == "name" else difflib.get_close_matches(name, known, n=1)
         hint = f". Did you mean `{matches[0]}`? If not, add" if matches else ". Add"
-        kind = "str | None" if kind == "NoneType" else kind
+        type_name = "str | None" if type_name == "NoneType" else type_name
         return (
             f"{type(self).__name__} {access} self.{name} but declares no such field{hint} `{name}: "
-            f"{kind} = durable(...)` to the class if the value must survive a crash, or `{name}: "
-            f"{kind} = volatile(...)` otherwise."
+            f"{type_name} = durable(...)` to the class if the value must survive a crash, or "
+            f"`{name}: {type_name} = volatile(...)` otherwise."
         )
 
 
@@ -563,7 +563,7 @@ def handle_event(
     before = snapshot_fields(attributes, node._durable) if tracker is None else ()
     if getattr(m, "_has_objects", False):
         m = copy_value(m)
-    constants = _constants_now() if CHANGEABLE_CONSTANTS else None
+    constants = _snapshot_constants() if CHANGEABLE_CONSTANTS else None
     outbox: list[RawEffect] = []
     attributes["_outbox"] = outbox
     attributes["_env"] = env
@@ -574,16 +574,16 @@ def handle_event(
             node.on_timer(node._held_timers.pop(m, m) if node._held_timers else m)  # type: ignore[arg-type]
         else:
             start_components(node)
-            answer = node.on_start()  # type: ignore[func-returns-value]
-            if answer is not None:
-                node._reject_return_value(answer, Start, "'n2'")
-        if "_reports" in attributes:
-            deliver_reports(node)
-            del attributes["_reports"]
+            result = node.on_start()  # type: ignore[func-returns-value]
+            if result is not None:
+                node._reject_return_value(result, Start, "'n2'")
+        if "_container_messages" in attributes:
+            deliver_to_containers(node)
+            del attributes["_container_messages"]
     except NodeError:
         raise
     except Exception as error:
-        raise _explain(node, src, m, error) from error
+        raise _handler_error(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
     if constants:
@@ -592,28 +592,28 @@ def handle_event(
         try:
             changed = changes_since(before, attributes) if tracker is None else tracker.changes()
         except BadValue as error:
-            raise _unsaved(node, error) from None
+            raise _unsavable_field_error(node, error) from None
         if changed:
             outbox.insert(0, (Save, changed))
     return outbox
 
 
-def _constants_now() -> list[tuple[str, Any, dict[str, Any]]]:
+def _snapshot_constants() -> list[tuple[str, Any, dict[str, Any]]]:
     constants = list(CHANGEABLE_CONSTANTS.items())
     return [(name, value, dict(attributes_of(value))) for (_, name), value in constants]
 
 
 def _check_constants(node: Node, before: list[tuple[str, Any, dict[str, Any]]]) -> None:
     """Raise BadValue if a step has changed a constant, because no engine would save that."""
-    for name, value, named in before:
-        if attributes_of(value) != named:
+    for name, value, old_attributes in before:
+        if attributes_of(value) != old_attributes:
             raise BadValue(
                 f"{node} changes {name}, which all nodes share because its uppercase name makes it "
                 f"a constant. Give each node its own {type(value).__name__}(...) instead."
             )
 
 
-def _unsaved(node: Node, error: BadValue) -> BadValue:
+def _unsavable_field_error(node: Node, error: BadValue) -> BadValue:
     """Add the name of the durable field that can't be saved to an error."""
     for name in node._durable:
         try:
@@ -623,7 +623,9 @@ def _unsaved(node: Node, error: BadValue) -> BadValue:
     return error
 
 
-def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception) -> NodeError:
+def _handler_error(
+    node: Node, src: NodeId | None, m: Message | None, error: Exception
+) -> NodeError:
     """Wrap a handler's exception in a NodeError that points to the failing line."""
     if isinstance(error, AttributeError) and isinstance(error.obj, Node) and error.name:
         return UndeclaredField(error.obj._undeclared_field_message(error.name, "reads", "..."))
@@ -632,18 +634,18 @@ def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception
         for frame in traceback.extract_tb(error.__traceback__)
         if not frame.filename.endswith(_FRAMEWORK_FILES)
     ]
-    where = ""
+    location = ""
     if frames:  # prefer the innermost frame in the user's own code
         frame = next((f for f in reversed(frames) if is_user_code(f.filename)), frames[-1])
         line = f": `{frame.line}`" if frame.line else ""
-        where = f" in {frame.name}, line {frame.lineno}{line}"
-        inside = frames[frames.index(frame) + 1 :]
-        if protocol_lines := [f.line for f in inside if f.filename.startswith(PROTOCOLS_DIR)]:
-            where += f", which failed at `{protocol_lines[-1]}`"
+        location = f" in {frame.name}, line {frame.lineno}{line}"
+        inner_frames = frames[frames.index(frame) + 1 :]
+        if protocol_lines := [f.line for f in inner_frames if f.filename.startswith(PROTOCOLS_DIR)]:
+            location += f", which failed at `{protocol_lines[-1]}`"
     activity = "starting" if m is None else f"handling {m!r}" + (f" from {src}" if src else "")
     return HandlerRaised(
-        f"{node} raised {type(error).__name__} ({error}) while {activity}{where}. Fix the handler, "
-        "because this would crash a real node."
+        f"{node} raised {type(error).__name__} ({error}) while {activity}{location}. Fix the "
+        "handler, because this would crash a real node."
     )
 
 

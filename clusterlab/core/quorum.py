@@ -96,8 +96,8 @@ class Weighted:
 
     def is_quorum(self, votes: Iterable[NodeId]) -> bool:
         """Whether the weights in `votes` add up to at least `needed`."""
-        chosen = set(votes)
-        return sum(weight for node, weight in self.weights if node in chosen) >= self.needed
+        voters = set(votes)
+        return sum(weight for node, weight in self.weights if node in voters) >= self.needed
 
     def members(self) -> tuple[NodeId, ...]:
         """All nodes, including those with weight 0."""
@@ -106,8 +106,8 @@ class Weighted:
     def describe(self) -> str:
         """Describe the rule in words."""
         total = sum(weight for _, weight in self.weights)
-        each = ", ".join(f"{node}: {weight}" for node, weight in self.weights)
-        return f"a total weight of at least {self.needed} out of {total} ({each})"
+        weights_text = ", ".join(f"{node}: {weight}" for node, weight in self.weights)
+        return f"a total weight of at least {self.needed} out of {total} ({weights_text})"
 
 
 @dataclass(frozen=True)
@@ -130,10 +130,10 @@ class Grid:
 
     def is_quorum(self, votes: Iterable[NodeId]) -> bool:
         """Whether `votes` contains a full row, or a node from each row, depending on `kind`."""
-        chosen = set(votes)
+        voters = set(votes)
         if self.kind == "row":
-            return any(chosen.issuperset(row) for row in self.rows)
-        return all(chosen.intersection(row) for row in self.rows)
+            return any(voters.issuperset(row) for row in self.rows)
+        return all(voters.intersection(row) for row in self.rows)
 
     def members(self) -> tuple[NodeId, ...]:
         """All nodes, row by row."""
@@ -192,11 +192,11 @@ class Flexible:
     phase_2: Quorums
 
     def __post_init__(self) -> None:
-        apart = find_disjoint_quorums(self.phase_1, self.phase_2)
-        if apart is not None:
+        pair = find_disjoint_quorums(self.phase_1, self.phase_2)
+        if pair is not None:
             first, second = (
-                _minimal_quorum(self.phase_1, apart[0]),
-                _minimal_quorum(self.phase_2, apart[1]),
+                _minimal_quorum(self.phase_1, pair[0]),
+                _minimal_quorum(self.phase_2, pair[1]),
             )
             raise BadValue(
                 f"The phase 1 quorum ({first}) and the phase 2 quorum ({second}) don't intersect, "
@@ -206,8 +206,10 @@ class Flexible:
     @classmethod
     def of_sizes(cls, nodes: tuple[NodeId, ...], phase_1: int, phase_2: int) -> Flexible:
         """Build quorums of the given sizes, whose sum must exceed the number of nodes."""
-        one, two = (Weighted(tuple((n, 1) for n in nodes), size) for size in (phase_1, phase_2))
-        return cls(one, two)
+        first, second = (
+            Weighted(tuple((n, 1) for n in nodes), size) for size in (phase_1, phase_2)
+        )
+        return cls(first, second)
 
     @classmethod
     def of_grid(cls, rows: tuple[tuple[NodeId, ...], ...]) -> Flexible:
@@ -215,10 +217,10 @@ class Flexible:
         return cls(Grid(rows, "column"), Grid(rows, "row"))
 
 
-def _minimal_quorum(rule: Quorums, votes: set[NodeId]) -> str:
+def _minimal_quorum(system: Quorums, votes: set[NodeId]) -> str:
     """Return the node IDs of a minimal quorum within `votes`."""
     for vote in sorted(votes):
-        if rule.is_quorum(votes - {vote}):
+        if system.is_quorum(votes - {vote}):
             votes = votes - {vote}
     return " ".join(sorted(votes))
 
@@ -229,4 +231,4 @@ def describe(quorums: Mapping[str, Quorums]) -> str:
     >>> print(describe({"write": Majority(("a", "b", "c"))}))
     write: any 2 of 3 nodes; 1 may be down
     """
-    return "\n".join(f"{name}: {rule.describe()}" for name, rule in quorums.items())
+    return "\n".join(f"{name}: {system.describe()}" for name, system in quorums.items())

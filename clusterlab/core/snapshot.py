@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.effects import Clock
 from clusterlab.core.faults import Fault
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.trace_events import AnyEvent, StateData
@@ -36,6 +37,7 @@ class PendingTimer(NamedTuple):
     """The sequence number of the event that set the timer."""
 
 
+@aliases(born="initial_nodes", shown="statuses", past="events", flights="in_flight")
 @dataclass
 class ClusterSnapshot:
     """The state of a cluster at one moment."""
@@ -49,12 +51,12 @@ class ClusterSnapshot:
     timers: Sequence[PendingTimer]
     faults: Sequence[Fault]
     """The active network faults, in the order in which they were injected."""
-    shown: Mapping[NodeId, StateData]
+    statuses: Mapping[NodeId, StateData]
     """Each node's latest status."""
-    flights: Sequence[InFlight] = ()
+    in_flight: Sequence[InFlight] = ()
     clocks: Mapping[NodeId, Clock] = field(default_factory=dict)
-    past: Sequence[AnyEvent] = ()
+    events: Sequence[AnyEvent] = ()
     """The events so far, which become the beginning of the new trace."""
     meta: Mapping[str, Any] = field(default_factory=dict)
-    born: Sequence[Node] = ()
+    initial_nodes: Sequence[Node] = ()
     """The nodes as they were before the first event."""

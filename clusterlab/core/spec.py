@@ -105,7 +105,7 @@ class Spec(Protocol):
         """Whether `operation` is read-only."""
 
 
-class _Object:
+class _BaseSpec:
     """The base class for most specs. `reads` lists the read-only operations."""
 
     reads: tuple[type[Message], ...] = (Read, Get)
@@ -121,8 +121,8 @@ class _Object:
 
     def is_read(self, operation: Message) -> bool:
         """Whether `operation` is one of `reads`, comparing classes by name."""
-        named = {cls.__name__ for cls in type(operation).__mro__}
-        return not named.isdisjoint(cls.__name__ for cls in self.reads)
+        class_names = {cls.__name__ for cls in type(operation).__mro__}
+        return not class_names.isdisjoint(cls.__name__ for cls in self.reads)
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}()"
@@ -134,7 +134,7 @@ class _Object:
         return hash(type(self).__name__)
 
 
-class Register(_Object):
+class Register(_BaseSpec):
     """A single value that supports Write and Read. It is initially None."""
 
     def apply(self, state: Any, operation: Message) -> tuple[Any, Any]:
@@ -144,10 +144,10 @@ class Register(_Object):
                 return value, None
             case Read():
                 return state, state
-        raise _unknown(self, operation)
+        raise _unknown_operation_error(self, operation)
 
 
-class KeyValue(_Object):
+class KeyValue(_BaseSpec):
     """A map from keys to values, with Put, Get and CompareAndSet.
 
     >>> store = KeyValue()
@@ -171,14 +171,14 @@ class KeyValue(_Object):
             if equal(state.get(operation.key), operation.expected):
                 return {**state, operation.key: operation.new}, True
             return state, False
-        raise _unknown(self, operation)
+        raise _unknown_operation_error(self, operation)
 
     def part(self, operation: Message) -> Hashable:
         """The key of `operation`, since keys do not affect each other."""
         return getattr(operation, "key", None)
 
 
-class Counter(_Object):
+class Counter(_BaseSpec):
     """A counter that supports Add and Read."""
 
     first = 0
@@ -190,10 +190,10 @@ class Counter(_Object):
                 return state + amount, None
             case Read():
                 return state, state
-        raise _unknown(self, operation)
+        raise _unknown_operation_error(self, operation)
 
 
-class Queue(_Object):
+class Queue(_BaseSpec):
     """A first-in, first-out queue, with Enqueue and Dequeue."""
 
     reads, first = (), ()
@@ -205,10 +205,10 @@ class Queue(_Object):
                 return (*state, value), None
             case Dequeue():
                 return (state[1:], state[0]) if state else (state, None)
-        raise _unknown(self, operation)
+        raise _unknown_operation_error(self, operation)
 
 
-class Lock(_Object):
+class Lock(_BaseSpec):
     """A lock that supports Acquire and Release. Its state is the owner (None if unlocked)."""
 
     reads = ()
@@ -220,10 +220,10 @@ class Lock(_Object):
                 return (owner, True) if state is None else (state, False)
             case Release(owner=owner):
                 return (None, True) if state == owner else (state, False)
-        raise _unknown(self, operation)
+        raise _unknown_operation_error(self, operation)
 
 
-def _unknown(spec: _Object, operation: Message) -> TypeError:
+def _unknown_operation_error(spec: _BaseSpec, operation: Message) -> TypeError:
     return TypeError(f"{spec!r} has no operation {operation!r}")
 
 

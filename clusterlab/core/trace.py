@@ -298,7 +298,9 @@ class Trace:
         Raises:
             TraceError: The lines are not a valid trace.
         """
-        known: Vocabulary = {builtin.__name__: builtin for builtin in (Splice, Packed, Patch, Edit)}
+        classes: Vocabulary = {
+            builtin.__name__: builtin for builtin in (Splice, Packed, Patch, Edit)
+        }
         origins = upgrade = None
         trace = cls()
         for number, line in enumerate(lines, 1):
@@ -313,12 +315,12 @@ class Trace:
                     origins = header["origins"]
                     trace._has_origins = origins is not None
                     if vocabulary is None:
-                        known = TraceClasses(trace.meta.get("classes", {}).values())
+                        classes = TraceClasses(trace.meta.get("classes", {}).values())
                     else:
-                        known = {**known, **vocabulary}
+                        classes = {**classes, **vocabulary}
                     continue
                 trace.events.append(
-                    _decode_event(upgrade.event(record), len(trace), known, origins)
+                    _decode_event(upgrade.event(record), len(trace), classes, origins)
                 )
             except RecursionError:
                 raise TraceError(
@@ -336,12 +338,12 @@ class Trace:
 
 
 def _decode_event(
-    record: dict[str, Any], seq: int, known: Vocabulary, origins: Origins | None
+    record: dict[str, Any], seq: int, classes: Vocabulary, origins: Origins | None
 ) -> AnyEvent:
     """Decode an event record. Raise ValueError if its sequence number isn't `seq`."""
     if record["seq"] != seq:
         raise ValueError(f"expected event {seq}, but found {record['seq']}")
-    data = {k: decode(v, known, origins) for k, v in record["data"].items()}
+    data = {k: decode(v, classes, origins) for k, v in record["data"].items()}
     return cast("AnyEvent", TraceEvent(**{**record, "data": data}))
 
 
@@ -353,28 +355,30 @@ def _from_network(event: AnyEvent) -> bool:
 # --- node status ----------------------------------------------------------------------------------
 
 
-def status_reader(kind: type[Node], *, record: bool) -> Callable[[Any], Any] | None:
+@aliases(kind="node_class")
+def status_reader(node_class: type[Node], *, record: bool) -> Callable[[Any], Any] | None:
     """Return the function that produces the `state` event data for a node class.
 
     Return None if the class has no such data.
     """
-    has_status = kind.status is not Node.status
-    if kind.replica_state is not Node.replica_state:
-        if record and kind.gauges is not Node.gauges:
+    has_status = node_class.status is not Node.status
+    if node_class.replica_state is not Node.replica_state:
+        if record and node_class.gauges is not Node.gauges:
             return lambda node: {**_status_of_replica(node), **node.gauges()}
-        return _status_of_replica if has_status else kind.status
-    if record and kind.gauges is not Node.gauges:
-        return _status_and_gauges if has_status else kind.gauges
-    return kind.status if has_status else None
+        return _status_of_replica if has_status else node_class.status
+    if record and node_class.gauges is not Node.gauges:
+        return _status_and_gauges if has_status else node_class.gauges
+    return node_class.status if has_status else None
 
 
-def epoch_of(shown: StateData) -> Any:
+@aliases(shown="status")
+def epoch_of(status: StateData) -> Any:
     """Return the epoch from a node's status, or None if the status has no epoch.
 
     >>> epoch_of({"role": "replica", "epoch": 0}) is None
     True
     """
-    return shown.get("epoch") or None
+    return status.get("epoch") or None
 
 
 def _status_of_replica(node: Node) -> Mapping[str, Any]:
@@ -390,28 +394,32 @@ def _status_and_gauges(node: Node) -> Mapping[str, Any]:
 # --- garbage collection ---------------------------------------------------------------------------
 
 
+@aliases(keeps="long_lived")
 @contextmanager
-def no_garbage_collection(*, keeps: bool = False) -> Iterator[None]:
+def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
     """Temporarily disable garbage collection, which is slow when millions of events are alive.
 
     In measurements, garbage collection accounted for a third of a traced simulation's running time,
     and for most of the time spent reading a live cluster's journals.
 
     Args:
-        keeps: Set this if the block runs repeatedly and nearly everything it allocates survives.
-            Existing young objects are collected first, and new objects are then promoted straight
-            to the oldest generation. Otherwise the collector would scan them after every block.
+        long_lived: Set this if the block runs repeatedly and nearly everything it allocates
+            survives. Existing young objects are collected first, and new objects are then promoted
+            straight to the oldest generation. Otherwise the collector would scan them after every
+            block.
     """
-    was_on = gc.isenabled()
-    keeps = keeps and was_on and not gc.get_freeze_count()  # do not undo another freeze
-    if keeps:
+    was_enabled = gc.isenabled()
+    long_lived = (
+        long_lived and was_enabled and not gc.get_freeze_count()
+    )  # do not undo another freeze
+    if long_lived:
         gc.collect(1)
     gc.disable()
     try:
         yield
     finally:
-        if keeps:
+        if long_lived:
             gc.freeze()
             gc.unfreeze()  # this leaves everything in the oldest generation
-        if was_on:
+        if was_enabled:
             gc.enable()

@@ -15,7 +15,7 @@ from clusterlab.core.trace_events import AnyEvent, DeliverEvent, SendEvent, is_e
 
 STEPS, ROLE, HEALTH, OPERATIONS = range(1, 5)
 _ROWS = {STEPS: "steps", ROLE: "role", HEALTH: "down or paused", OPERATIONS: "operations"}
-_BEGINS = {"kill": "crashed", "error": "crashed", "pause": "paused"}
+_DOWNTIME_LABELS = {"kill": "crashed", "error": "crashed", "pause": "paused"}
 _NETWORK = 1
 """The ID of the process that shows network faults."""
 
@@ -48,7 +48,7 @@ class _Writer:
             return
         pid = self._processes.setdefault(event.node, _NETWORK + 1 + len(self._processes))
         if event.kind in ("start", "deliver", "fire"):
-            self._put(event, pid, STEPS, ph="X", dur=1, name=_what(event))
+            self._put(event, pid, STEPS, ph="X", dur=1, name=_label(event))
             if event.kind == "deliver" and event.cause is not None:
                 self._flow(event, pid, "f", event.cause)
         elif event.kind in ("send", "duplicate"):
@@ -57,9 +57,9 @@ class _Writer:
             self._begin(
                 event, pid, ROLE, f"{event.data.get('role')} {epoch_of(event.data) or ''}".strip()
             )
-        elif event.kind in _BEGINS:
+        elif event.kind in _DOWNTIME_LABELS:
             self._finish(pid, ROLE, event.at_ms)
-            self._begin(event, pid, HEALTH, _BEGINS[event.kind])
+            self._begin(event, pid, HEALTH, _DOWNTIME_LABELS[event.kind])
         elif event.kind in ("restart", "resume"):
             self._finish(pid, HEALTH, event.at_ms)
         elif event.kind == "invoke":
@@ -68,7 +68,7 @@ class _Writer:
             details = {"outcome": event.data["outcome"], "value": repr(event.data["value"])}
             self._finish(pid, OPERATIONS, event.at_ms, **details)
         elif event.kind in ("note", "drop") or event.kind in FAULT_KINDS:
-            self._put(event, pid, STEPS, ph="i", s="p", name=_what(event))
+            self._put(event, pid, STEPS, ph="i", s="p", name=_label(event))
 
     def end(self, at_ms: float) -> list[dict[str, Any]]:
         """Close the bars that are still open at the end of the trace, and return their events."""
@@ -88,21 +88,21 @@ class _Writer:
             args = {"name": _ROWS[row]}
             yield {"ph": "M", "name": "thread_name", "pid": pid, "tid": row, "args": args}
 
-    def _put(self, event: AnyEvent, pid: int, row: int, **more: Any) -> None:
+    def _put(self, event: AnyEvent, pid: int, row: int, **extra: Any) -> None:
         self._rows.add((pid, row))
         args = {"event": event.seq, "what": event.describe()}
-        self.events.append({"pid": pid, "tid": row, "ts": _us(event.at_ms), "args": args, **more})
+        self.events.append({"pid": pid, "tid": row, "ts": _us(event.at_ms), "args": args, **extra})
 
     def _flow(self, event: SendEvent | DeliverEvent, pid: int, phase: str, message: int) -> None:
-        more = {"bp": "e"} if phase == "f" else {}
+        extra = {"bp": "e"} if phase == "f" else {}
         name = type(event.data["msg"]).__name__
-        self._put(event, pid, STEPS, ph=phase, cat="message", id=message, name=name, **more)
+        self._put(event, pid, STEPS, ph=phase, cat="message", id=message, name=name, **extra)
 
     def _begin(self, event: AnyEvent, pid: int, row: int, name: str) -> None:
         self._finish(pid, row, event.at_ms)
         self._open[pid, row] = (name, event.at_ms, {"event": event.seq})
 
-    def _finish(self, pid: int, row: int, at_ms: float, **more: Any) -> None:
+    def _finish(self, pid: int, row: int, at_ms: float, **extra: Any) -> None:
         begun = self._open.pop((pid, row), None)
         if begun is None:
             return
@@ -116,12 +116,12 @@ class _Writer:
                 "ts": _us(since_ms),
                 "dur": _us(at_ms - since_ms),
                 "name": name,
-                "args": {**args, **more},
+                "args": {**args, **extra},
             }
         )
 
 
-def _what(event: AnyEvent) -> str:
+def _label(event: AnyEvent) -> str:
     match event.kind:
         case "deliver":
             return f"{type(event.data['msg']).__name__} from {event.data['src']}"

@@ -36,7 +36,7 @@ def jepsen(trace: Trace) -> str:
     {:process 0, :type :invoke, :f :write, :value ["x" 1], :time 1000000}
     {:process 0, :type :ok, :f :write, :value ["x" 1], :time 3000000}
     """
-    return _written(trace, _called)
+    return _format_history(trace, _to_jepsen)
 
 
 def knossos(trace: Trace, key: str | None = None) -> str:
@@ -54,22 +54,22 @@ def knossos(trace: Trace, key: str | None = None) -> str:
     keys = [name for name, _ in counts.most_common()]
     if key is not None:
         check_name(key, keys, "key")
-    remark = ""
+    comment = ""
     if key is None and len(keys) > 1:
         key = keys[0]
-        remark = f"; Only {key}: Knossos has one register. Try --key {' or '.join(keys[1:])}\n"
+        comment = f"; Only {key}: Knossos has one register. Try --key {' or '.join(keys[1:])}\n"
 
-    def called(operation: Operation) -> _Called | None:
+    def convert(operation: Operation) -> _JepsenCall | None:
         if key is not None and getattr(operation.call, "key", None) != key:
             return None
-        if not isinstance(operation.call, _OF_REGISTERS):
+        if not isinstance(operation.call, _REGISTER_OPERATIONS):
             raise _unsupported("Knossos", operation)
-        f, request, result = _called(operation)
+        f, request, result = _to_jepsen(operation)
         if hasattr(operation.call, "key"):
             request, result = request[1], result[1]
         return f, request, result
 
-    return remark + _written(trace, called)
+    return comment + _format_history(trace, convert)
 
 
 def elle(trace: Trace) -> str:
@@ -78,11 +78,11 @@ def elle(trace: Trace) -> str:
     Raises:
         ScenarioError: An operation is not a read, a write, a compare-and-set or a `Txn`.
     """
-    return _written(trace, _transaction)
+    return _format_history(trace, _transaction)
 
 
-_OF_REGISTERS = (spec.Put, spec.Get, spec.CompareAndSet, spec.Write, spec.Read)
-_Called: TypeAlias = tuple[str, Any, Any]
+_REGISTER_OPERATIONS = (spec.Put, spec.Get, spec.CompareAndSet, spec.Write, spec.Read)
+_JepsenCall: TypeAlias = tuple[str, Any, Any]
 """An operation in Jepsen's terms: its `:f`, and its `:value` at invocation and on success."""
 
 
@@ -92,7 +92,7 @@ class _Keyword(str):
     __slots__ = ()
 
 
-def _transaction(operation: Operation) -> _Called:
+def _transaction(operation: Operation) -> _JepsenCall:
     call = operation.call
     key, read, write = getattr(call, "key", "register"), _Keyword("r"), _Keyword("w")
     request: tuple[Any, ...]
@@ -121,39 +121,39 @@ def _unsupported(checker: str, operation: Operation) -> ScenarioError:
     )
 
 
-def _written(trace: Trace, called: Callable[[Operation], _Called | None]) -> str:
+def _format_history(trace: Trace, convert: Callable[[Operation], _JepsenCall | None]) -> str:
     entries: list[tuple[int, str]] = []
     # The process number, and when the process became idle.
     processes: dict[NodeId, tuple[int, float]] = {}
     used = 0
     for operation in History.of(trace):
-        how = called(operation)
-        if how is None:
+        converted = convert(operation)
+        if converted is None:
             continue
         process, free = processes.get(operation.client, (0, math.inf))
         if free > operation.invoke_seq:  # a Jepsen process has at most one operation in flight
             process, used = used, used + 1
-        entries += _entries(process, operation, how)
+        entries += _entries(process, operation, converted)
         ended = None if operation.outcome == "info" else operation.return_seq
         processes[operation.client] = process, math.inf if ended is None else ended
     return "".join(line + "\n" for _, line in sorted(entries, key=lambda entry: entry[0]))
 
 
-def _entries(process: int, operation: Operation, called: _Called) -> list[tuple[int, str]]:
+def _entries(process: int, operation: Operation, convert: _JepsenCall) -> list[tuple[int, str]]:
     """Return the entries for one operation, each with the sequence number of its event."""
-    name, request, result = called
-    begun = _entry(process, "invoke", name, request, operation.invoked_ms)
+    name, request, result = convert
+    invocation = _entry(process, "invoke", name, request, operation.invoked_ms)
     if operation.return_seq is None or operation.returned_ms is None:
-        return [(operation.invoke_seq, begun)]
+        return [(operation.invoke_seq, invocation)]
     outcome = operation.outcome
     if isinstance(operation.call, spec.CompareAndSet) and operation.value is False:
         outcome = "fail"  # Jepsen records a compare-and-set mismatch as a failure
     value = result if outcome == "ok" else request
     ended = _entry(process, outcome, name, value, operation.returned_ms)
-    return [(operation.invoke_seq, begun), (operation.return_seq, ended)]
+    return [(operation.invoke_seq, invocation), (operation.return_seq, ended)]
 
 
-def _called(operation: Operation) -> _Called:
+def _to_jepsen(operation: Operation) -> _JepsenCall:
     call, value = operation.call, operation.value
     match call:
         case spec.Put(key=key, value=written):

@@ -78,17 +78,21 @@ def _lines(event: AnyEvent, names: dict[NodeId, str]) -> list[str]:
         sender, text = names[event.data["src"]], _text(repr(event.data["msg"]))
         return [f"{sender}{arrow}{names[event.node]}: {text}{lost}"]
     if event.node is None:  # a network fault
-        shorts = list(names.values())
-        return [f"Note over {shorts[0]},{shorts[-1]}: {_text(event.describe())}"] if shorts else []
+        short_names = list(names.values())
+        return (
+            [f"Note over {short_names[0]},{short_names[-1]}: {_text(event.describe())}"]
+            if short_names
+            else []
+        )
     if event.kind == "error" or event.kind in FAULT_KINDS:
         return [f"Note over {names[event.node]}: {_text(event.describe())}"]
     if event.kind == "note":
         details = "" if event.data["data"] is None else f" {event.data['data']!r}"
         return [f"Note over {names[event.node]}: {_text(event.data['name'] + details)}"]
     if event.kind in ("invoke", "return"):
-        what = event.data["operation"] if event.kind == "invoke" else event.data["value"]
-        how = "invoke" if event.kind == "invoke" else event.data["outcome"]
-        return [f"Note over {names[event.node]}: {_text(f'{how} {what!r}')}"]
+        value = event.data["operation"] if event.kind == "invoke" else event.data["value"]
+        label = "invoke" if event.kind == "invoke" else event.data["outcome"]
+        return [f"Note over {names[event.node]}: {_text(f'{label} {value!r}')}"]
     return []
 
 

@@ -139,14 +139,14 @@ def _situation(
         disks=replayed.disks,
         dead=frozenset(reader.dead),
         paused=frozenset(reader.paused),
-        flights=list(reader.flights.values()),
+        in_flight=list(reader.flights.values()),
         timers=sorted(timers, key=lambda one: (one.due_ms, one.cause)),
         clocks=reader.clocks,
         faults=reader.faults,
-        shown=reader.shown,
-        past=past,
+        statuses=reader.shown,
+        events=past,
         meta={"forked_at": event.seq} | ({"by_hand": True} if by_hand else {}),
-        born=[node.copy() for node in nodes],
+        initial_nodes=[node.copy() for node in nodes],
     )
 
 

@@ -268,7 +268,7 @@ class PropertyMonitor:
         """
         node_views = self._nodes[host.id]
         node_views.switch_node(host.node, up=False)
-        if self._reads_fields and not host.flips:
+        if self._reads_fields and not host.corrupted:
             node_views.changes()
 
     @aliases(birth="is_start")

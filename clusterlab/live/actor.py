@@ -24,7 +24,7 @@ from clusterlab.live.host import Host
 from clusterlab.live.hosted import Address, HostName, ProcessConfig
 from clusterlab.live.printing import forward_output
 from clusterlab.live.ray_start import shared_secret
-from clusterlab.live.transport import Mail
+from clusterlab.live.transport import Transport
 from clusterlab.live.wire import Wire
 
 INVOCATIONS = 32
@@ -40,8 +40,8 @@ class NodeProcess:
             import_module(name)
         return os.getpid()
 
-    def settle(
-        self, search_path: list[str], setting: ProcessConfig, shipped: bytes
+    def set_up(
+        self, search_path: list[str], config: ProcessConfig, shipped: bytes
     ) -> tuple[int, Address]:
         """Set up this process's files, message socket and host for a cluster.
 
@@ -49,37 +49,37 @@ class NodeProcess:
             The process ID and the address on which the process listens for messages.
         """
         sys.path.extend(path for path in search_path if path not in sys.path)
-        if setting.home:
-            os.chdir(setting.home)
+        if config.home:
+            os.chdir(config.home)
         skip_breakpoints()
         logs = log_records.forwarder()
         self._wire = Wire(pickle.loads(shipped))  # noqa: S301 - the driver of this cluster wrote it
-        secret = b"" if isinstance(setting.socket, str) else shared_secret(ray, setting.key)
-        self._post = Mail(setting.socket, secret)
-        self._host = Host(setting, self._wire, self._post)
+        secret = b"" if isinstance(config.socket, str) else shared_secret(ray, config.key)
+        self._transport = Transport(config.socket, secret)
+        self._host = Host(config, self._wire, self._transport)
         forward_output(self._host.record_output)
         logs.is_in_step, logs.record = self._host.is_in_step, self._host.record_output
-        return os.getpid(), self._post.address
+        return os.getpid(), self._transport.address
 
     def begin(
         self,
         clock: ClusterClock,
         where: Mapping[NodeId, HostName],
         peers: Mapping[HostName, tuple[Address | None, int]],
-        born: bytes,
+        starts: bytes,
     ) -> None:
         """Start the nodes, given the cluster's clock and the addresses of all processes."""
-        self._post.meet(peers)
-        self._host.begin(clock, where, self._wire.loads(born))
+        self._transport.update_peers(peers)
+        self._host.begin(clock, where, self._wire.loads(starts))
 
     @ray.method(concurrency_group="control")
-    def control(self, asked: bytes) -> bytes:
+    def control(self, request: bytes) -> bytes:
         """Call one of the host's control methods between event loop turns.
 
         Return the pickled result.
         """
-        what, args = self._wire.loads(asked)
-        return self._wire.dumps(self._host.control(what, *args))
+        method, args = self._wire.loads(request)
+        return self._wire.dumps(self._host.control(method, *args))
 
     @ray.method(concurrency_group="invoke")
     def invoke(self, node: NodeId, operation: bytes, limit_s: float) -> bytes | None:
@@ -87,8 +87,8 @@ class NodeProcess:
 
         Return None if there is no result within `limit_s` seconds.
         """
-        answer = self._host.invoke(node, self._wire.loads(operation), limit_s)
-        return None if answer is None else self._wire.dumps(answer)
+        result = self._host.invoke(node, self._wire.loads(operation), limit_s)
+        return None if result is None else self._wire.dumps(result)
 
     @ray.method(concurrency_group="control")
     def submit(self, node: NodeId, operation: bytes) -> None:

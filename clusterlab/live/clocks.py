@@ -39,19 +39,19 @@ class LiveEnv(Env):
     too.
     """
 
-    __slots__ = ("_random", "at_ms", "skewed")
+    __slots__ = ("_random", "at_ms", "clock")
 
-    def __init__(self, random: Random, skewed: Clock) -> None:
+    def __init__(self, random: Random, clock: Clock) -> None:
         super().__init__()
         self._random = random
-        self.skewed = skewed
+        self.clock = clock
         self.at_ms = 0.0
         """The cluster time at which the current step began. The host sets it."""
 
     @property
     def now_ms(self) -> int:
         """The time at which the current step began, in ms on the node's own clock."""
-        return local_time(self.at_ms, self.skewed)
+        return local_time(self.at_ms, self.clock)
 
     def choose(self, options: Sequence[T]) -> T:
         """Pick an option using the node's own random number generator."""

@@ -63,9 +63,9 @@ from clusterlab.core.trace_events import StateData
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
-from clusterlab.live.disk import change_disk, lose, newest_frame, read_disk
+from clusterlab.live.disk import change_disk, delete_disk, newest_frame, read_disk
 from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
-from clusterlab.live.merge import DRIVER, Death
+from clusterlab.live.merge import DRIVER, Crash
 from clusterlab.live.processes import CLIENTS, Process, Processes
 from clusterlab.live.remote import Machines
 from clusterlab.live.session import PREFIX, Progress, session
@@ -74,7 +74,7 @@ from clusterlab.live.wire import Wire, vocabulary
 TICK_S = 1 / 30
 TICK_WORK_S = 0.010
 """How long the collector may work per tick. Unread records stay in the journals."""
-DOUBT_S = 3.0
+UNRESPONSIVE_S = 3.0
 """If a machine is unresponsive for this long, the trace stops waiting for its records."""
 TRACE_LIMIT = 1_000_000
 """Once the trace has this many events, further messages, timers and saves are left out."""
@@ -130,12 +130,12 @@ class LiveCluster(BaseCluster):
         self.trace.meta["record"] = record
         self._initial_nodes = {node.id: node for node in nodes}
         self._keep_directory = directory is not None
-        self._say = progress or _say
+        self._progress = progress or _print_progress
         self._clock = ClusterClock(time.monotonic(), speed)
-        self._skewed: dict[NodeId, Clock] = {}
+        self._clocks: dict[NodeId, Clock] = {}
         self._health: dict[NodeId, Health] = {}
         self._faults: list[Fault] = []  # the network faults currently in effect
-        self._lives = itertools.count(1)
+        self._incarnations = itertools.count(1)
         self._control_lock = threading.RLock()
         self._locks: defaultdict[HostName, threading.RLock] = defaultdict(threading.RLock)
         self._failures: list[Exception] = []
@@ -146,7 +146,7 @@ class LiveCluster(BaseCluster):
         is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
         try:
             with shown_as_starting(self.servers if is_drawn else ()):
-                session.join(self, address, self._say)
+                session.join(self, address, self._progress)
                 self._start(nodes, address, directory)
         except BaseException:
             self.stop()
@@ -161,8 +161,8 @@ class LiveCluster(BaseCluster):
     def _start(self, nodes: list[Node], address: str | None, directory: str | Path | None) -> None:
         self._wire = Wire(vocabulary(nodes))  # it imports Ray, so the session must come first
         if session.directory is None:  # an external Ray cluster won't clean up our files
-            self._kept = temporary.TemporaryFolder(PREFIX)
-        root = session.directory or self._kept.path
+            self._temporary_folder = temporary.TemporaryFolder(PREFIX)
+        root = session.directory or self._temporary_folder.path
         self._directory = self._make_directory(directory, root)
         self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
         self._machines = Machines.find(address, self._directory, self._sockets, len(nodes))
@@ -170,11 +170,11 @@ class LiveCluster(BaseCluster):
             self._trace, self._statuses, self._wire, TRACE_LIMIT, self._machines.fetch
         )
         if session.directory is None:
-            self._machines.here.home = root
+            self._machines.local.home = root
         self._processes = Processes(self._wire, self._directory, self._machines)
         self._start_servers(nodes)
         if address not in (None, "local"):
-            self._say(self._where())
+            self._progress(self._describe_placement())
 
     def _make_directory(self, directory: str | Path | None, root: Path) -> Path:
         if directory is not None:
@@ -187,18 +187,22 @@ class LiveCluster(BaseCluster):
 
     def _remove_old_files(self, directory: Path, name: HostName) -> None:
         """Remove the disk and journals that an earlier cluster's process left behind."""
-        lose(disk_path(directory, name))
+        delete_disk(disk_path(directory, name))
         for old in directory.glob(f"{file_stem(name)}.*.journal"):
             old.unlink()
 
     def _create(self, name: HostName) -> Process:
         """Launch a server's process, or the clients' process, without waiting for it."""
-        life, machine, alone = next(self._lives), self._processes.place(name), name != CLIENTS
-        setting = ProcessConfig(
+        incarnation, machine, alone = (
+            next(self._incarnations),
+            self._processes.place(name),
+            name != CLIENTS,
+        )
+        config = ProcessConfig(
             name,
-            life,
+            incarnation,
             str(machine.folder),
-            machine.address(life),
+            machine.address(incarnation),
             self.network,
             tuple(self._faults),
             self.seed,
@@ -207,25 +211,25 @@ class LiveCluster(BaseCluster):
             str(machine.home or ""),
             self._processes.key,
         )
-        return self._processes.make(setting, (name,) if alone else (), machine)
+        return self._processes.make(config, (name,) if alone else (), machine)
 
     def _start_servers(self, nodes: list[Node]) -> None:
-        several = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
-        self._say(f"starting {several} in its own process ...")
-        begun = time.monotonic()
+        subject = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
+        self._progress(f"starting {subject} in its own process ...")
+        start_s = time.monotonic()
         for node in nodes:
             self._create(node.id)
         self._processes.wait_until_ready(self.servers)
         self._clock = self._processes.clock = ClusterClock(time.monotonic(), self.speed)
         self._processes.where.update({node.id: node.id for node in nodes})
         for process in self._processes.all():
-            self._collector.open(process.name, process.life, process.journal, 0.0)
+            self._collector.open(process.name, process.incarnation, process.journal, 0.0)
         self._processes.begin({node.id: [NodeStart(node)] for node in nodes})
         self._health.update(dict.fromkeys(self.servers, "up"))
-        several = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
-        self._say(f"{several} up ({time.monotonic() - begun:.1f} s).")
+        subject = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
+        self._progress(f"{subject} up ({time.monotonic() - start_s:.1f} s).")
 
-    def _where(self) -> str:
+    def _describe_placement(self) -> str:
         """Return a message that lists the nodes on each machine."""
         if len(self.regions) == 1:
             return (
@@ -254,8 +258,8 @@ class LiveCluster(BaseCluster):
             shutil.rmtree(self._directory, ignore_errors=True)
         if hasattr(self, "_sockets"):
             shutil.rmtree(self._sockets, ignore_errors=True)
-        if hasattr(self, "_kept"):
-            self._kept.remove()
+        if hasattr(self, "_temporary_folder"):
+            self._temporary_folder.remove()
         session.leave(self)
         self._run_stop_callbacks()
 
@@ -284,7 +288,9 @@ class LiveCluster(BaseCluster):
     @property
     def regions(self) -> dict[str, list[NodeId]]:
         """The servers on each machine, keyed by the machine's address."""
-        found: dict[str, list[NodeId]] = {machine.name: [] for machine in self._machines.spread}
+        found: dict[str, list[NodeId]] = {
+            machine.name: [] for machine in self._machines.for_servers
+        }
         for node in self.servers:
             found[self._processes.of(node).machine.name].append(node)
         return found
@@ -359,8 +365,12 @@ class LiveCluster(BaseCluster):
         if self._stop_if_ray_was_shut_down():
             return
         running = [process for process in self._processes.all() if process.alive]
-        self._collector.doubt(
-            {process.life for process in running if process.machine.quiet_s > DOUBT_S}
+        self._collector.set_unresponsive(
+            {
+                process.incarnation
+                for process in running
+                if process.machine.unresponsive_s > UNRESPONSIVE_S
+            }
         )
         self._collector.collect(TICK_WORK_S)
         self._process_crashes()
@@ -376,7 +386,7 @@ class LiveCluster(BaseCluster):
 
     def _report_lost_machines(self) -> None:
         """Report each lost machine once, with the nodes that were on it."""
-        for machine in self._machines.spread:
+        for machine in self._machines.for_servers:
             if machine.gone and machine.name not in self._lost:
                 self._lost.add(machine.name)
                 nodes = [p.name for p in self._processes.all() if p.machine is machine]
@@ -385,17 +395,17 @@ class LiveCluster(BaseCluster):
                     "other nodes keep running, but that machine's last events are missing from "
                     "the trace."
                 )
-                self._say(message)
+                self._progress(message)
                 self._collector.note("machine is gone", message)
 
     def _process_crashes(self) -> None:
-        deaths = self._collector.deaths
-        while deaths:
-            death = deaths.popleft()
-            if death.node in self._health:
-                self._health[death.node] = "dead"
-            if death.sentence:
-                self._failures.append(_as_error(death))
+        crashes = self._collector.crashes
+        while crashes:
+            crash = crashes.popleft()
+            if crash.node in self._health:
+                self._health[crash.node] = "dead"
+            if crash.message:
+                self._failures.append(_as_error(crash))
 
     def _raise_failure(self) -> None:
         if self._failures:
@@ -411,8 +421,8 @@ class LiveCluster(BaseCluster):
         self._processes.introduce(process)
         saved = None
         with contextlib.suppress(ScenarioError):  # its machine is gone or unresponsive
-            saved = process.machine.do(newest_frame, process.disk, process.life)
-        self._collector.close(process.name, process.life, self.now_ms, saved, process.nodes)
+            saved = process.machine.call(newest_frame, process.disk, process.incarnation)
+        self._collector.close(process.name, process.incarnation, self.now_ms, saved, process.nodes)
         self._process_crashes()
 
     # --- inspection ---
@@ -425,13 +435,13 @@ class LiveCluster(BaseCluster):
         check_name(node, self._health)
         process = self._processes.of(node)
         if not self._stopped and process.alive and not process.paused:
-            answer = self._processes.ask(process, "state", node)
-            if answer is not None:
-                return with_old_keys(dict(answer[0]), type(self._initial_nodes[node]))
+            result = self._processes.query(process, "state", node)
+            if result is not None:
+                return with_old_keys(dict(result[0]), type(self._initial_nodes[node]))
         # The disk holds only the fields that changed. The others keep their initial values.
         return {
             **self._initial_nodes[node].saved(),
-            **read_disk(process.disk, node, self._wire, process.machine.do),
+            **read_disk(process.disk, node, self._wire, process.machine.call),
         }
 
     def health(self, node: NodeId) -> Health:
@@ -447,17 +457,17 @@ class LiveCluster(BaseCluster):
     def snapshot(self) -> ClusterSnapshot | None:
         """Return a snapshot of the cluster's current state, excluding messages in flight."""
         now_ms, names = self.now_ms, self.servers + self.clients
-        if not all(self._processes.of(name).machine.answers for name in names):
+        if not all(self._processes.of(name).machine.is_responsive for name in names):
             return None
         nodes, timers = {}, []
         for name in names:
             process = self._processes.of(name)
             node = self._initial_nodes[name].copy()
             if self._health[name] == "up":
-                answer = self._processes.ask(process, "state", name)
-                if answer is None:
+                result = self._processes.query(process, "state", name)
+                if result is None:
                     return None
-                state, pending = answer
+                state, pending = result
                 vars(node).update(state)
                 timers += [PendingTimer(name, timer, due_ms, 0) for timer, due_ms in pending]
             else:
@@ -472,8 +482,8 @@ class LiveCluster(BaseCluster):
             paused=frozenset(name for name in names if self._health[name] == "paused"),
             timers=sorted(timers, key=lambda timer: timer.due_ms),
             faults=tuple(self._faults),
-            shown={name: cast("StateData", self.status(name)) for name in names},
-            past=list(self.trace.events),
+            statuses={name: cast("StateData", self.status(name)) for name in names},
+            events=list(self.trace.events),
         )
 
     # --- clients ---
@@ -485,11 +495,11 @@ class LiveCluster(BaseCluster):
             if CLIENTS not in self._processes:
                 self._start_client_process()
             self._processes.where[node.id] = CLIENTS
-            self._processes.tell_all("where", {node.id: CLIENTS})
+            self._processes.control_all("update_placement", {node.id: CLIENTS})
             clients = self._processes.of(node.id)
             clients.nodes += (node.id,)
             self._health[node.id] = "up"
-            self._processes.tell([clients], "bear", [NodeStart(node)])
+            self._processes.control([clients], "start_nodes", [NodeStart(node)])
 
     def _add_server(self, node: Node) -> None:
         with self._control_lock:
@@ -498,31 +508,33 @@ class LiveCluster(BaseCluster):
             process = self._create(node.id)
             with Wait(self, f"{node.id} to start") as wait:
                 self._processes.wait_until_ready((node.id,), wait.poll)
-            self._collector.open(node.id, process.life, process.journal, self.now_ms)
+            self._collector.open(node.id, process.incarnation, process.journal, self.now_ms)
             self._processes.where[node.id] = node.id
             self._health[node.id] = "up"
             self._register_server(node)
             # The others must know the new server before its first message makes them reply.
             self._processes.introduce(process)
-            self._processes.tell_all("where", {node.id: node.id})
+            self._processes.control_all("update_placement", {node.id: node.id})
             self._processes.begin({node.id: [NodeStart(node)]})
 
     def _register(self, node: Node) -> None:
         """Remember a new node's initial state, and tell the processes about its classes."""
         # An unresponsive process could receive a message before it learns about the new classes. In
         # that case, we don't register them, and each value is pickled with its class instead.
-        listen = all(p.machine.answers and not p.paused for p in self._processes.all())
-        if listen and (new := self._wire.missing(vocabulary([node]))):
+        are_all_responsive = all(
+            p.machine.is_responsive and not p.paused for p in self._processes.all()
+        )
+        if are_all_responsive and (new := self._wire.missing(vocabulary([node]))):
             shipped = self._wire.ship_vocabulary(new)
             self._wire.learn(new)
-            self._processes.tell_all("learn", shipped)
+            self._processes.control_all("learn_classes", shipped)
         self._initial_nodes[node.id] = node
 
     def _start_client_process(self) -> None:
         process = self._create(CLIENTS)
         with Wait(self, "the clients to start") as wait:
             self._processes.wait_until_ready((CLIENTS,), wait.poll)
-        self._collector.open(CLIENTS, process.life, process.journal, self.now_ms)
+        self._collector.open(CLIENTS, process.incarnation, process.journal, self.now_ms)
         self._processes.introduce(process)
         self._processes.begin({CLIENTS: []})
 
@@ -536,10 +548,10 @@ class LiveCluster(BaseCluster):
             if self._health[node] != "dead":
                 call = self._processes.invoke(process, node, operation, limit_s)
                 while time.monotonic() < end + 0.5:
-                    over, answer = call(0.05)
-                    if over:
-                        if answer is not None:
-                            return answer
+                    is_done, result = call(0.05)
+                    if is_done:
+                        if result is not None:
+                            return result
                         break
                     self._check_running()
                     self._raise_failure()
@@ -580,7 +592,8 @@ class LiveCluster(BaseCluster):
                 self._log(process.name, fault)
             elif isinstance(fault, Kill) and fault.effects is not None:
                 self._pending_kills.add(node)
-                self._processes.tell([process], "strike", fault)  # the process keeps running
+                # The process keeps running.
+                self._processes.control([process], "apply_fault", fault)
             elif process.name == CLIENTS:
                 self._apply_client_fault(process, fault)
             else:
@@ -593,7 +606,7 @@ class LiveCluster(BaseCluster):
             process = self._processes.of(node)
             if process.paused:  # a stopped process can't reply
                 self.resume(node)
-            if self._health[node] == "dead" or self._processes.ask(process, "cancel_kill", node):
+            if self._health[node] == "dead" or self._processes.query(process, "cancel_kill", node):
                 continue
             # The node has just crashed, and it can be restarted only once that has been noticed.
             self.run_until(partial(self._is_dead, node), what=f"{node}'s crash to be noticed")
@@ -607,9 +620,9 @@ class LiveCluster(BaseCluster):
         else:
             self._faults.append(fault)
         self._log(DRIVER, fault)
-        self._processes.tell_all("switch", tuple(self._faults))
+        self._processes.control_all("set_network_faults", tuple(self._faults))
         if isinstance(fault, Heal):
-            self._processes.tell_all("release")
+            self._processes.control_all("release")
 
     def _apply_message_fault(self, fault: MessageFault) -> bool:
         """Ask the receiving process to apply a fault to a single message."""
@@ -619,26 +632,28 @@ class LiveCluster(BaseCluster):
         name, dst = found
         process = self._processes.of(dst)
         if process.paused:  # the process applies the fault when it resumes
-            self._processes.tell([process], "message", fault, name)
+            self._processes.control([process], "apply_message_fault", fault, name)
             return True
-        return process.alive and bool(self._processes.ask(process, "message", fault, name))
+        return process.alive and bool(
+            self._processes.query(process, "apply_message_fault", fault, name)
+        )
 
     def _apply_disk_fault(self, process: Process, node: NodeId, fault: DiskFault) -> bool:
         if process.paused:  # the process applies the fault when it resumes
-            self._processes.tell([process], "change_disk", fault)
+            self._processes.control([process], "change_disk", fault)
             return True
         if process.alive:
-            return bool(self._processes.ask(process, "change_disk", fault))
-        if not process.machine.do(change_disk, process.disk, node, fault):
+            return bool(self._processes.query(process, "change_disk", fault))
+        if not process.machine.call(change_disk, process.disk, node, fault):
             return False
         self._log(process.name, fault)
         return True
 
     def _skew(self, process: Process, fault: Skew) -> None:
         at_ms = self.now_ms  # shared by this process, its later incarnations and the trace
-        self._skewed[fault.node] = fault.clock(at_ms)
+        self._clocks[fault.node] = fault.clock(at_ms)
         if process.alive:
-            self._processes.tell([process], "strike", fault, at_ms)
+            self._processes.control([process], "apply_fault", fault, at_ms)
         else:
             self._log(process.name, fault, at_ms)
 
@@ -653,7 +668,7 @@ class LiveCluster(BaseCluster):
                 "The process that runs the clients was killed from outside clusterlab. Create a "
                 "new cluster."
             )
-        self._processes.tell([process], "strike", fault)
+        self._processes.control([process], "apply_fault", fault)
         self._health[node] = fault.health_after
 
     def _apply_server_fault(self, process: Process, fault: Fault) -> None:
@@ -673,7 +688,7 @@ class LiveCluster(BaseCluster):
                 self._log(process.name, fault)
                 self._health[node] = "up"
                 self._processes.resume(process)
-                self._processes.tell([process], "switch", tuple(self._faults))
+                self._processes.control([process], "set_network_faults", tuple(self._faults))
 
     def _restart(self, old: Process, fault: Fault, *, lost: bool) -> None:
         machine = old.machine
@@ -688,34 +703,34 @@ class LiveCluster(BaseCluster):
             self._processes.kill(old)
             self._on_crash(old)
         if lost and not machine.gone:
-            machine.do(lose, old.disk)
+            machine.call(delete_disk, old.disk)
         node = old.name
         process = self._create(node)
         with Wait(self, f"{node} to start") as wait:
             self._processes.wait_until_ready((node,), wait.poll)
-        self._collector.open(node, process.life, process.journal, self.now_ms)
+        self._collector.open(node, process.incarnation, process.journal, self.now_ms)
         self._log(process.name, fault)
         self._health[node] = "up"
-        born = NodeStart(
-            self._initial_nodes[node], self._skewed.get(node, ACCURATE_CLOCK), again=True
+        starts = NodeStart(
+            self._initial_nodes[node], self._clocks.get(node, ACCURATE_CLOCK), again=True
         )
-        self._processes.begin({node: [born]})
+        self._processes.begin({node: [starts]})
         self._processes.introduce(process)
         with self._control_lock:  # a network fault may have been injected in the meantime
-            self._processes.tell([process], "switch", tuple(self._faults))
+            self._processes.control([process], "set_network_faults", tuple(self._faults))
 
 
-def _as_error(death: Death) -> ClusterlabError:
-    kind = getattr(errors, death.kind, ClusterlabError)
-    error: ClusterlabError = kind(death.sentence)
-    error.add_note(f"In the process of {death.node}:\n{death.details}")
+def _as_error(crash: Crash) -> ClusterlabError:
+    kind = getattr(errors, crash.kind, ClusterlabError)
+    error: ClusterlabError = kind(crash.message)
+    error.add_note(f"In the process of {crash.node}:\n{crash.details}")
     return error
 
 
 def _collect(cluster_ref: weakref.ref[LiveCluster]) -> None:
     """Run the collector thread until the cluster is stopped or garbage-collected."""
     while True:
-        begun = time.monotonic()
+        start_s = time.monotonic()
         cluster = cluster_ref()
         if cluster is None or cluster._stopped:
             return
@@ -725,10 +740,10 @@ def _collect(cluster_ref: weakref.ref[LiveCluster]) -> None:
             if not cluster._failures:
                 cluster._failures.append(error)
         del cluster
-        time.sleep(max(0.005, TICK_S - (time.monotonic() - begun)))
+        time.sleep(max(0.005, TICK_S - (time.monotonic() - start_s)))
 
 
-def _say(text: str) -> None:
+def _print_progress(text: str) -> None:
     """Print progress if the output is a notebook or a terminal."""
     if ipython_shell() is not None or sys.stdout.isatty():
         sys.stdout.write(text + "\n")

@@ -16,7 +16,7 @@ from typing import Any
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.live import records as r
-from clusterlab.live.merge import DRIVER, Death, Merger
+from clusterlab.live.merge import DRIVER, Crash, Merger
 from clusterlab.live.wire import Wire
 
 PENDING_MAX = 20_000
@@ -26,7 +26,7 @@ BUSY_BYTES = 16 << 10
 
 The collector postpones reading a busy cluster's journals to save CPU time.
 """
-LEFT_BYTES = 16 << 20
+BACKLOG_BYTES_MAX = 16 << 20
 """The largest unread backlog allowed for a busy cluster. Catching up takes about a second."""
 BEHIND_BYTES = 32 << 20
 """If the unread backlog exceeds this many bytes, a note is added to the trace."""
@@ -37,11 +37,11 @@ class _Source:
 
     def __init__(self, path: Path, wire: Wire) -> None:
         self.path = path
-        self.frames = r.Frames(wire)
+        self.frames = r.FrameReader(wire)
         self.read = 0
         self.file = path.open("rb", buffering=0)
 
-    def more(self, limit: int) -> bytes:
+    def read_more(self, limit: int) -> bytes:
         """Read up to `limit` more bytes. The result is empty if there is no new data yet."""
         data = self.file.read(limit)
         self.read += len(data)
@@ -58,7 +58,7 @@ class Collector:
     def __init__(
         self,
         trace: Trace,
-        shown: dict[NodeId, Mapping[str, Any]],
+        statuses: dict[NodeId, Mapping[str, Any]],
         wire: Wire,
         limit: int,
         fetch: Callable[[bool], None] = lambda _: None,
@@ -69,23 +69,23 @@ class Collector:
         If passed True, it copies them in full. Otherwise, it copies only the data that has already
         arrived.
         """
-        self.deaths: deque[Death] = deque()
+        self.crashes: deque[Crash] = deque()
         self._wire = wire
-        self._merger = Merger(trace, shown, self.deaths.append, limit, wire)
+        self._merger = Merger(trace, statuses, self.crashes.append, limit, wire)
         self._sources: dict[str, _Source] = {}
         self._lock = threading.RLock()
         self._behind = False
         self._written = 0
-        self._pace = 0.0  # moving average of the bytes written between calls to `collect`
+        self._write_rate = 0.0  # moving average of the bytes written between calls to `collect`
 
-    def open(self, name: str, life: int, path: Path, at_ms: float) -> None:
+    def open(self, name: str, incarnation: int, path: Path, at_ms: float) -> None:
         """Start reading the journal of a newly started process."""
         with self._lock:
             self._sources[name] = _Source(path, self._wire)
-            self._merger.feed(name, [(r.LIFE, at_ms, life)])
+            self._merger.feed(name, [(r.INCARNATION, at_ms, incarnation)])
 
     def close(
-        self, name: str, life: int, at_ms: float, saved: int | None, nodes: Iterable[NodeId]
+        self, name: str, incarnation: int, at_ms: float, saved: int | None, nodes: Iterable[NodeId]
     ) -> None:
         """Finish reading the journal of a process that has crashed.
 
@@ -98,10 +98,10 @@ class Collector:
             self._drain(name, source, None)
             source.file.close()
             if saved is None:
-                self._merger.lose(life)
+                self._merger.lose(incarnation)
             else:
                 self._merger.feed(name, source.frames.last(saved))
-            self._merger.feed(name, [(r.END, at_ms, life, tuple(nodes))])
+            self._merger.feed(name, [(r.END, at_ms, incarnation, tuple(nodes))])
             self._merger.merge()
 
     def add(self, name: str, record: r.Record) -> None:
@@ -120,10 +120,10 @@ class Collector:
         with self._lock:
             self._merger.note({"name": name, "data": data})
 
-    def doubt(self, lives: set[int]) -> None:
+    def set_unresponsive(self, incarnations: set[int]) -> None:
         """Stop waiting for these incarnations while their machines are unresponsive."""
         with self._lock:
-            self._merger.silent = lives
+            self._merger.unresponsive = incarnations
 
     def flight(self, seq: int) -> tuple[r.MessageName, NodeId] | None:
         """If the message sent by event `seq` is in flight, return its name and receiver."""
@@ -134,28 +134,28 @@ class Collector:
         """Read and merge new records for about `seconds`. This is called periodically."""
         with self._lock:
             self._fetch(False)
-            if any(r.answer(source.path) for source in self._sources.values()):
+            if any(r.take_read_request(source.path) for source in self._sources.values()):
                 self.flush()
             written = sum(source.size() for source in self._sources.values())
             unread = written - sum(source.read for source in self._sources.values())
-            self._pace += (max(0, written - self._written) - self._pace) / 8
+            self._write_rate += (max(0, written - self._written) - self._write_rate) / 8
             self._written = written
-            if self._pace < BUSY_BYTES or unread > LEFT_BYTES:
-                self._read_on(seconds)
+            if self._write_rate < BUSY_BYTES or unread > BACKLOG_BYTES_MAX:
+                self._read_and_merge(seconds)
             if unread > BEHIND_BYTES and not self._behind:
                 self.note("trace is behind", {"unread_mib": unread >> 20})
             self._behind = unread > (BEHIND_BYTES // 4 if self._behind else BEHIND_BYTES)
 
-    def _read_on(self, seconds: float) -> None:
-        with no_garbage_collection(keeps=True):
+    def _read_and_merge(self, seconds: float) -> None:
+        with no_garbage_collection(long_lived=True):
             for name, source in self._sources.items():
                 if self._merger.waiting(name) < PENDING_MAX:
-                    self._merger.feed(name, source.frames.feed(source.more(r.READ_BYTES)))
+                    self._merger.feed(name, source.frames.feed(source.read_more(r.READ_BYTES)))
             self._merger.merge(seconds)
 
     def flush(self) -> None:
         """Read all journals to their current end and merge them into the trace."""
-        with self._lock, no_garbage_collection(keeps=True):
+        with self._lock, no_garbage_collection(long_lived=True):
             self._fetch(True)
             ends = {name: source.size() for name, source in self._sources.items()}
             for name, end in ends.items():
@@ -173,7 +173,7 @@ class Collector:
 
     def _drain(self, name: str, source: _Source, end: int | None) -> None:
         while end is None or source.read < end:
-            data = source.more(r.READ_BYTES)
+            data = source.read_more(r.READ_BYTES)
             if not data:
                 return
             self._merger.feed(name, source.frames.feed(data))

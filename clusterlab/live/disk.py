@@ -29,11 +29,11 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.values import Patch, Splice, apply_patch
 from clusterlab.live.wire import Wire
 
-EMPTYING_LIMIT_S = 2.0
+CHECKPOINT_LIMIT_S = 2.0
 NEXT = -1
 """The position of a patch, which is stored after the field's value and its earlier patches."""
 
-Written: TypeAlias = "list[tuple[str, int, int | None, bytes]]"
+EncodedSave: TypeAlias = "list[tuple[str, int, int | None, bytes]]"
 """The encoded changes in a Save.
 
 Each change consists of the field, position, length and pickle. The length is None unless the field
@@ -62,18 +62,20 @@ _NEWEST_FRAME = """
 SELECT max(frame) FROM (SELECT life, frame FROM saved UNION ALL SELECT life, frame FROM frames)
 WHERE life = ?
 """
-_HOLDING = """
+_ROW_AT = """
 SELECT position, length, skip, value, crc FROM saved
 WHERE node = ? AND field = ? AND position <= ? ORDER BY position DESC LIMIT 1
 """
 
 
-def written(values: Mapping[str, Any], wire: Wire) -> Written:
+def encode_save(values: Mapping[str, Any], wire: Wire) -> EncodedSave:
     """Encode the values of a Save. The disk and the trace share the result."""
-    return [(name, *_place(value), wire.dumps(value)) for name, value in values.items()]
+    return [
+        (name, *_position_and_length(value), wire.dumps(value)) for name, value in values.items()
+    ]
 
 
-def _place(value: Any) -> tuple[int, int | None]:
+def _position_and_length(value: Any) -> tuple[int, int | None]:
     if type(value) is Splice:
         return value.keep, len(value.items)
     if type(value) is Patch:
@@ -105,9 +107,11 @@ class Disk:
             )
         }
         # For each node with a lying disk, the saves that were acknowledged but not written.
-        self._cached: dict[NodeId, list[Written]] = {}
+        self._cached: dict[NodeId, list[EncodedSave]] = {}
 
-    def commit(self, saves: list[tuple[NodeId, Written]], life: int = 0, frame: int = 0) -> None:
+    def commit(
+        self, saves: list[tuple[NodeId, EncodedSave]], incarnation: int = 0, frame: int = 0
+    ) -> None:
         """Write the saves in order, along with their frame number, in a single transaction."""
         with self._transaction():
             has_row = False
@@ -115,24 +119,26 @@ class Disk:
                 if node in self._cached:
                     self._cached[node].append(changes)
                 else:
-                    self._put(node, changes, life, frame)
+                    self._put(node, changes, incarnation, frame)
                     has_row = has_row or bool(changes)
             if not has_row:
-                self._db.execute(_PUT_FRAME, (life, frame))
+                self._db.execute(_PUT_FRAME, (incarnation, frame))
 
     def _transaction(self) -> sqlite3.Connection:
         """Begin a transaction. The result is a context manager that commits it or rolls it back."""
         self._db.execute("BEGIN IMMEDIATE")
         return self._db
 
-    def _put(self, node: NodeId, changes: Written, life: int = -1, frame: int = -1) -> None:
+    def _put(
+        self, node: NodeId, changes: EncodedSave, incarnation: int = -1, frame: int = -1
+    ) -> None:
         for field, place, length, value in changes:
             position = self._lengths.get((node, field), 0) + 1 if place == NEXT else place
             if position < self._lengths.get((node, field), 0):  # overwrite the tail
                 self._db.execute(_DELETE_FROM, (node, field, position))
                 self._db.execute(_SHORTEN_LAST, (node, field, position))
             self._db.execute(
-                _PUT, (node, field, position, length, 0, value, crc32(value), life, frame)
+                _PUT, (node, field, position, length, 0, value, crc32(value), incarnation, frame)
             )
             self._lengths[node, field] = position + (length or 0)
 
@@ -166,13 +172,13 @@ class Disk:
         """Flip a bit in a field or in one item of a tuple. Return whether the target exists."""
         total = self._lengths.get((node, field), 0)
         at = item % total if total else 0
-        row = self._db.execute(_HOLDING, (node, field, at)).fetchone()
+        row = self._db.execute(_ROW_AT, (node, field, at)).fetchone()
         if row is None or node in self._cached:
             return False
         position, length, skip, value, crc = row
         if length is None and position:  # damage the value itself, not one of its patches
             position, length, skip, value, crc = self._db.execute(
-                _HOLDING, (node, field, 0)
+                _ROW_AT, (node, field, 0)
             ).fetchone()
         if length is not None and not -total <= item < total:
             return False
@@ -245,14 +251,14 @@ def read_disk(
     path: Path,
     node: NodeId,
     wire: Wire,
-    where: Callable[..., Any] = lambda read, *asked: read(*asked),
+    on_machine: Callable[..., Any] = lambda read, *arguments: read(*arguments),
 ) -> dict[str, Any]:
     """Read a node's saved fields from a file. This is safe while the node is running.
 
-    `where` takes a function and its arguments, and calls the function on the machine that holds the
-    file.
+    `on_machine` takes a function and its arguments, and calls the function on the machine that
+    holds the file.
     """
-    return _values(where(read_rows, path, node), wire)
+    return _values(on_machine(read_rows, path, node), wire)
 
 
 def read_rows(path: Path, node: NodeId) -> list[Row]:
@@ -268,8 +274,8 @@ def read_rows(path: Path, node: NodeId) -> list[Row]:
         db.close()
 
 
-def newest_frame(path: Path, life: int) -> int:
-    """Return the latest frame of incarnation `life` whose saves are on this disk.
+def newest_frame(path: Path, incarnation: int) -> int:
+    """Return the latest frame of incarnation `incarnation` whose saves are on this disk.
 
     Return -1 if there is no such frame.
 
@@ -281,13 +287,13 @@ def newest_frame(path: Path, life: int) -> int:
         return -1
     db = sqlite3.connect(path, isolation_level=None)
     try:
-        end = time.monotonic() + EMPTYING_LIMIT_S
+        end = time.monotonic() + CHECKPOINT_LIMIT_S
         # a reader is active
         while db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()[0] == 1:
             if time.monotonic() > end:
                 break
             time.sleep(0.005)
-        row = db.execute(_NEWEST_FRAME, (life,)).fetchone()
+        row = db.execute(_NEWEST_FRAME, (incarnation,)).fetchone()
     except sqlite3.OperationalError:
         return -1
     finally:
@@ -301,7 +307,7 @@ def change_disk(path: Path, node: NodeId, fault: DiskFault) -> bool:
         return fault.change_disk(NodeDisk(disk, node))
 
 
-def lose(path: Path) -> None:
+def delete_disk(path: Path) -> None:
     """Delete a disk, which consists of the SQLite file and its auxiliary files."""
     for suffix in ("", "-wal", "-shm"):
         path.with_name(path.name + suffix).unlink(missing_ok=True)

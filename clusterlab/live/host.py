@@ -40,26 +40,26 @@ from clusterlab.core.values.frozen import cache_sealed, sealed
 from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, clear_immutable_cache
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock, LiveEnv
-from clusterlab.live.disk import Disk, NodeDisk, written
+from clusterlab.live.disk import Disk, NodeDisk, encode_save
 from clusterlab.live.hosted import (
     Address,
-    Hosted,
+    HostedNode,
     HostName,
     NodeStart,
     ProcessConfig,
-    Waiting,
+    WaitingCall,
     disk_path,
     journal_path,
 )
-from clusterlab.live.outbox import Letters, Outbox
-from clusterlab.live.transport import Mail
+from clusterlab.live.outbox import Batch, Outbox
+from clusterlab.live.transport import Transport
 from clusterlab.live.wire import Wire
 
 # Smaller batches would let replication rounds overlap in a busy cluster, but the extra overhead
 # outweighs the gain.
-STEPS_A_TURN = 512
+STEPS_PER_TURN = 512
 """The maximum number of steps per turn. The limit keeps effects from being delayed for too long."""
-GOODBYE_S = 1.0
+FLUSH_LIMIT_S = 1.0
 """How long a process that crashes in mid-step waits for that step's messages to be sent."""
 
 _MESSAGE, _TIMER = 0, 1
@@ -70,25 +70,29 @@ class Host:
     """The nodes in one process, together with the event loop that runs them."""
 
     def __init__(
-        self, setting: ProcessConfig, wire: Wire, post: Mail, die: Callable[[], None] | None = None
+        self,
+        config: ProcessConfig,
+        wire: Wire,
+        transport: Transport,
+        die: Callable[[], None] | None = None,
     ) -> None:
-        self.setting = setting
-        self._die = die or _kill_myself
+        self.config = config
+        self._die = die or _kill_this_process
         self._wire = wire
-        self._post = post
-        self._life = setting.life
-        self._record = setting.record
-        folder = Path(setting.directory)
+        self._transport = transport
+        self._incarnation = config.incarnation
+        self._record = config.record
+        folder = Path(config.directory)
         folder.mkdir(parents=True, exist_ok=True)
         # If opening one resource fails, the others are closed.
         with contextlib.ExitStack() as opened:
-            opened.callback(post.close)
-            self._disk = opened.enter_context(Disk(disk_path(folder, setting.name)))
-            self._journal = r.Journal(journal_path(folder, setting.name, self._life), wire)
+            opened.callback(transport.close)
+            self._disk = opened.enter_context(Disk(disk_path(folder, config.name)))
+            self._journal = r.Journal(journal_path(folder, config.name, self._incarnation), wire)
             opened.callback(self._journal.close)
             self._opened = opened.pop_all()
-        self._outbox = Outbox(setting, wire, post, self._wake)
-        self._nodes: dict[NodeId, Hosted] = {}
+        self._outbox = Outbox(config, wire, transport, self._schedule_timer)
+        self._nodes: dict[NodeId, HostedNode] = {}
         self._inbox: SimpleQueue[tuple[Any, ...]] = SimpleQueue()
         self._heap: list[tuple[Any, ...]] = []
         self._count = 0
@@ -101,12 +105,12 @@ class Host:
     # --- called from other threads ---
 
     def begin(
-        self, clock: ClusterClock, where: Mapping[NodeId, HostName], born: list[NodeStart]
+        self, clock: ClusterClock, where: Mapping[NodeId, HostName], starts: list[NodeStart]
     ) -> None:
         """Start the thread and the nodes. Any messages that arrived earlier are still queued."""
         self._clock = clock
         self._outbox.where.update(where)
-        self._put(("control", self._control_bear, (born,), Future()))
+        self._put(("control", self._control_start_nodes, (starts,), Future()))
         gc.unfreeze()  # let the objects of an earlier cluster be collected
         gc.collect()
         gc.freeze()
@@ -118,19 +122,19 @@ class Host:
 
         Return None if there is no result within `limit_s` seconds.
         """
-        waiting = Waiting(operation)
+        waiting = WaitingCall(operation)
         self._put(("invoke", node, waiting))
         waiting.done.wait(limit_s)
-        return waiting.answer
+        return waiting.result
 
     def submit(self, node: NodeId, operation: Message) -> None:
         """Submit an operation to a node without waiting for the result."""
-        self._put(("invoke", node, Waiting(operation)))
+        self._put(("invoke", node, WaitingCall(operation)))
 
-    def control(self, what: str, *args: Any) -> Any:
-        """Call the method named `_control_` + `what` on the host's thread, between turns."""
+    def control(self, method: str, *args: Any) -> Any:
+        """Call the method named `_control_` + `method` on the host's thread, between turns."""
         reply: Future[Any] = Future()
-        self._put(("control", getattr(self, "_control_" + what), args, reply))
+        self._put(("control", getattr(self, "_control_" + method), args, reply))
         return reply.result()
 
     def is_in_step(self) -> bool:
@@ -141,51 +145,51 @@ class Host:
         """Add printed text to the current step's record. Return False on any other thread."""
         if not self.is_in_step():
             return False
-        self._outbox.outs.append((r.PRINTED, stream, text))
+        self._outbox.outputs.append((r.PRINTED, stream, text))
         return True
 
     def _put(self, item: tuple[Any, ...]) -> None:
         self._inbox.put(item)
-        self._post.wake()
+        self._transport.wake()
 
     # --- driver requests ---
 
-    def _control_bear(self, born: Sequence[NodeStart]) -> None:
+    def _control_start_nodes(self, starts: Sequence[NodeStart]) -> None:
         """Start nodes, or restart them from their saved state."""
-        for start in born:
+        for start in starts:
             node_id = start.node.id
-            random = Random(f"{self.setting.seed} {node_id} {self._life}")
-            env = LiveEnv(random, start.skewed)
+            random = Random(f"{self.config.seed} {node_id} {self._incarnation}")
+            env = LiveEnv(random, start.clock)
             node, held = start.node, dict[str, Any]()
             if start.again:
                 held = self._disk.read(node_id, self._wire)
                 node = restart(node, held)
             unsaved = {name: value for name, value in node.saved().items() if name not in held}
             if unsaved:
-                self._outbox.saves.append((node_id, written(unsaved, self._wire)))
-            self._nodes[node_id] = Hosted(node, env, random, record=self._record)
+                self._outbox.saves.append((node_id, encode_save(unsaved, self._wire)))
+            self._nodes[node_id] = HostedNode(node, env, random, record=self._record)
         self._perform()
-        for start in born:
-            self._run(self._nodes[start.node.id], None, None, (r.STARTED,))
+        for start in starts:
+            self._run_step(self._nodes[start.node.id], None, None, (r.STARTED,))
 
-    def _control_learn(self, shipped: bytes) -> None:
+    def _control_learn_classes(self, shipped: bytes) -> None:
         self._wire.learn(self._wire.loads(shipped))
 
-    def _control_meet(self, peers: Mapping[HostName, tuple[Address | None, int]]) -> None:
+    def _control_update_peers(self, peers: Mapping[HostName, tuple[Address | None, int]]) -> None:
         """Update the addresses and incarnations of the peers.
 
         This runs between turns, so that each message goes to the incarnation that the journal lists
         as its receiver.
         """
-        self._post.meet(peers)
+        self._transport.update_peers(peers)
 
-    def _control_where(self, where: Mapping[NodeId, HostName]) -> None:
+    def _control_update_placement(self, where: Mapping[NodeId, HostName]) -> None:
         self._outbox.where.update(where)
 
-    def _control_switch(self, present: Sequence[faults.Fault]) -> None:
-        self._outbox.set_switch(tuple(present))
+    def _control_set_network_faults(self, active: Sequence[faults.Fault]) -> None:
+        self._outbox.set_switch(tuple(active))
 
-    def _control_message(self, fault: faults.MessageFault, name: r.MessageName) -> bool:
+    def _control_apply_message_fault(self, fault: faults.MessageFault, name: r.MessageName) -> bool:
         """Apply a fault to a single message, and return whether the fault could be applied.
 
         Messages in flight are queued in the receiving process until their network delay has
@@ -212,7 +216,7 @@ class Host:
             case faults.DuplicateMessage():
                 due_ms, _, kind, dst, src, msg, _ = entry
                 due_ms, copy = max(due_ms, now_ms), self._outbox.new_name()
-                records.append((r.COPIED, now_ms, dst, name, copy, due_ms - now_ms))
+                records.append((r.DUPLICATED, now_ms, dst, name, copy, due_ms - now_ms))
                 self._push(due_ms, kind, dst, src, msg, copy)
         return True
 
@@ -230,7 +234,7 @@ class Host:
             return host.node.state(), [(timer, due) for timer, (_, due) in host.timers.items()]
         return self._disk.read(node, self._wire), []
 
-    def _control_strike(self, fault: faults.Fault, at_ms: float | None = None) -> None:
+    def _control_apply_fault(self, fault: faults.Fault, at_ms: float | None = None) -> None:
         """Apply a fault to one node.
 
         If the driver chose a time for the fault, `at_ms` is that time.
@@ -247,7 +251,7 @@ class Host:
             case faults.Restart(disk=disk):
                 if disk == "lose":
                     self._disk.erase(host.id)
-                self._control_bear([NodeStart(host.node, host.env.skewed, again=True)])
+                self._control_start_nodes([NodeStart(host.node, host.env.clock, again=True)])
             case faults.Pause():
                 host.paused = True
             case faults.Resume():
@@ -256,8 +260,8 @@ class Host:
                     heapq.heappush(self._heap, (now, number, *rest))
                 host.held.clear()
             case faults.Skew():
-                self._rescale_timers(host, now, host.env.skewed.rate / fault.rate)
-                host.env.skewed = fault.clock(now)
+                self._rescale_timers(host, now, host.env.clock.rate / fault.rate)
+                host.env.clock = fault.clock(now)
 
     def _control_cancel_kill(self, node: NodeId) -> bool:
         """Cancel a pending kill. Return False if the node has crashed already."""
@@ -273,11 +277,11 @@ class Host:
             self._outbox.records.append((r.FAULT, now, node, fault.kind, fault.data()))
         return took_effect
 
-    def _rescale_timers(self, host: Hosted, now: float, factor: float) -> None:
+    def _rescale_timers(self, host: HostedNode, now: float, factor: float) -> None:
         """Multiply each timer's remaining time by `factor` after the clock's rate changes."""
         for timer, (_, due) in list(host.timers.items()):
             if due > now:  # don't rescale timers that expired while the node was paused
-                self._wake(host, timer, now + (due - now) * factor)
+                self._schedule_timer(host, timer, now + (due - now) * factor)
 
     def _control_stop(self) -> None:
         """Stop the nodes and close the files, so that another cluster can reuse the process."""
@@ -292,11 +296,11 @@ class Host:
     def _main(self) -> None:
         try:
             while not self._stopping:
-                self._take(self._next_timeout_s())
+                self._receive(self._next_timeout_s())
                 self._turn()
         except BaseException as error:  # noqa: BLE001 - record any error, then exit
-            outs = [r.failure(self.setting.name, error)]
-            step = (r.STEP, self._clock.now_ms(), self.setting.name, _SILENT, outs)
+            outputs = [r.failure_record(self.config.name, error)]
+            step = (r.STEP, self._clock.now_ms(), self.config.name, _SILENT, outputs)
             self._journal.write([step], marked=True)
             self._die()
 
@@ -310,14 +314,14 @@ class Host:
             return None
         return max(0.0, self._clock.seconds(heap[0][0] - self._clock.now_ms()))
 
-    def _take(self, timeout_s: float | None) -> None:
-        for batch in self._post.receive(timeout_s):
+    def _receive(self, timeout_s: float | None) -> None:
+        for batch in self._transport.receive(timeout_s):
             self._unpack(batch)
         inbox = self._inbox
         while not inbox.empty():
             kind, *item = inbox.get_nowait()
             if kind == "invoke":
-                self._invoked(*item)
+                self._submit_call(*item)
             else:
                 self._run_control_call(*item)
 
@@ -334,7 +338,7 @@ class Host:
             heapq.heappush(heap, (due + shift_ms, number, _MESSAGE, dst, src, msg, name))
         self._count = number
 
-    def _invoked(self, node: NodeId, waiting: Waiting) -> None:
+    def _submit_call(self, node: NodeId, waiting: WaitingCall) -> None:
         host = self._nodes.get(node)
         if host is not None and host.alive:
             host.waiting.append(waiting)
@@ -342,21 +346,21 @@ class Host:
             self._push(self._clock.now_ms(), _MESSAGE, node, WORLD, invoke, None)
 
     def _run_control_call(
-        self, what: Callable[..., Any], args: tuple[Any, ...], reply: Future[Any]
+        self, method: Callable[..., Any], args: tuple[Any, ...], reply: Future[Any]
     ) -> None:
         self._turn()  # handle earlier inputs first
         try:
-            answer = partial(reply.set_result, what(*args))
+            complete = partial(reply.set_result, method(*args))
         except Exception as error:  # noqa: BLE001 - raised again in the caller
-            answer = partial(reply.set_exception, error)
+            complete = partial(reply.set_exception, error)
         self._perform()
-        answer()
+        complete()
 
     def _turn(self) -> None:
         """Run every step that is due, then perform all of their effects."""
         heap = self._heap
         now = self._clock.now_ms()
-        left = STEPS_A_TURN
+        left = STEPS_PER_TURN
         while heap and left:
             if heap[0][0] > now:
                 now = self._clock.now_ms()  # a timer of 0 ms belongs to this turn
@@ -374,12 +378,12 @@ class Host:
             elif entry[2] == _TIMER:
                 del host.timers[entry[4]]
                 trigger = (r.FIRED, entry[4]) if self._record else _SILENT
-                self._run(host, None, entry[4], trigger)
+                self._run_step(host, None, entry[4], trigger)
             else:
                 self._arrive(host, entry[4], entry[5], entry[6])
         self._perform()
 
-    def _is_due(self, host: Hosted, entry: tuple[Any, ...]) -> bool:
+    def _is_due(self, host: HostedNode, entry: tuple[Any, ...]) -> bool:
         """Return whether a timer should fire now.
 
         A timer doesn't fire if it was canceled, reset or lost in a crash.
@@ -392,7 +396,7 @@ class Host:
             return False
         return True
 
-    def _wake(self, host: Hosted, timer: Timer, due_ms: float) -> None:
+    def _schedule_timer(self, host: HostedNode, timer: Timer, due_ms: float) -> None:
         """Set a timer.
 
         Most timers are postponed before they fire, so their heap entries are reused.
@@ -409,97 +413,99 @@ class Host:
         heapq.heappush(self._heap, (due_ms, number, kind, node, a, b, c))
         return number
 
-    def _arrive(self, host: Hosted, src: NodeId, msg: Message, name: r.MessageName | None) -> None:
+    def _arrive(
+        self, host: HostedNode, src: NodeId, msg: Message, name: r.MessageName | None
+    ) -> None:
         if src == WORLD:
             if host.alive:
-                asked = (r.ASKED, msg) if self._record else _SILENT
-                self._run(host, src, msg, asked)
+                trigger = (r.SUBMITTED, msg) if self._record else _SILENT
+                self._run_step(host, src, msg, trigger)
             return
         if not host.alive or (src, host.id) not in self._outbox.switch.plain:
-            why = self._outbox.switch.cut(src, host.id) if host.alive else "dead"
-            if why is not None:
-                self._dropped(host.id, name, why)
+            reason = self._outbox.switch.block_reason(src, host.id) if host.alive else "dead"
+            if reason is not None:
+                self._record_drop(host.id, name, reason)
                 return
         trigger = (r.DELIVERED, name) if self._record else _SILENT
-        self._run(host, src, msg, trigger)
+        self._run_step(host, src, msg, trigger)
 
-    def _dropped(self, node: NodeId, name: r.MessageName | None, why: str) -> None:
+    def _record_drop(self, node: NodeId, name: r.MessageName | None, reason: str) -> None:
         if self._record:
-            self._outbox.records.append((r.DROPPED, self._clock.now_ms(), node, name, why))
+            self._outbox.records.append((r.DROPPED, self._clock.now_ms(), node, name, reason))
 
     # --- one step ---
 
-    def _run(
-        self, host: Hosted, src: NodeId | None, m: Message | None, trigger: tuple[Any, ...]
+    def _run_step(
+        self, host: HostedNode, src: NodeId | None, m: Message | None, trigger: tuple[Any, ...]
     ) -> None:
         """Run one step of a node: its start, a timer `m`, or a message `m` from `src`."""
         if host.crash_after is not None:
             self._perform()  # earlier steps keep all of their effects
-        outs = self._outbox.begin()
+        outputs = self._outbox.begin()
         host.env.at_ms = at_ms = self._clock.now_ms()
         try:
             effects = handle_event(host.node, src, m, host.env, host.tracker)
-            dies = host.crash_after is not None
-            self._outbox.collect(host, effects[: host.crash_after] if dies else effects, at_ms)
+            crashes = host.crash_after is not None
+            self._outbox.collect(host, effects[: host.crash_after] if crashes else effects, at_ms)
         except NodeError as error:
             details = "".join(traceback.format_exception(error))
-            outs.append((r.FAILED, str(error), type(error).__name__, details))
-            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outs))
+            outputs.append((r.FAILED, str(error), type(error).__name__, details))
+            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outputs))
             self._crash(host)
             return
-        if dies:
-            outs.append((r.KILLED, host.crash_after))
+        if crashes:
+            outputs.append((r.KILLED, host.crash_after))
             host.crash_after = None
-            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outs))
+            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outputs))
             self._crash(host)
             return
         if host.read_status is not None:
             status = host.read_status(host.node)
             if status != host.shown:
                 host.shown = copy_value(dict(status))
-                outs.append((r.STATE, host.shown))
-        if outs or self._record:
-            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outs))
+                outputs.append((r.STATE, host.shown))
+        if outputs or self._record:
+            self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outputs))
 
     # --- the effects ---
 
     def _perform(self) -> None:
         """Perform the collected effects: write the journal, save to disk, then send."""
-        if len(KNOWN_IMMUTABLE) > STEPS_A_TURN:  # only recent entries are sent or saved again
+        if len(KNOWN_IMMUTABLE) > STEPS_PER_TURN:  # only recent entries are sent or saved again
             clear_immutable_cache()
-        box = self._outbox
-        if not box:
+        outbox = self._outbox
+        if not outbox:
             return
-        records, saves, letters = box.records, box.take_saves(), box.letters
-        local, answers = box.local, box.answers
-        box.records, box.letters, box.local, box.answers = [], {}, [], []
+        records, saves, batches = outbox.records, outbox.take_saves(), outbox.batches
+        local, notifications = outbox.local, outbox.notifications
+        outbox.records, outbox.batches, outbox.local, outbox.notifications = [], {}, [], []
         if records:
             self._journal.write(records, marked=not saves)
         if saves:
-            self._disk.commit(saves, self._life, self._journal.frame)
+            self._disk.commit(saves, self._incarnation, self._journal.frame)
             if records:
                 self._journal.mark()
-        if letters:
-            self._mail(letters)
+        if batches:
+            self._send_batches(batches)
         for due, src, dst, name, msg in local:
             self._push(due, _MESSAGE, dst, src, msg, name)
-        for host, msg in answers:
-            host.tell(msg)
+        for host, msg in notifications:
+            host.notify_caller(msg)
 
-    def _mail(self, out: Mapping[HostName, Letters]) -> None:
+    def _send_batches(self, out: Mapping[HostName, Batch]) -> None:
         """Send one batch to each process. A broadcast message is pickled only once."""
         dumps, now = self._wire.dumps, self._clock.now_ms()
-        written: list[tuple[list[Message], bytes]] = []
+        pickled: list[tuple[list[Message], bytes]] = []
         for target, (envelopes, messages, _) in out.items():
-            body = next((data for others, data in written if others == messages), None)
+            body = next((data for others, data in pickled if others == messages), None)
             if body is None:
                 body = dumps(messages)
-                written.append((messages, body))
-            self._post.send(target, dumps((now, envelopes, body)))
+                pickled.append((messages, body))
+            self._transport.send(target, dumps((now, envelopes, body)))
 
     # --- crashes ---
 
-    def _crash(self, host: Hosted) -> None:
+    def _crash(self, host: HostedNode) -> None:
         """Perform pending effects and mark a node as crashed.
 
         If the node is a server, its process exits.
@@ -508,17 +514,17 @@ class Host:
         host.timers.clear()
         for entry in host.held:  # messages queued for a paused node are lost when it crashes
             if entry[2] == _MESSAGE and entry[6] is not None:
-                self._dropped(host.id, entry[6], "dead")
+                self._record_drop(host.id, entry[6], "dead")
         host.held.clear()
         self._perform()
         self._disk.lose_cache(host.id)
-        if self.setting.alone:
+        if self.config.alone:
             self._stopping = True
-            self._post.flush(GOODBYE_S)
+            self._transport.flush(FLUSH_LIMIT_S)
             self._die()
         else:  # the driver only notices a crashed client by reading the journal
-            self._journal.call()
+            self._journal.request_read()
 
 
-def _kill_myself() -> None:
+def _kill_this_process() -> None:
     os.kill(os.getpid(), signal.SIGKILL)

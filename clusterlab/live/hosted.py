@@ -37,9 +37,9 @@ def disk_path(folder: Path, host: HostName) -> Path:
     return folder / f"{file_stem(host)}.sqlite"
 
 
-def journal_path(folder: Path, host: HostName, life: int) -> Path:
-    """Return the path of the journal for one incarnation (`life`) of a process."""
-    return folder / f"{file_stem(host)}.{life}.journal"
+def journal_path(folder: Path, host: HostName, incarnation: int) -> Path:
+    """Return the path of the journal for one incarnation (`incarnation`) of a process."""
+    return folder / f"{file_stem(host)}.{incarnation}.journal"
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class ProcessConfig:
     """The settings of a process that runs nodes."""
 
     name: HostName
-    life: int
+    incarnation: int
     directory: str
     socket: Address
     """The address on which the process listens for messages."""
@@ -72,11 +72,11 @@ class NodeStart(NamedTuple):
     """A node to start. If `again` is true, the node restarts from its saved state."""
 
     node: Node
-    skewed: Clock = ACCURATE_CLOCK
+    clock: Clock = ACCURATE_CLOCK
     again: bool = False
 
 
-class Waiting(Call):
+class WaitingCall(Call):
     """An operation whose caller is waiting for the result."""
 
     __slots__ = ("done",)
@@ -86,7 +86,7 @@ class Waiting(Call):
         self.done = threading.Event()
 
 
-class Line:
+class Channel:
     """The link from one node to another. It is cached until the network changes."""
 
     __slots__ = ("last_due_ms", "plain", "switch", "target")
@@ -101,16 +101,16 @@ class Line:
         """If the link has no faults in `switch`, its delay as given by `Switch.plain`."""
 
 
-class Hosted:
+class HostedNode:
     """A node inside its process, with its clock, timers, queued messages and waiting callers."""
 
     __slots__ = (
         "alive",
+        "channels",
         "crash_after",
         "env",
         "held",
         "id",
-        "lines",
         "node",
         "paused",
         "random",
@@ -135,14 +135,14 @@ class Hosted:
 
         The time in the heap entry is never later than the due time.
         """
-        self.lines: dict[NodeId, Line] = {}
+        self.channels: dict[NodeId, Channel] = {}
         self.held: list[tuple[Any, ...]] = []
-        self.waiting: list[Waiting] = []
+        self.waiting: list[WaitingCall] = []
         self.read_status = status_reader(type(node), record=record)
         self.shown: Mapping[str, Any] | None = None
 
-    def tell(self, said: Invoked | Returned) -> None:
+    def notify_caller(self, message: Invoked | Returned) -> None:
         """Notify the waiting caller that its operation has started or returned."""
-        waiting = complete_call(self.waiting, said) if self.waiting else None
+        waiting = complete_call(self.waiting, message) if self.waiting else None
         if waiting is not None:
             waiting.done.set()

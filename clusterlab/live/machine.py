@@ -14,8 +14,8 @@ from clusterlab.core.errors import EngineUnavailable
 MIB = 1 << 20
 MEMORY_WANTED_MIB = 700
 MEMORY_VARIABLE = "CLUSTERLAB_MEMORY_MIB"
-_NEW = ("memory.max", "memory.current", "inactive_file")
-_OLD = ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file")
+_CGROUP_V2_FILES = ("memory.max", "memory.current", "inactive_file")
+_CGROUP_V1_FILES = ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file")
 """A cgroup's limit file, its usage file, and the `memory.stat` key for reclaimable memory."""
 
 
@@ -53,7 +53,7 @@ def _groups(root: Path, own: Path) -> Iterator[tuple[Path, tuple[str, str, str]]
         number, controllers, path = line.split(":", 2)
         is_new = number == "0"
         if is_new or "memory" in controllers.split(","):
-            top, files = (root, _NEW) if is_new else (root / "memory", _OLD)
+            top, files = (root, _CGROUP_V2_FILES) if is_new else (root / "memory", _CGROUP_V1_FILES)
             parts = path.strip("/").split("/")
             for depth in range(len(parts) + 1):
                 yield top.joinpath(*parts[:depth]), files
@@ -119,9 +119,9 @@ def pause_process(pid: int) -> None:
         wait_for(lambda: psutil.Process(pid).status() == psutil.STATUS_STOPPED, 1.0)
 
 
-def see_off(pids: Iterable[int], patience_s: float) -> None:
-    """Give each process `patience_s` seconds to exit, then kill any that are still running."""
+def wait_or_kill(pids: Iterable[int], grace_s: float) -> None:
+    """Give each process `grace_s` seconds to exit, then kill any that are still running."""
     for pid in pids:
-        if not wait_for(lambda pid=pid: not is_alive(pid), patience_s):  # type: ignore[misc]
+        if not wait_for(lambda pid=pid: not is_alive(pid), grace_s):  # type: ignore[misc]
             send_signal(pid, signal.SIGKILL)
             wait_for(lambda pid=pid: not is_alive(pid), 2.0)  # type: ignore[misc]

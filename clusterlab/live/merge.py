@@ -35,17 +35,17 @@ DRIVER = ""
 _new_tuple: Callable[..., Any] = tuple.__new__  # faster than a NamedTuple's own constructor
 
 
-class Death(NamedTuple):
+class Crash(NamedTuple):
     """A record of a node that crashed in the middle of a step or because of an error."""
 
     node: NodeId
-    sentence: str = ""
+    message: str = ""
     """The error message, or an empty string if the crash was injected."""
     kind: str = ""
     details: str = ""
 
 
-class _Flight(NamedTuple):
+class _InFlight(NamedTuple):
     """A message that has been sent, but not yet delivered or dropped in the trace."""
 
     seq: int | None
@@ -53,7 +53,7 @@ class _Flight(NamedTuple):
     dst: NodeId
     msg: Any
     due_ms: float
-    dst_life: int
+    dst_incarnation: int
 
 
 class Merger:
@@ -62,8 +62,8 @@ class Merger:
     def __init__(
         self,
         trace: Trace,
-        shown: dict[NodeId, Mapping[str, Any]],
-        died: Callable[[Death], None],
+        statuses: dict[NodeId, Mapping[str, Any]],
+        on_crash: Callable[[Crash], None],
         limit: int,
         wire: Wire,
     ) -> None:
@@ -72,17 +72,17 @@ class Merger:
         self._events = trace.events
         self._limit = limit
         self._full = False
-        self._statuses = shown
-        self._died = died
+        self._statuses = statuses
+        self._on_crash = on_crash
         self._streams: dict[str, deque[r.Record]] = {}
-        self._lives: dict[str, int] = {}  # the current incarnation of each stream
+        self._incarnations: dict[str, int] = {}  # the current incarnation of each stream
         self._ready: list[tuple[float, str]] = []
         self._queued: set[str] = set()  # streams whose head is in `_ready` or blocked
         self._blocked: dict[r.MessageName, str] = {}  # maps a message to the stream waiting for it
-        self._flights: dict[r.MessageName, _Flight] = {}
-        self._over: set[int] = set()  # incarnations that have ended
+        self._in_flight: dict[r.MessageName, _InFlight] = {}
+        self._ended: set[int] = set()  # incarnations that have ended
         self._lost: set[int] = set()  # incarnations whose last records are lost
-        self.silent: set[int] = set()
+        self.unresponsive: set[int] = set()
         """Incarnations that are currently unresponsive. Merging doesn't wait for their sends."""
         # The delivery or drop record of each message whose send hasn't been recorded yet.
         self._awaiting_send: dict[r.MessageName, r.Record] = {}
@@ -108,7 +108,7 @@ class Merger:
 
     def flight(self, seq: int) -> tuple[r.MessageName, NodeId] | None:
         """If the message sent by event `seq` is in flight, return its name and receiver."""
-        found = ((name, f.dst) for name, f in self._flights.items() if f.seq == seq)
+        found = ((name, f.dst) for name, f in self._in_flight.items() if f.seq == seq)
         return next(found, None)
 
     def note(self, data: NoteData) -> None:
@@ -125,14 +125,14 @@ class Merger:
         end = None if seconds is None else time.perf_counter() + seconds
         ready = self._ready
         count = 0
-        while ready or self._give_up():
+        while ready or self._skip_lost_cause():
             _, name = heapq.heappop(ready)
             stream = self._streams[name]
             head = stream[0]
             cause = _waits_for(head)
             if (
                 cause is not None
-                and cause not in self._flights
+                and cause not in self._in_flight
                 and cause not in self._awaiting_send
             ):
                 self._blocked[cause] = name
@@ -143,23 +143,23 @@ class Merger:
                 return not ready
         return True
 
-    def lose(self, life: int) -> None:
+    def lose(self, incarnation: int) -> None:
         """Stop waiting for an incarnation's records, because its machine is gone."""
-        self._lost.add(life)
+        self._lost.add(incarnation)
 
     def release(self) -> None:
         """Merge all remaining records, including those whose causes never arrived."""
         self.merge()
         while self._blocked:
-            self._lost.update(life for life, _ in self._blocked)
+            self._lost.update(incarnation for incarnation, _ in self._blocked)
             self.merge()
 
-    def _give_up(self) -> bool:
+    def _skip_lost_cause(self) -> bool:
         """Unblock one record that is waiting for a lost incarnation.
 
         Return whether there was such a record.
         """
-        lost = self._lost | self.silent
+        lost = self._lost | self.unresponsive
         if not lost:
             return False
         waiting = [
@@ -198,7 +198,7 @@ class Merger:
         events.append(_new_tuple(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
         return seq
 
-    def _bulk(
+    def _add_unless_full(
         self, at_ms: float, node: NodeId | None, kind: EventKind, data: EventData, cause: int | None
     ) -> int | None:
         """Add a high-volume event, such as a message or a timer, unless the trace is full."""
@@ -218,7 +218,7 @@ class Merger:
     def _emit(self, name: str, record: r.Record) -> None:
         kind = record[0]
         if kind == r.STEP:
-            self._step(self._lives[name], *record[1:])
+            self._step(self._incarnations[name], *record[1:])
         elif kind == r.DROPPED:
             self._drop(record[3], record[1], record[4])
         elif kind == r.FAULT:
@@ -227,97 +227,112 @@ class Merger:
             if what == "restart":
                 self._restarts[node] = seq
                 self._statuses.pop(node, None)
-        elif kind == r.LIFE:
-            self._lives[name] = record[2]
-        elif kind == r.COPIED:
-            self._copied(record[1], *record[3:])
+        elif kind == r.INCARNATION:
+            self._incarnations[name] = record[2]
+        elif kind == r.DUPLICATED:
+            self._add_duplicate(record[1], *record[3:])
         else:
             self._end(*record[1:])
 
-    def _end(self, at_ms: float, life: int, nodes: Iterable[NodeId]) -> None:
+    def _end(self, at_ms: float, incarnation: int, nodes: Iterable[NodeId]) -> None:
         """Record that a process has crashed, and drop the in-flight messages addressed to it."""
-        self._over.add(life)
+        self._ended.add(incarnation)
         for node in nodes:
-            if (life, node) not in self._recorded_crashes:
+            if (incarnation, node) not in self._recorded_crashes:
                 self._add(at_ms, node, "kill", Kill(node).data(), None)
-        lost = [(max(f.due_ms, at_ms), n) for n, f in self._flights.items() if f.dst_life == life]
+        lost = [
+            (max(f.due_ms, at_ms), n)
+            for n, f in self._in_flight.items()
+            if f.dst_incarnation == incarnation
+        ]
         for due_ms, name in sorted(lost):
             self._drop(name, due_ms, "dead")
 
-    def _drop(self, name: r.MessageName, at_ms: float, why: str) -> None:
-        flight = self._flights.pop(name, None)
+    def _drop(self, name: r.MessageName, at_ms: float, reason: str) -> None:
+        flight = self._in_flight.pop(name, None)
         if flight is not None:
-            data: DropData = {"src": flight.src, "msg": flight.msg, "why": why}
-            self._bulk(at_ms, flight.dst, "drop", data, flight.seq)
+            data: DropData = {"src": flight.src, "msg": flight.msg, "why": reason}
+            self._add_unless_full(at_ms, flight.dst, "drop", data, flight.seq)
 
-    def _copied(
+    def _add_duplicate(
         self, at_ms: float, name: r.MessageName, copy: r.MessageName, delay_ms: float
     ) -> None:
-        flight = self._flights.get(name)
+        flight = self._in_flight.get(name)
         if flight is not None:
             data: SendData = {"dst": flight.dst, "msg": flight.msg, "delay_ms": round(delay_ms, 3)}
-            seq = self._bulk(at_ms, flight.src, "duplicate", data, flight.seq)
-            self._flights[copy] = flight._replace(seq=seq, due_ms=at_ms + delay_ms)
+            seq = self._add_unless_full(at_ms, flight.src, "duplicate", data, flight.seq)
+            self._in_flight[copy] = flight._replace(seq=seq, due_ms=at_ms + delay_ms)
 
     def _step(
-        self, life: int, at_ms: float, node: NodeId, trigger: tuple[Any, ...], outs: list[Any]
+        self,
+        incarnation: int,
+        at_ms: float,
+        node: NodeId,
+        trigger: tuple[Any, ...],
+        outputs: list[Any],
     ) -> None:
         cause: int | None = None
         what = trigger[0]
         if what == r.DELIVERED:
-            flight = self._flights.pop(trigger[1], None)
+            flight = self._in_flight.pop(trigger[1], None)
             if flight is not None:
                 data: DeliverData = {"src": flight.src, "msg": flight.msg}
-                cause = self._bulk(at_ms, node, "deliver", data, flight.seq)
-        elif what == r.ASKED:
-            cause = self._bulk(at_ms, node, "deliver", {"src": WORLD, "msg": trigger[1]}, None)
+                cause = self._add_unless_full(at_ms, node, "deliver", data, flight.seq)
+        elif what == r.SUBMITTED:
+            cause = self._add_unless_full(
+                at_ms, node, "deliver", {"src": WORLD, "msg": trigger[1]}, None
+            )
         elif what == r.FIRED:
             set_by = self._timers.pop((node, trigger[1]), None)
-            cause = self._bulk(at_ms, node, "fire", {"timer": trigger[1]}, set_by)
+            cause = self._add_unless_full(at_ms, node, "fire", {"timer": trigger[1]}, set_by)
         elif what == r.STARTED:
             cause = self._add(at_ms, node, "start", {}, self._restarts.pop(node, None))
         sent = cause
-        for out in outs:
-            kind = out[0]
+        for output in outputs:
+            kind = output[0]
             if kind == r.SEND:
-                sent = self._sent(life, at_ms, node, out, "send", cause)
+                sent = self._add_send(incarnation, at_ms, node, output, "send", cause)
             elif kind == r.SAVE:
-                values = {name: self._loads(value) for name, _, _, value in out[1]}
-                self._bulk(at_ms, node, "save", {"values": values}, cause)
+                values = {name: self._loads(value) for name, _, _, value in output[1]}
+                self._add_unless_full(at_ms, node, "save", {"values": values}, cause)
             elif kind == r.APPEND:
-                self._bulk(at_ms, node, "save", {"values": out[1]}, cause)
+                self._add_unless_full(at_ms, node, "save", {"values": output[1]}, cause)
             elif kind == r.SET_TIMER:
-                timer: SetTimerData = {"timer": out[1], "after_ms": out[2]}
-                self._timers[node, out[1]] = self._bulk(at_ms, node, "set_timer", timer, cause)
+                timer: SetTimerData = {"timer": output[1], "after_ms": output[2]}
+                self._timers[node, output[1]] = self._add_unless_full(
+                    at_ms, node, "set_timer", timer, cause
+                )
             elif kind == r.DUPLICATE:
-                self._sent(life, at_ms, node, out, "duplicate", sent)
+                self._add_send(incarnation, at_ms, node, output, "duplicate", sent)
             else:
-                self._rare(life, at_ms, node, out, cause)
+                self._add_rare_output(incarnation, at_ms, node, output, cause)
 
-    def _sent(
+    def _add_send(
         self,
-        life: int,
+        incarnation: int,
         at_ms: float,
         node: NodeId,
-        out: tuple[Any, ...],
+        output: tuple[Any, ...],
         kind: EventKind,
         cause: int | None,
     ) -> int | None:
-        _, number, dst, msg, delay_ms, reordered, dst_life = out
+        _, number, dst, msg, delay_ms, reordered, dst_incarnation = output
         # `round(delay_ms, 3)` would take ten times as long.
         data: SendData = {"dst": dst, "msg": msg, "delay_ms": round(delay_ms * 1000) / 1000}
         if reordered:
             data["reordered"] = True
-        seq = self._bulk(at_ms, node, kind, data, cause)
-        name = (life, number)
-        self._flights[name] = _new_tuple(_Flight, (seq, node, dst, msg, at_ms + delay_ms, dst_life))
+        seq = self._add_unless_full(at_ms, node, kind, data, cause)
+        name = (incarnation, number)
+        self._in_flight[name] = _new_tuple(
+            _InFlight, (seq, node, dst, msg, at_ms + delay_ms, dst_incarnation)
+        )
         if name in self._awaiting_send:
             self._resolve_late_send(name, self._awaiting_send.pop(name))
             return seq
         blocked = self._blocked.pop(name, None)
         if blocked is not None:
             heapq.heappush(self._ready, (self._streams[blocked][0][1], blocked))
-        elif dst_life in self._over:
+        elif dst_incarnation in self._ended:
             self._drop(name, at_ms + delay_ms, "dead")
         return seq
 
@@ -326,42 +341,51 @@ class Merger:
         if record[0] == r.DROPPED:
             self._drop(name, record[1], record[4])
             return
-        flight = self._flights.pop(name)
+        flight = self._in_flight.pop(name)
         data: DeliverData = {"src": flight.src, "msg": flight.msg}
-        self._bulk(record[1], flight.dst, "deliver", data, flight.seq)
+        self._add_unless_full(record[1], flight.dst, "deliver", data, flight.seq)
 
-    def _rare(
-        self, life: int, at_ms: float, node: NodeId, out: tuple[Any, ...], cause: int | None
+    def _add_rare_output(
+        self,
+        incarnation: int,
+        at_ms: float,
+        node: NodeId,
+        output: tuple[Any, ...],
+        cause: int | None,
     ) -> None:
-        kind = out[0]
+        kind = output[0]
         if kind == r.STATE:
-            self._statuses[node] = out[1]
-            self._add(at_ms, node, "state", out[1], cause)
+            self._statuses[node] = output[1]
+            self._add(at_ms, node, "state", output[1], cause)
         elif kind == r.NOTE:
-            self._add(at_ms, node, "note", {"name": out[1], "data": out[2]}, cause)
+            self._add(at_ms, node, "note", {"name": output[1], "data": output[2]}, cause)
         elif kind == r.PRINTED:
-            printing.show(*out[1:])
+            printing.show(*output[1:])
         elif kind == r.INVOKED:
-            self._add(at_ms, node, "invoke", {"operation": out[1]}, cause)
+            self._add(at_ms, node, "invoke", {"operation": output[1]}, cause)
         elif kind == r.RETURNED:
-            self._add(at_ms, node, "return", out[1], cause)
+            self._add(at_ms, node, "return", output[1], cause)
         elif kind == r.CANCEL_TIMER:
-            self._timers.pop((node, out[1]), None)
-            self._bulk(at_ms, node, "cancel_timer", {"timer": out[1]}, cause)
+            self._timers.pop((node, output[1]), None)
+            self._add_unless_full(at_ms, node, "cancel_timer", {"timer": output[1]}, cause)
         elif kind == r.KILLED:
-            self._recorded_crashes.add((life, node))
-            self._add(at_ms, node, "kill", Kill(node, out[1]).data(), cause)
-            self._died(Death(node))
+            self._recorded_crashes.add((incarnation, node))
+            self._add(at_ms, node, "kill", Kill(node, output[1]).data(), cause)
+            self._on_crash(Crash(node))
         elif kind == r.FAILED:
-            self._recorded_crashes.add((life, node))
-            self._add(at_ms, node, "error", {"error": out[1]}, cause)
-            self._died(Death(node, *out[1:]))
+            self._recorded_crashes.add((incarnation, node))
+            self._add(at_ms, node, "error", {"error": output[1]}, cause)
+            self._on_crash(Crash(node, *output[1:]))
         elif kind == r.LOST:
-            _, dst, msg, why = out
-            seq = self._bulk(at_ms, node, "send", {"dst": dst, "msg": msg, "delay_ms": None}, cause)
-            self._bulk(at_ms, dst, "drop", {"src": node, "msg": msg, "why": why}, seq)
+            _, dst, msg, reason = output
+            seq = self._add_unless_full(
+                at_ms, node, "send", {"dst": dst, "msg": msg, "delay_ms": None}, cause
+            )
+            self._add_unless_full(at_ms, dst, "drop", {"src": node, "msg": msg, "why": reason}, seq)
         else:
-            self._bulk(at_ms, node, "send", {"dst": WORLD, "msg": out[1], "delay_ms": None}, cause)
+            self._add_unless_full(
+                at_ms, node, "send", {"dst": WORLD, "msg": output[1], "delay_ms": None}, cause
+            )
 
 
 def _waits_for(record: r.Record) -> r.MessageName | None:
@@ -370,6 +394,6 @@ def _waits_for(record: r.Record) -> r.MessageName | None:
     if record[0] == r.STEP:
         trigger = record[3]
         name = trigger[1] if trigger[0] == r.DELIVERED else None
-    elif record[0] in (r.DROPPED, r.COPIED):
+    elif record[0] in (r.DROPPED, r.DUPLICATED):
         name = record[3]
     return name

@@ -21,13 +21,13 @@ from clusterlab.live.ray_start import load_ray
 from clusterlab.live.replies import Reply, pending, reply_to, result_of
 from clusterlab.live.session import session
 
-LOOK_S = 0.1
+POLL_INTERVAL_S = 0.1
 """The interval at which the task log is read while tasks are running."""
-DIES_S = 0.1
+CRASH_DELAY_S = 0.1
 """The delay between the start of a task and an injected crash of its process."""
 PROCESS_MIB = 50
 """The memory used by an idle Ray process."""
-TRIES = 3
+RETRIES_MAX = 3
 """The maximum number of times that Ray retries a task."""
 
 
@@ -76,7 +76,7 @@ class Pool:
         # Ray starts as many tasks as fit on its CPUs. It allocates CPUs in units of 1/10,000 of a
         # core.
         share = min(1.0, self._ray.cluster_resources().get("CPU", 1) / processes)
-        self._options = {"num_cpus": int(10_000 * share) / 10_000, "max_retries": TRIES}
+        self._options = {"num_cpus": int(10_000 * share) / 10_000, "max_retries": RETRIES_MAX}
         self.map(time.sleep, [0.2] * processes)  # makes Ray start all processes
 
     def stop(self) -> None:
@@ -86,7 +86,7 @@ class Pool:
     def map(self, work: Callable[[Any], Any], pieces: Iterable[Any]) -> list[Any]:
         """Apply `work` to each item of `pieces` in parallel, and return the results in order."""
         self._join(self)  # Ray may have been shut down since the last call
-        remote = self._ray.remote(**self._options)(_do)
+        remote = self._ray.remote(**self._options)(_run_task)
         return self._wait(partial(remote.remote, work, piece) for piece in pieces)
 
     def _wait(
@@ -118,7 +118,7 @@ class Pool:
                 self._ray.cancel(calls[reply], force=True)
             raise
 
-    def told(
+    def map_with_trace(
         self,
         work: Callable[[Any], Any],
         pieces: Iterable[Any],
@@ -140,11 +140,11 @@ class Pool:
         trace = Trace() if trace is None else trace
         self._join(self)  # Ray may have been shut down since the last call
         log = self._ray.remote(num_cpus=0)(_TaskLog).remote(tuple(kill))
-        remote = self._ray.remote(**self._options)(_do_logged)
-        read = partial(_read, log, trace, watch, {})
+        remote = self._ray.remote(**self._options)(_run_logged_task)
+        read = partial(_read_task_log, log, trace, watch, {})
         try:
-            tasks = (partial(remote.remote, log, work, *one) for one in enumerate(pieces, 1))
-            return self._wait(tasks, read, LOOK_S)
+            tasks = (partial(remote.remote, log, work, *task) for task in enumerate(pieces, 1))
+            return self._wait(tasks, read, POLL_INTERVAL_S)
         finally:
             self._ray.kill(log)
             trace.meta.pop("now_ms", None)
@@ -154,17 +154,17 @@ class Pool:
 class _TaskLog:
     """A Ray actor that logs when tasks start and finish, and when processes crash."""
 
-    def __init__(self, doomed: Sequence[int]) -> None:
-        self.doomed = {*doomed}
+    def __init__(self, to_kill: Sequence[int]) -> None:
+        self.to_kill = {*to_kill}
         self.entries: list[Entry] = []
         self.begun_s = time.monotonic()
 
-    def tell(self, process: tuple[str, int], what: str, piece: int) -> bool:
+    def add(self, process: tuple[str, int], what: str, piece: int) -> bool:
         """Add an entry, and return whether the process should crash during this task."""
         self.entries.append(Entry(time.monotonic() - self.begun_s, process, what, piece))
-        dies = what == "begins" and piece in self.doomed
+        dies = what == "begins" and piece in self.to_kill
         if dies:
-            self.doomed.remove(piece)
+            self.to_kill.remove(piece)
         return dies
 
     def since(self, place: int) -> tuple[list[Entry], float]:
@@ -172,35 +172,37 @@ class _TaskLog:
         return self.entries[place:], time.monotonic() - self.begun_s
 
 
-def _do(work: Callable[[Any], Any], piece: Any) -> Any:
+def _run_task(work: Callable[[Any], Any], piece: Any) -> Any:
     """Run a task in a Ray process."""
     return work(piece)
 
 
-def _do_logged(log: Any, work: Callable[[Any], Any], number: int, piece: Any) -> Any:
+def _run_logged_task(log: Any, work: Callable[[Any], Any], number: int, piece: Any) -> Any:
     """Run a task in a Ray process, and log its start and end."""
     ray = import_module("ray")
-    me = (str(ray.get_runtime_context().get_node_id()), os.getpid())
+    process = (str(ray.get_runtime_context().get_node_id()), os.getpid())
 
     def die() -> None:
-        ray.get(log.tell.remote(me, "dies", number))
+        ray.get(log.add.remote(process, "dies", number))
         os.kill(os.getpid(), getattr(signal, "SIGKILL", signal.SIGTERM))
 
-    if ray.get(log.tell.remote(me, "begins", number)):
-        threading.Timer(DIES_S, die).start()
+    if ray.get(log.add.remote(process, "begins", number)):
+        threading.Timer(CRASH_DELAY_S, die).start()
     found = work(piece)
-    ray.get(log.tell.remote(me, "ends", number))
+    ray.get(log.add.remote(process, "ends", number))
     return found
 
 
-def _read(log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any, int]) -> None:
+def _read_task_log(
+    log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any, int]
+) -> None:
     """Add new log entries to the trace.
 
     `seen` tracks how many entries have been read, and assigns a number to each process.
     """
-    news, now_s = result_of(log.since.remote(seen.get("entries", 0)))
-    seen["entries"] = seen.get("entries", 0) + len(news)
-    for at_s, process, what, piece in news:
+    entries, now_s = result_of(log.since.remote(seen.get("entries", 0)))
+    seen["entries"] = seen.get("entries", 0) + len(entries)
+    for at_s, process, what, piece in entries:
         name = f"p{seen.setdefault(process, len(seen))}"
         if what == "dies":
             trace.append(at_s * 1000, name, "kill", {})
@@ -216,11 +218,11 @@ def _read(log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any
 # --- comparing Ray tasks with a plain loop ---
 
 
-SPINS = 20_000
+CALIBRATION_ITERATIONS = 20_000
 """The number of loop iterations used to calibrate `spin` on this machine."""
 
 
-class Timed(NamedTuple):
+class TaskTiming(NamedTuple):
     """How long tasks of one size took to run, both in this process and on Ray."""
 
     task_ms: float
@@ -230,11 +232,11 @@ class Timed(NamedTuple):
     on_ray_s: float
 
 
-def spin(turns: int) -> int:
-    """Keep the CPU busy for `turns` loop iterations."""
+def spin(iterations: int) -> int:
+    """Keep the CPU busy for `iterations` loop iterations."""
     total = 0
-    for turn in range(turns):
-        total += turn * turn
+    for iteration in range(iterations):
+        total += iteration * iteration
     return total
 
 
@@ -244,7 +246,7 @@ def time_tasks(
     tasks_max: int = 1_000,
     rounds: int = 2,
     say: Callable[[str], None] = lambda _: None,
-) -> list[Timed]:
+) -> list[TaskTiming]:
     """Measure how long tasks of each size take, both on Ray and in this process.
 
     For each size, about `work_ms` of work is split into tasks of that size.
@@ -256,31 +258,33 @@ def time_tasks(
     """
     with session.used(None, say) as ray:
         remote = ray.remote(num_cpus=1)(spin)
-        _on_ray(remote, [1] * 8)  # makes Ray start its processes
-        turns_per_ms = SPINS / _quickest_ms(partial(spin, SPINS), 10)
+        _run_on_ray(remote, [1] * 8)  # makes Ray start its processes
+        iterations_per_ms = CALIBRATION_ITERATIONS / _fastest_ms(
+            partial(spin, CALIBRATION_ITERATIONS), 10
+        )
         found = []
         for task_ms in sizes_ms:
             tasks = min(tasks_max, round(work_ms / task_ms))
             say(f"{tasks:,} tasks of {task_ms:g} ms ...")
-            each = [max(1, round(task_ms * turns_per_ms))] * tasks
-            alone_ms = _quickest_ms(partial(_alone, each), rounds)
-            on_ray_ms = _quickest_ms(partial(_on_ray, remote, each), rounds)
-            found.append(Timed(task_ms, tasks, alone_ms / 1000, on_ray_ms / 1000))
+            each = [max(1, round(task_ms * iterations_per_ms))] * tasks
+            alone_ms = _fastest_ms(partial(_run_locally, each), rounds)
+            on_ray_ms = _fastest_ms(partial(_run_on_ray, remote, each), rounds)
+            found.append(TaskTiming(task_ms, tasks, alone_ms / 1000, on_ray_ms / 1000))
         return found
 
 
-def _alone(each: Sequence[int]) -> None:
-    for turns in each:
-        spin(turns)
+def _run_locally(each: Sequence[int]) -> None:
+    for iterations in each:
+        spin(iterations)
 
 
-def _on_ray(remote: Any, each: Sequence[int]) -> None:
-    calls = [remote.remote(turns) for turns in each]
+def _run_on_ray(remote: Any, each: Sequence[int]) -> None:
+    calls = [remote.remote(iterations) for iterations in each]
     result_of(calls[-1])  # a future for every call would add to the overhead that is measured
     import_module("ray").get(calls)
 
 
-def _quickest_ms(work: Callable[[], object], rounds: int) -> float:
+def _fastest_ms(work: Callable[[], object], rounds: int) -> float:
     took = []
     for _ in range(rounds):
         begun = time.perf_counter()

@@ -10,7 +10,7 @@ from clusterlab.live import log_records
 STREAMS = ("stdout", "stderr")
 
 
-class Forwarded(io.TextIOBase):
+class ForwardedStream(io.TextIOBase):
     """A replacement for a standard stream in a node's process."""
 
     def __init__(self, name: str, record: Callable[[str, str], bool]) -> None:
@@ -36,7 +36,7 @@ class Forwarded(io.TextIOBase):
 def forward_output(record: Callable[[str, str], bool]) -> None:
     """Offer this process's output to `record(stream, text)`, which returns whether it took it."""
     for name in STREAMS:
-        setattr(sys, name, Forwarded(name, record))
+        setattr(sys, name, ForwardedStream(name, record))
 
 
 def show(name: str, text: str) -> None:

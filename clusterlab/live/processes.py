@@ -28,7 +28,7 @@ from clusterlab.live.hosted import (
     journal_path,
 )
 from clusterlab.live.idle import SPARES_MAX, Spare
-from clusterlab.live.machine import pause_process, see_off, send_signal
+from clusterlab.live.machine import pause_process, send_signal, wait_or_kill
 from clusterlab.live.ray_start import Connection, load_ray
 from clusterlab.live.remote import Machine, Machines
 from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
@@ -36,25 +36,25 @@ from clusterlab.live.session import OPTIONAL_LIMIT_S, is_optional, session
 from clusterlab.live.wire import Wire
 
 CLIENTS: HostName = "clients"
-READY_LIMIT_S, EACH_LIMIT_S = 60.0, 4.0
+READY_LIMIT_S, PER_PROCESS_LIMIT_S = 60.0, 4.0
 """The startup timeout: a base amount, plus an extra amount per process."""
-LOOK_S = 0.25
+POLL_INTERVAL_S = 0.25
 CONTROL_LIMIT_S = 5.0
 """The timeout for a control call. If the call times out, the process still runs it later."""
-KILL_PATIENCE_S = 0.05
+KILL_GRACE_S = 0.05
 """How long Ray gets to terminate a process before we kill it ourselves."""
 
 
 @dataclass
 class Process:
-    """One incarnation of a cluster process. Each restart gets a new number in `life`."""
+    """One incarnation of a cluster process. Each restart gets a new number in `incarnation`."""
 
     name: HostName
-    life: int
+    incarnation: int
     handle: Any
     began_s: float
     """When the OS process was created. The process may have been reused from an earlier cluster."""
-    settled: Reply
+    ready: Reply
     """A future for the process ID and address, which resolves once the process is up."""
     nodes: tuple[NodeId, ...]
     machine: Machine
@@ -78,7 +78,7 @@ class Process:
 
         The address is None if the process has crashed.
         """
-        return self.socket if self.alive else None, self.life
+        return self.socket if self.alive else None, self.incarnation
 
 
 def start_spares(modules: Iterable[str]) -> None:
@@ -152,61 +152,61 @@ class Processes:
         the least loaded machine.
         """
         if name == CLIENTS:
-            return self._machines.here
+            return self._machines.local
         if name in self._by_name and not self._by_name[name].machine.gone:
             return self._by_name[name].machine
-        alive = [machine for machine in self._machines.spread if not machine.gone]
+        alive = [machine for machine in self._machines.for_servers if not machine.gone]
         taken = Counter(process.machine for process in self.all() if process.alive)
-        return min(alive or [self._machines.here], key=lambda machine: taken[machine])
+        return min(alive or [self._machines.local], key=lambda machine: taken[machine])
 
-    def make(self, setting: ProcessConfig, nodes: tuple[NodeId, ...], machine: Machine) -> Process:
+    def make(self, config: ProcessConfig, nodes: tuple[NodeId, ...], machine: Machine) -> Process:
         """Launch a process or reuse an idle process, without waiting for it to be ready."""
         spare = session.spares.take()
         if spare is None:
             where = self._on(machine.node_id, soft=False)
             spare = Spare(self._actor.options(scheduling_strategy=where).remote(), 0, time.time())
-        known, named = dumps_by_value(self._wire.classes), (setting.name, setting.life)
+        known, named = dumps_by_value(self._wire.classes), (config.name, config.incarnation)
         process = Process(
-            setting.name,
-            setting.life,
+            config.name,
+            config.incarnation,
             spare.handle,
             spare.began_s,
-            reply_to(spare.handle.settle.remote(self._search_path, setting, known)),
+            reply_to(spare.handle.set_up.remote(self._search_path, config, known)),
             nodes,
             machine,
             journal_path(self._directory, *named),
-            disk_path(machine.folder, setting.name),
-            setting.socket,
+            disk_path(machine.folder, config.name),
+            config.socket,
         )
         machine.watch(journal_path(machine.folder, *named), process.journal)
-        self._by_name[setting.name] = process
+        self._by_name[config.name] = process
         return process
 
     def wait_until_ready(
-        self, names: Iterable[HostName], look: Callable[[], None] | None = None
+        self, names: Iterable[HostName], on_poll: Callable[[], None] | None = None
     ) -> None:
-        """Wait until the named processes are up, calling `look` periodically in the meantime.
+        """Wait until the named processes are up, calling `on_poll` periodically in the meantime.
 
         Raises:
             EngineUnavailable: If a process fails to start.
         """
         starting = [self._by_name[name] for name in names]
-        settled = [process.settled for process in starting]
-        for process, reply in zip(starting, self._get(settled, look), strict=True):
+        ready = [process.ready for process in starting]
+        for process, reply in zip(starting, self._get(ready, on_poll), strict=True):
             process.pid, process.socket = reply
 
-    def begin(self, born: Mapping[HostName, list[NodeStart]]) -> None:
+    def begin(self, starts: Mapping[HostName, list[NodeStart]]) -> None:
         """Start the nodes in processes that are up."""
         peers = {p.name: p.peer for p in self.all()}
         begun = []
-        for name, nodes in born.items():
+        for name, nodes in starts.items():
             process = self._by_name[name]
             at_s = self.clock.begin_s + process.machine.ahead_s
             clock = self.clock._replace(begin_s=at_s)
             begun.append(
                 process.handle.begin.remote(clock, self.where, peers, self._wire.ship(nodes))
             )
-        for name, reply in zip(born, [*map(reply_to, begun)], strict=True):
+        for name, reply in zip(starts, [*map(reply_to, begun)], strict=True):
             try:
                 self._get([reply])
             except EngineUnavailable as error:
@@ -218,17 +218,17 @@ class Processes:
                     raise
             self._by_name[name].begun = True
 
-    def _get(self, replies: list[Reply], look: Callable[[], None] | None = None) -> list[Any]:
+    def _get(self, replies: list[Reply], on_poll: Callable[[], None] | None = None) -> list[Any]:
         """Wait for replies from processes that are starting.
 
         Raise EngineUnavailable if a process fails.
         """
-        limit_s = READY_LIMIT_S + EACH_LIMIT_S * len(replies)
+        limit_s = READY_LIMIT_S + PER_PROCESS_LIMIT_S * len(replies)
         if is_optional.get():  # allow for many nodes, but only as long as they keep coming up
             limit_s = min(limit_s, OPTIONAL_LIMIT_S)
         left, end = {*replies}, time.monotonic() + limit_s
         while True:
-            before, left = left, pending(left, LOOK_S, each=False)
+            before, left = left, pending(left, POLL_INTERVAL_S, each=False)
             for reply in before - left:
                 self._check_started(reply.exception())
                 end = time.monotonic() + limit_s
@@ -239,8 +239,8 @@ class Processes:
                     f"The nodes' processes didn't start within {limit_s:.0f} s. Close other "
                     "programs and try again with fewer nodes, or use engine='sim'."
                 )
-            if look is not None:
-                look()
+            if on_poll is not None:
+                on_poll()
 
     def _check_started(self, error: BaseException | None) -> None:
         if error is None:
@@ -261,25 +261,27 @@ class Processes:
 
     def introduce(self, process: Process) -> None:
         """Tell all processes the address and incarnation of one process, or that it has crashed."""
-        self.tell_all("meet", {process.name: process.peer})
+        self.control_all("update_peers", {process.name: process.peer})
 
-    def tell_all(self, what: str, *args: Any) -> None:
+    def control_all(self, method: str, *args: Any) -> None:
         """Make a control call to all processes."""
-        self.tell(
-            [process for process in self.all() if process.begun and process.alive], what, *args
+        self.control(
+            [process for process in self.all() if process.begun and process.alive], method, *args
         )
 
-    def tell(self, processes: Iterable[Process], what: str, *args: Any) -> list[Process]:
+    def control(self, processes: Iterable[Process], method: str, *args: Any) -> list[Process]:
         """Make a control call to the given processes, and return those that completed the call.
 
         This doesn't wait for paused or unreachable processes.
         """
         if not self.connection.is_open:
             return []
-        asked = self._wire.ship((what, args))
-        calls = {reply_to(process.handle.control.remote(asked)): process for process in processes}
+        request = self._wire.ship((method, args))
+        calls = {reply_to(process.handle.control.remote(request)): process for process in processes}
         awaited = [
-            ref for ref, process in calls.items() if not process.paused and process.machine.answers
+            ref
+            for ref, process in calls.items()
+            if not process.paused and process.machine.is_responsive
         ]
         if not awaited:
             return []
@@ -291,14 +293,14 @@ class Processes:
             return []
         return [process for reply, process in calls.items() if reply in done]
 
-    def ask(self, process: Process, what: str, *args: Any) -> Any:
+    def query(self, process: Process, method: str, *args: Any) -> Any:
         """Make a control call and return its result.
 
         Return None if the process crashes or times out.
         """
         if not self.connection.is_open:
             return None
-        ref = process.handle.control.remote(self._wire.ship((what, args)))
+        ref = process.handle.control.remote(self._wire.ship((method, args)))
         try:
             return self._wire.loads(result_of(ref, CONTROL_LIMIT_S))
         except (self._ray.exceptions.RayActorError, NoReplyError):
@@ -315,10 +317,10 @@ class Processes:
             if pending([reply], seconds):
                 return False, None
             try:
-                answer = reply.result()
+                result = reply.result()
             except exceptions.RayActorError:
                 return True, None
-            return True, None if answer is None else self._wire.loads(answer)
+            return True, None if result is None else self._wire.loads(result)
 
         return wait
 
@@ -336,22 +338,22 @@ class Processes:
         """Stop a process with SIGSTOP, and wait until it has stopped."""
         process.paused = True  # set first, so that control calls stop waiting for it
         try:
-            process.machine.do(pause_process, process.pid)
+            process.machine.call(pause_process, process.pid)
         except ScenarioError:
             process.paused = False
             raise
 
     def resume(self, process: Process) -> None:
         """Resume a paused process with SIGCONT."""
-        process.machine.do(send_signal, process.pid, signal.SIGCONT)
+        process.machine.call(send_signal, process.pid, signal.SIGCONT)
         process.paused = False
 
     def kill(self, process: Process) -> None:
         """Kill a process through Ray. If the process keeps running, send it SIGKILL."""
-        patience_s = 0.0 if process.paused else KILL_PATIENCE_S
+        grace_s = 0.0 if process.paused else KILL_GRACE_S
         process.alive = process.paused = False
         self._kill_actor(process)
-        process.machine.do(see_off, [process.pid], patience_s)
+        process.machine.call(wait_or_kill, [process.pid], grace_s)
 
     def _kill_actor(self, process: Process) -> None:
         if self.connection.is_open:
@@ -362,7 +364,7 @@ class Processes:
         """Stop all processes, keeping some of them idle for the next cluster to reuse."""
         healthy = [p for p in self.all() if p.begun and p.alive and not p.paused]
         with contextlib.suppress(Exception):
-            for process in self.tell([p for p in healthy if p.machine.answers], "stop"):
+            for process in self.control([p for p in healthy if p.machine.is_responsive], "stop"):
                 spare = Spare(process.handle, process.pid, process.began_s)
                 if session.ours and session.spares.keep(spare):
                     process.alive = False
@@ -372,11 +374,11 @@ class Processes:
         for machine in {process.machine for process in alive}:
             pids = [p.pid for p in alive if p.pid and p.machine is machine]
             with contextlib.suppress(ScenarioError):  # if the machine is gone, so are its processes
-                machine.do(see_off, pids, KILL_PATIENCE_S)
+                machine.call(wait_or_kill, pids, KILL_GRACE_S)
         for process in alive:
             process.alive = process.paused = False
 
     def leave(self) -> None:
         """Remove the cluster's files from all machines."""
-        for machine in self._machines.spread:
+        for machine in self._machines.for_servers:
             machine.leave()

@@ -24,7 +24,7 @@ from clusterlab.live.machine import MIB
 
 OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and we don't use the store
 
-_QUIET = {
+_RAY_ENVIRONMENT = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "0",
     "RAY_USAGE_STATS_ENABLED": "0",
@@ -38,9 +38,9 @@ _QUIET = {
 
 def load_ray() -> Any:
     """Import Ray with its warnings suppressed. Raise EngineUnavailable if Ray isn't installed."""
-    for name, value in _QUIET.items():
+    for name, value in _RAY_ENVIRONMENT.items():
         os.environ.setdefault(name, value)
-    have_token()
+    ensure_token()
     try:
         with _without_warnings():
             return importlib.import_module("ray")
@@ -50,7 +50,7 @@ def load_ray() -> Any:
             "3.14), or use engine='sim', which runs the same nodes without Ray."
         ) from error
     except Exception as error:  # a damaged installation can raise anything
-        raise EngineUnavailable(explain(error, None)) from error
+        raise EngineUnavailable(explain_failure(error, None)) from error
 
 
 class _OnThisThread:
@@ -151,7 +151,7 @@ def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]
     use_token(ray, used=True)  # otherwise any local user could run code as this user
     shared = Path("/dev/shm")  # Ray checks only the size, not whether it can write there
     read_only = shared.exists() and not os.access(shared, os.W_OK)
-    with _loopback_only(ray), _unobserved(ray), _detached(ray, daemons):
+    with _loopback_only(ray), _without_monitoring(ray), _detached(ray, daemons):
         _init(
             ray,
             address="local",
@@ -163,7 +163,7 @@ def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]
         )
 
 
-def borrow(ray: Any, address: str) -> None:
+def connect_to_cluster(ray: Any, address: str) -> None:
     """Connect to the Ray cluster at `address`. Raise ConnectionError if nothing is listening.
 
     We check the address first, because Ray would retry for a minute and then exit Python.
@@ -173,22 +173,22 @@ def borrow(ray: Any, address: str) -> None:
         _init(ray, address=address)
         return
     host, _, port = ray._private.services.canonicalize_bootstrap_address(address).rpartition(":")
-    if _answers(host, int(port)):
-        agree_on_token(ray, f"{host}:{port}")
+    if _is_listening(host, int(port)):
+        negotiate_token(ray, f"{host}:{port}")
         _init(ray, address=f"{host}:{port}")
         return
     # Ray replaces 127.0.0.1 with the external address, but a Ray instance that we started listens
     # only on 127.0.0.1.
-    if not address.startswith(("auto", "127.", "localhost")) or not _answers(
+    if not address.startswith(("auto", "127.", "localhost")) or not _is_listening(
         "127.0.0.1", int(port)
     ):
         raise ConnectionError(f"nothing is listening at {host}:{port}")
-    agree_on_token(ray, f"127.0.0.1:{port}")
+    negotiate_token(ray, f"127.0.0.1:{port}")
     with _loopback_only(ray):
         _init(ray, address=f"127.0.0.1:{port}")
 
 
-def _answers(host: str, port: int) -> bool:
+def _is_listening(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), timeout=3.0).close()
     except OSError:
@@ -217,7 +217,7 @@ def _loopback_only(ray: Any) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _unobserved(ray: Any) -> Iterator[None]:
+def _without_monitoring(ray: Any) -> Iterator[None]:
     """Keep Ray from starting its dashboard, log monitor and autoscaler processes.
 
     They use 150 MB of memory and two seconds of CPU time, and `ray.init` has no options to skip
@@ -273,7 +273,7 @@ def shutdown() -> None:
 # --- error messages ---
 
 
-def explain(error: BaseException, address: str | None) -> str:
+def explain_failure(error: BaseException, address: str | None) -> str:
     """Return a message that explains why Ray didn't start and how to fix it."""
     text = " ".join(str(error).split())[:300]
     low = text.lower()
@@ -320,7 +320,7 @@ def explain(error: BaseException, address: str | None) -> str:
 # --- authentication (see "Ray token authentication" at docs.ray.io) ---
 
 
-def have_token() -> None:
+def ensure_token() -> None:
     """Ensure that a token exists, creating Ray's token file if necessary.
 
     If the file can't be written, put the token in the environment instead.
@@ -362,7 +362,7 @@ def shared_secret(ray: Any, key: bytes) -> bytes:
     return hmac.digest(token.encode(), key, "sha256")
 
 
-def agree_on_token(ray: Any, address: str) -> None:
+def negotiate_token(ray: Any, address: str) -> None:
     """Turn on token authentication if the Ray cluster at `address` requires it.
 
     Raises:
@@ -370,12 +370,12 @@ def agree_on_token(ray: Any, address: str) -> None:
     """
     for used in (False, True):
         use_token(ray, used=used)
-        if _is_let_in(ray, address):
+        if _is_authorized(ray, address):
             return
     raise PermissionError("it requires a different token")
 
 
-def _is_let_in(ray: Any, address: str) -> bool:
+def _is_authorized(ray: Any, address: str) -> bool:
     terminal = os.dup(2)
     with Path(os.devnull).open("w") as nowhere:  # hide Ray's output if the token is rejected
         os.dup2(nowhere.fileno(), 2)

@@ -18,9 +18,9 @@ to build trace events:
 | LIFE | at_ms, life (added by the driver when the process starts or restarts) |
 | END | at_ms, life, nodes (added by the driver when the process has crashed) |
 
-`life` is an incarnation number, which is unique to one start of one process. A message's name
-consists of the sender's incarnation and a sequence number, so a delivery record can refer to the
-message without repeating its contents.
+`incarnation` is an incarnation number, which is unique to one start of one process. A message's
+name consists of the sender's incarnation and a sequence number, so a delivery record can refer to
+the message without repeating its contents.
 """
 
 import os
@@ -33,9 +33,9 @@ from typing import Any, TypeAlias
 from clusterlab.core.errors import NodeError
 from clusterlab.live.wire import Wire
 
-STEP, DROPPED, FAULT, LIFE, END, COPIED = range(6)
+STEP, DROPPED, FAULT, INCARNATION, END, DUPLICATED = range(6)
 # The trigger of a step. SILENT is a trigger that isn't traced, and ASKED is a message from WORLD.
-STARTED, SILENT, DELIVERED, FIRED, ASKED = range(5)
+STARTED, SILENT, DELIVERED, FIRED, SUBMITTED = range(5)
 # The outputs of a step. SAVE has the bytes that go to the disk, and APPEND has the values.
 SAVE, SEND, DUPLICATE, LOST, TO_WORLD, SET_TIMER, CANCEL_TIMER = range(7)
 NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED, PRINTED, APPEND = range(7, 15)
@@ -57,9 +57,9 @@ class Journal:
         self._file = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
         self.frame = 0
 
-    def call(self) -> None:
+    def request_read(self) -> None:
         """Ask the driver to read the journal now."""
-        call(self._path)
+        request_read(self._path)
 
     # Reusing the bytes of sent messages here would save only 2% of the CPU time of a live write.
     def write(self, records: list[Record], *, marked: bool) -> int:
@@ -81,17 +81,17 @@ class Journal:
         os.close(self._file)
 
 
-def call(journal: Path) -> None:
+def request_read(journal: Path) -> None:
     """Ask the driver to read a journal now."""
     _request_file(journal).touch()
 
 
-def answer(journal: Path) -> bool:
+def take_read_request(journal: Path) -> bool:
     """Return whether the journal's writer has requested a read, and clear the request."""
-    bell = _request_file(journal)
-    if not bell.exists():
+    request_file = _request_file(journal)
+    if not request_file.exists():
         return False
-    bell.unlink()
+    request_file.unlink()
     return True
 
 
@@ -99,7 +99,7 @@ def _request_file(journal: Path) -> Path:
     return journal.with_suffix(".bell")
 
 
-def failure(process: str, error: BaseException) -> tuple[Any, ...]:
+def failure_record(process: str, error: BaseException) -> tuple[Any, ...]:
     """Return a FAILED record for an error outside a step.
 
     The record includes a message for the user.
@@ -121,7 +121,7 @@ def failure(process: str, error: BaseException) -> tuple[Any, ...]:
     return (FAILED, message, kind, traceback.format_exc())
 
 
-class Frames:
+class FrameReader:
     """Parses a journal's bytes into records, using only frames that are complete and marked."""
 
     def __init__(self, wire: Wire) -> None:

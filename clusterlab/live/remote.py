@@ -29,23 +29,23 @@ from clusterlab.live.session import PREFIX
 
 T = TypeVar("T")
 
-ANSWER_LIMIT_S = 5.0
+CALL_LIMIT_S = 5.0
 """The timeout for a call to another machine."""
-SILENT_S = 1.0
+UNRESPONSIVE_S = 1.0
 """If a machine is unresponsive for this long, readers of the trace stop waiting for the machine."""
 START_LIMIT_S = 60.0
-FORGOTTEN_S, LOOK_S = 60.0, 5.0
+ORPHANED_S, WATCHDOG_S = 60.0, 5.0
 """A caretaker exits if it hasn't been polled for FORGOTTEN_S seconds.
 
 It checks for this condition every LOOK_S seconds.
 """
-PACE_S = 0.1
+POLL_INTERVAL_S = 0.1
 """The interval at which journals are copied when the trace isn't being read."""
 ROUND_TRIPS = 5
 """The number of round trips made to compare clocks. Only the fastest round trip is used."""
 
 
-class News(NamedTuple):
+class PollResult(NamedTuple):
     """The changes on a machine since the driver last polled it."""
 
     written: dict[Path, bytes]
@@ -56,7 +56,7 @@ class News(NamedTuple):
     """The IDs of processes that have exited."""
 
 
-def news(journals: dict[Path, int], pids: list[int]) -> News:
+def poll(journals: dict[Path, int], pids: list[int]) -> PollResult:
     """Read each journal from the given position, and check which processes have exited."""
     written = {}
     for path, position in journals.items():
@@ -64,11 +64,11 @@ def news(journals: dict[Path, int], pids: list[int]) -> News:
             with path.open("rb") as file:
                 file.seek(position)
                 written[path] = file.read(r.READ_BYTES)
-    called = [path for path in journals if r.answer(path)]
-    return News(written, called, [pid for pid in pids if not is_alive(pid)])
+    called = [path for path in journals if r.take_read_request(path)]
+    return PollResult(written, called, [pid for pid in pids if not is_alive(pid)])
 
 
-class Caretaker:
+class MachineAgent:
     """A Ray actor that manages files and processes on its machine on behalf of the driver.
 
     If Ray declares a partitioned machine dead, the machine may find out late or not at all. A
@@ -78,22 +78,24 @@ class Caretaker:
 
     def __init__(self) -> None:
         self._folder = temporary.TemporaryFolder(PREFIX)
-        self._asked_s = math.inf  # infinite until the first poll, which comes after all nodes start
+        self._requested_s = (
+            math.inf
+        )  # infinite until the first poll, which comes after all nodes start
         threading.Thread(target=self._watch, name="clusterlab-watch", daemon=True).start()
 
     def _watch(self) -> None:
-        while (left_s := self._asked_s + FORGOTTEN_S - time.monotonic()) > 0:
-            time.sleep(min(left_s, LOOK_S))
+        while (left_s := self._requested_s + ORPHANED_S - time.monotonic()) > 0:
+            time.sleep(min(left_s, WATCHDOG_S))
         os._exit(1)
 
-    def settle(self) -> tuple[Path, str]:
+    def set_up(self) -> tuple[Path, str]:
         """Return the cluster's directory on this machine and a digest of the local source code."""
         return self._folder.path, source_digest()
 
-    def do(self, function: Callable[..., T], *args: Any) -> T:
+    def call(self, function: Callable[..., T], *args: Any) -> T:
         """Call the function on this machine."""
-        if function is news:
-            self._asked_s = time.monotonic()
+        if function is poll:
+            self._requested_s = time.monotonic()
         return function(*args)
 
     def remove(self) -> None:
@@ -106,7 +108,7 @@ class Machine:
 
     gone = False
     """Whether Ray has declared the machine dead."""
-    quiet_s = 0.0
+    unresponsive_s = 0.0
     """How long the oldest unanswered request has been waiting, in seconds."""
     home: Path | None = None
     """The working directory of the machine's processes. Removing the directory also kills them."""
@@ -120,18 +122,18 @@ class Machine:
         self._sockets = sockets
 
     @property
-    def answers(self) -> bool:
+    def is_responsive(self) -> bool:
         """Whether the machine is up and responsive enough to wait for."""
-        return not self.gone and self.quiet_s < SILENT_S
+        return not self.gone and self.unresponsive_s < UNRESPONSIVE_S
 
-    def address(self, life: int) -> Address:
+    def address(self, incarnation: int) -> Address:
         """Return a process's listening address.
 
         This is a TCP address if the cluster spans several machines, and a Unix socket otherwise.
         """
-        return (self.name, 0) if self._sockets is None else str(self._sockets / str(life))
+        return (self.name, 0) if self._sockets is None else str(self._sockets / str(incarnation))
 
-    def do(self, function: Callable[..., T], *args: Any) -> T:
+    def call(self, function: Callable[..., T], *args: Any) -> T:
         """Call the function on this machine."""
         return function(*args)
 
@@ -152,26 +154,26 @@ class Machine:
         """Remove the cluster's files from the machine."""
 
 
-class OtherMachine(Machine):
-    """A remote machine in the Ray cluster, accessed through its `Caretaker`."""
+class RemoteMachine(Machine):
+    """A remote machine in the Ray cluster, accessed through its `MachineAgent`."""
 
-    def __init__(self, name: str, node_id: str, caretaker: Any) -> None:
+    def __init__(self, name: str, node_id: str, agent: Any) -> None:
         self._ray = load_ray()
         self._connection = Connection(self._ray)
-        self._caretaker = caretaker
+        self._agent = agent
         self._journals: dict[Path, Path] = {}
-        self._asked: Reply | None = None
-        self._asked_s = 0.0
+        self._request: Reply | None = None
+        self._requested_s = 0.0
         self._unanswered_since_s: float | None = None  # when the oldest unanswered request was sent
         self._pids: set[int] = set()
         self._dead: set[int] = set()
-        super().__init__(name, node_id, self._settled(name), None)
+        super().__init__(name, node_id, self._set_up_agent(name), None)
         self.home = self.folder
-        self.ahead_s = min(self._compare() for _ in range(ROUND_TRIPS))[1]
+        self.ahead_s = min(self._measure_offset() for _ in range(ROUND_TRIPS))[1]
 
-    def _settled(self, name: str) -> Path:
+    def _set_up_agent(self, name: str) -> Path:
         try:
-            folder, theirs = result_of(self._caretaker.settle.remote(), START_LIMIT_S)
+            folder, remote_digest = result_of(self._agent.set_up.remote(), START_LIMIT_S)
         except NoReplyError as error:
             raise EngineUnavailable(
                 f"Couldn't start a process on {name} within {START_LIMIT_S:.0f} s. Check that "
@@ -181,21 +183,21 @@ class OtherMachine(Machine):
             missing = "No module named 'clusterlab" in str(error)
             why = "isn't installed" if missing else f"can't run ({_last_line(error)})"
             raise EngineUnavailable(f"clusterlab {why} on {name}. {_INSTALL}") from error
-        if theirs != (ours := source_digest()):
+        if remote_digest != (ours := source_digest()):
             raise EngineUnavailable(
-                f"{name} has a different version of clusterlab (source digest {theirs[:12]}, but "
-                f"{ours[:12]} on this machine). {_INSTALL}"
+                f"{name} has a different version of clusterlab (source digest "
+                f"{remote_digest[:12]}, but {ours[:12]} on this machine). {_INSTALL}"
             )
         return Path(folder)
 
-    def _compare(self) -> tuple[float, float]:
+    def _measure_offset(self) -> tuple[float, float]:
         """Return the round-trip time and how far the remote clock is ahead, both in seconds."""
         begun = time.monotonic()
-        there = self.do(time.monotonic)
+        there = self.call(time.monotonic)
         ended = time.monotonic()
         return ended - begun, there - (begun + ended) / 2
 
-    def do(self, function: Callable[..., T], *args: Any) -> T:
+    def call(self, function: Callable[..., T], *args: Any) -> T:
         """Call the function on the remote machine.
 
         Raises:
@@ -204,7 +206,7 @@ class OtherMachine(Machine):
         why = "is gone"
         if not self.gone and self._connection.is_open:
             try:
-                answer: T = result_of(self._caretaker.do.remote(function, *args), ANSWER_LIMIT_S)
+                answer: T = result_of(self._agent.call.remote(function, *args), CALL_LIMIT_S)
             except (self._ray.exceptions.RayActorError, NoReplyError):
                 why = "is not responding"
             else:
@@ -232,48 +234,51 @@ class OtherMachine(Machine):
         if not self._connection.is_open:
             return
         if not everything:
-            if self._take(0.0) is not None and time.monotonic() - self._asked_s > PACE_S:
-                self._ask()
+            if (
+                self._receive_poll(0.0) is not None
+                and time.monotonic() - self._requested_s > POLL_INTERVAL_S
+            ):
+                self._send_poll()
             return
         more = (
-            self._take(self._timeout_s) is not None
+            self._receive_poll(self._timeout_s) is not None
         )  # this may be the reply to an earlier request
         while more:
-            self._ask()
-            more = bool(self._take(self._timeout_s))
+            self._send_poll()
+            more = bool(self._receive_poll(self._timeout_s))
 
     @property
     def _timeout_s(self) -> float:
-        return SILENT_S if self.answers else 0.0
+        return UNRESPONSIVE_S if self.is_responsive else 0.0
 
     @property
-    def quiet_s(self) -> float:  # type: ignore[override]
+    def unresponsive_s(self) -> float:  # type: ignore[override]
         """How long the oldest unanswered request has been waiting, in seconds."""
         return (
             0.0 if self._unanswered_since_s is None else time.monotonic() - self._unanswered_since_s
         )
 
-    def _ask(self) -> None:
+    def _send_poll(self) -> None:
         if not self.gone:
             journals = self._journals.copy()  # a concurrent restart may add a journal
             positions = {path: copy.stat().st_size for path, copy in journals.items()}
-            call = self._caretaker.do.remote(news, positions, [*self._pids - self._dead])
-            self._asked = reply_to(call)
-            self._asked_s = time.monotonic()
-            self._unanswered_since_s = self._unanswered_since_s or self._asked_s
+            call = self._agent.call.remote(poll, positions, [*self._pids - self._dead])
+            self._request = reply_to(call)
+            self._requested_s = time.monotonic()
+            self._unanswered_since_s = self._unanswered_since_s or self._requested_s
 
-    def _take(self, timeout_s: float) -> bool | None:
+    def _receive_poll(self, timeout_s: float) -> bool | None:
         """Store the reply to the last poll, and return whether there is more data to fetch.
 
         Return None if no reply has arrived.
         """
-        if self._asked is None:
+        if self._request is None:
             return False
-        if pending([self._asked], timeout_s):
+        if pending([self._request], timeout_s):
             return None
-        asked, self._asked = self._asked, None
+        asked, self._request = self._request, None
         try:
-            reply: News = asked.result()
+            reply: PollResult = asked.result()
         except self._ray.exceptions.RayActorError as error:
             self.gone = not isinstance(error, self._ray.exceptions.ActorUnavailableError)
             return None if self.gone else False
@@ -282,7 +287,7 @@ class OtherMachine(Machine):
             with self._journals[path].open("ab") as copy:
                 copy.write(data)
         for path in reply.called:
-            r.call(self._journals[path])
+            r.request_read(self._journals[path])
         self._dead.update(reply.dead)
         return any(len(data) == r.READ_BYTES for data in reply.written.values())
 
@@ -291,9 +296,9 @@ class OtherMachine(Machine):
         if not self._connection.is_open:
             return  # the caretaker exited when the connection closed, which removed its directory
         with contextlib.suppress(Exception):
-            if self.answers:
-                pending([reply_to(self._caretaker.remove.remote())], ANSWER_LIMIT_S)
-            self._ray.kill(self._caretaker, no_restart=True)
+            if self.is_responsive:
+                pending([reply_to(self._agent.remove.remote())], CALL_LIMIT_S)
+            self._ray.kill(self._agent, no_restart=True)
 
 
 _INSTALL = (
@@ -309,14 +314,14 @@ def _last_line(error: Exception) -> str:
 class Machines(NamedTuple):
     """The machines that run a cluster's processes."""
 
-    here: Machine
+    local: Machine
     """The driver's machine, which runs the clients."""
-    spread: list[Machine]
+    for_servers: list[Machine]
     """The machines that the servers are spread over."""
 
     def fetch(self, everything: bool) -> None:
         """Bring the copies of all journals up to date."""
-        for machine in self.spread:
+        for machine in self.for_servers:
             machine.fetch(everything)
 
     @classmethod
@@ -339,21 +344,21 @@ class Machines(NamedTuple):
         found = [(node["NodeManagerAddress"], node["NodeID"]) for node in nodes]
         found = sorted(found, key=lambda entry: (entry[1] != own, entry))[:wanted]
         alone = [node_id for _, node_id in found] == [own]
-        here = Machine(ray.util.get_node_ip_address(), own, folder, sockets if alone else None)
-        others = {node_id: _caretaker(ray, node_id) for _, node_id in found if node_id != own}
+        local = Machine(ray.util.get_node_ip_address(), own, folder, sockets if alone else None)
+        others = {node_id: _start_agent(ray, node_id) for _, node_id in found if node_id != own}
         try:
-            spread = [
-                here if node_id == own else OtherMachine(name, node_id, others[node_id])
+            for_servers = [
+                local if node_id == own else RemoteMachine(name, node_id, others[node_id])
                 for name, node_id in found
             ]
         except BaseException:
-            for caretaker in others.values():
-                ray.kill(caretaker)
+            for agent in others.values():
+                ray.kill(agent)
             raise
-        return cls(here, spread)
+        return cls(local, for_servers)
 
 
-def _caretaker(ray: Any, node_id: str) -> Any:
+def _start_agent(ray: Any, node_id: str) -> Any:
     on = ray.util.scheduling_strategies.NodeAffinitySchedulingStrategy(node_id, soft=False)
-    actor = ray.remote(num_cpus=0, max_restarts=0, max_task_retries=0)(Caretaker)
+    actor = ray.remote(num_cpus=0, max_restarts=0, max_task_retries=0)(MachineAgent)
     return actor.options(scheduling_strategy=on).remote()

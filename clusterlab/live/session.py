@@ -37,8 +37,8 @@ from clusterlab.live.idle import Spares
 from clusterlab.live.machine import check_memory
 from clusterlab.live.ray_start import (
     Connection,
-    borrow,
-    explain,
+    connect_to_cluster,
+    explain_failure,
     gcs_address,
     init_local,
     is_token_used,
@@ -50,7 +50,7 @@ from clusterlab.live.replies import pending
 START_LIMIT_S = 90.0
 OPTIONAL_LIMIT_S = 20.0
 """The shorter startup timeout that applies if the simulator can take Ray's place."""
-LOOK_S = 0.1
+POLL_INTERVAL_S = 0.1
 SUPERVISE_S = 2.0
 LINGER_S = 60.0
 PREPARED_S = 600.0
@@ -72,7 +72,7 @@ class _Stoppable(Protocol):
 class _Startup:
     """An attempt to start Ray or to connect to it."""
 
-    over: Future[None]
+    done: Future[None]
     began_s: float = field(default_factory=time.monotonic)
 
 
@@ -125,7 +125,7 @@ class Session:
                 if address in (None, "local"):
                     self.failure = EngineUnavailable(str(error))  # a traceback would keep `user`
                 raise
-            self._end_later(None)
+            self._schedule_shutdown(None)
             self.failure = None
             self.connection = Connection(load_ray())
             self._users.add(user)
@@ -138,7 +138,7 @@ class Session:
         with self._lock:
             self._users.discard(user)
             if not self._users and self.ours and self._startup is None:
-                self._end_later(LINGER_S)
+                self._schedule_shutdown(LINGER_S)
 
     def prepare(self, meanwhile: Callable[[], None] = lambda: None) -> None:
         """Start Ray on this machine before a cluster needs it, and wait until it is up.
@@ -161,7 +161,7 @@ class Session:
                 self._finish(startup, None)
                 self.connection = Connection(ray)
             if self.ours and not self._users:
-                self._end_later(PREPARED_S)
+                self._schedule_shutdown(PREPARED_S)
 
     @contextlib.contextmanager
     def _noting_failure(self) -> Iterator[None]:
@@ -184,7 +184,7 @@ class Session:
         Raises:
             EngineUnavailable: If Ray can't be started or reached.
         """
-        user = _Visitor()
+        user = _TemporaryUser()
         self.join(user, address, progress)
         try:
             yield load_ray()
@@ -195,7 +195,7 @@ class Session:
         """Stop all clusters, and shut Ray down if this process started it."""
         self._stop_users()
         with self._lock:
-            self._end_later(None)
+            self._schedule_shutdown(None)
             self.spares.forget()
             if self.ours and self._pid == os.getpid():
                 if self._startup is not None:
@@ -204,7 +204,7 @@ class Session:
                     return
                 self.ours = False
                 same = self._gcs == gcs_address(sys.modules["ray"])  # False if it was replaced
-                self._on_keeper(self._ending(shut_down=same), 30.0)
+                self._run_on_keeper(self._shutdown_job(shut_down=same), 30.0)
             self.connection = None
 
     def end_if_unused(self) -> None:
@@ -230,7 +230,7 @@ class Session:
         for user in list(self._users):
             user.stop()
 
-    def _end_later(self, after_s: float | None) -> None:
+    def _schedule_shutdown(self, after_s: float | None) -> None:
         """Replace the timer that shuts an unused Ray instance down. None only cancels the timer."""
         if self._linger is not None:
             self._linger.cancel()
@@ -244,7 +244,7 @@ class Session:
         """Shut everything down when Python exits, ignoring Ctrl-C."""
         with contextlib.suppress(ValueError):  # only the main thread can set signal handlers
             signal.signal(signal.SIGINT, signal.SIG_IGN)
-        is_starting = self._startup is not None and not self._startup.over.done()
+        is_starting = self._startup is not None and not self._startup.done.done()
         if is_starting or self._abandoned or self._has_crashed():
             return  # Ray could keep us waiting, so leave it to the cleanup process
         self.end()
@@ -264,7 +264,7 @@ class Session:
             progress("waiting for the interrupted startup to finish ...")
             self._await_abandoned()
             if self._abandoned:
-                raise _too_slow()
+                raise _timeout_error()
         if ray.is_initialized():
             self.ours = self.ours and self._gcs == gcs_address(ray)
             if not self.ours or address in (None, "local", "auto", self._gcs):
@@ -285,7 +285,9 @@ class Session:
             return
         progress(f"connecting to Ray at {address} ...")
         with self._abandoned_if_interrupted(progress):
-            self._finish(_Startup(self._later(lambda: borrow(ray, str(address)))), address)
+            self._finish(
+                _Startup(self._submit(lambda: connect_to_cluster(ray, str(address)))), address
+            )
         if not is_token_used():
             progress(
                 f"Warning: the Ray cluster at {address} doesn't require a token, so anyone "
@@ -295,11 +297,11 @@ class Session:
 
     def _launch(self, ray: Any) -> _Startup:
         """Begin to start Ray on this machine, without waiting."""
-        _sweep()
+        _remove_stale_directories()
         try:
             self._folder = temporary.TemporaryFolder(f"{PREFIX}{os.getpid()}-")
         except OSError as error:
-            raise EngineUnavailable(explain(error, None)) from error
+            raise EngineUnavailable(explain_failure(error, None)) from error
         # On macOS, the resolved path begins with /private, which leaves too little for sockets.
         self.directory = directory = temporary.root() / self._folder.path.name
         self._daemons = daemons = list[subprocess.Popen[bytes]]()
@@ -311,7 +313,7 @@ class Session:
 
         atexit.register(self._at_exit)
         self.ours = True  # set this first, because startup may be interrupted at any moment
-        self._startup = _Startup(self._later(start))
+        self._startup = _Startup(self._submit(start))
         self._pid = os.getpid()
         threading.Thread(target=self._supervise, args=(daemons,), name="ray", daemon=True).start()
         return self._startup
@@ -326,24 +328,26 @@ class Session:
 
         Ray itself would take half a minute to notice that a daemon has exited.
         """
-        while pending([startup.over], LOOK_S):
+        while pending([startup.done], POLL_INTERVAL_S):
             if self._has_crashed() or time.monotonic() > startup.began_s + limit_s:
                 return
 
     def _finish(self, startup: _Startup, address: str | None) -> None:
         """Wait for a startup. If it fails, abandon it and raise EngineUnavailable."""
         self._watch(startup, _limit_s())
-        error = startup.over.exception() if startup.over.done() else None
+        error = startup.done.exception() if startup.done.done() else None
         if self._has_crashed():
             dead = next(daemon for daemon in self._daemons if daemon.returncode is not None)
             name = Path(cast("list[str]", dead.args)[0]).name
             error = RuntimeError(f"its {name} process exited with code {dead.returncode}")
-        if error is None and startup.over.done():
+        if error is None and startup.done.done():
             self._startup = None
             return
         self._abandon()
         raise (
-            _too_slow() if error is None else EngineUnavailable(explain(error, address))
+            _timeout_error()
+            if error is None
+            else EngineUnavailable(explain_failure(error, address))
         ) from error
 
     @contextlib.contextmanager
@@ -361,15 +365,15 @@ class Session:
         self._abandoned, self.ours = True, False
         self._startup = self.connection = None
         self.spares.forget()
-        self._later(self._ending())
+        self._submit(self._shutdown_job())
 
     def _await_abandoned(self) -> None:
         """Wait for an abandoned startup to finish, because it can't be canceled."""
         with contextlib.suppress(TimeoutError):
-            self._on_keeper(lambda: None, _limit_s())
+            self._run_on_keeper(lambda: None, _limit_s())
             self._abandoned = False
 
-    def _ending(self, *, shut_down: bool = True) -> Callable[[], None]:
+    def _shutdown_job(self, *, shut_down: bool = True) -> Callable[[], None]:
         """Return a job that shuts Ray down and then removes its files."""
         folder, daemons = self._folder, self._daemons
         self._folder, self.directory, self._daemons = None, None, []
@@ -386,40 +390,40 @@ class Session:
 
         return end
 
-    def _on_keeper(self, job: Callable[[], None], limit_s: float) -> None:
+    def _run_on_keeper(self, job: Callable[[], None], limit_s: float) -> None:
         """Run `job` on the long-lived keeper thread, and wait for it to finish."""
-        self._later(job).result(limit_s)
+        self._submit(job).result(limit_s)
 
-    def _later(self, job: Callable[[], None]) -> Future[None]:
+    def _submit(self, job: Callable[[], None]) -> Future[None]:
         if self._jobs is None or self._pid not in (0, os.getpid()):
             self._jobs = queue.SimpleQueue()
-            threading.Thread(target=_keep, args=(self._jobs,), name="ray", daemon=True).start()
-        over: Future[None] = Future()
-        self._jobs.put((job, over))
-        return over
+            threading.Thread(target=_run_jobs, args=(self._jobs,), name="ray", daemon=True).start()
+        done: Future[None] = Future()
+        self._jobs.put((job, done))
+        return done
 
 
 def _limit_s() -> float:
     return min(START_LIMIT_S, OPTIONAL_LIMIT_S) if is_optional.get() else START_LIMIT_S
 
 
-def _too_slow() -> EngineUnavailable:
+def _timeout_error() -> EngineUnavailable:
     return EngineUnavailable(
         f"Ray did not start within {_limit_s():.0f} s. Close other programs and try again, run "
         "`clusterlab doctor`, or use engine='sim'."
     )
 
 
-def _keep(jobs: Jobs) -> None:
+def _run_jobs(jobs: Jobs) -> None:
     while True:
-        job, over = jobs.get()
+        job, done = jobs.get()
         try:
-            over.set_result(job())
+            done.set_result(job())
         except BaseException as error:  # noqa: BLE001 - raised again in the caller
-            over.set_exception(error)
+            done.set_exception(error)
 
 
-def _sweep() -> None:
+def _remove_stale_directories() -> None:
     """Remove directories left behind by killed processes."""
     for old in temporary.root().glob(f"{PREFIX}[0-9]*-*"):
         pid = old.name.removeprefix(PREFIX).split("-")[0]
@@ -444,7 +448,7 @@ def connect(address: str | None = None, progress: Progress | None = None) -> Non
     Raises:
         EngineUnavailable: If Ray can't be started or reached. The message suggests a fix.
     """
-    session.join(_Visitor(), address, progress or (lambda _: None))
+    session.join(_TemporaryUser(), address, progress or (lambda _: None))
 
 
 def disconnect() -> None:
@@ -452,7 +456,7 @@ def disconnect() -> None:
     session.end()
 
 
-class _Visitor:
+class _TemporaryUser:
     """A user of Ray without processes of its own."""
 
     def stop(self) -> None:

@@ -13,9 +13,9 @@ payload.
   data is queued in the sender until the buffer has room.
 - Data that the kernel has accepted is delivered even if the sender crashes immediately. The sender
   has no unread data on that connection, so closing the connection can't discard data in flight.
-- An unreachable local process is considered dead, and batches for it are dropped until `meet`
-  announces its next incarnation. A remote process is retried with the next batch, because its
-  machine may have been only temporarily unreachable.
+- An unreachable local process is considered dead, and batches for it are dropped until
+  `update_peers` announces its next incarnation. A remote process is retried with the next batch,
+  because its machine may have been only temporarily unreachable.
 
 Batches are pickles, so the transport must accept them only from this run's processes. The directory
 that holds the Unix sockets must be private (mode 0700) and have a short path (about 100 bytes at
@@ -40,34 +40,36 @@ from clusterlab.live.hosted import Address, HostName
 BACKLOG = 1024
 BUFFER_BYTES = 200_000
 READ_BYTES = 1 << 18
-PROOF_BYTES = 32
+CHALLENGE_BYTES = 32
 """The length of the listener's random challenge, and of the response."""
 _LENGTH = struct.Struct("!I")
 
 
 def _socket(address: Address) -> socket.socket:
     if isinstance(address, str):
-        made = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        if made.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < BUFFER_BYTES:  # 8 kB on macOS
-            made.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, BUFFER_BYTES)
-        return made
-    made = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)
-    made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    return made
+        new_socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        if (
+            new_socket.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < BUFFER_BYTES
+        ):  # 8 kB on macOS
+            new_socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, BUFFER_BYTES)
+        return new_socket
+    new_socket = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)
+    new_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return new_socket
 
 
-def _proof(secret: bytes, challenge: bytes, listener: Address) -> bytes:
+def _challenge_response(secret: bytes, challenge: bytes, listener: Address) -> bytes:
     return hmac.digest(secret, challenge + repr(listener).encode(), "sha256")
 
 
-class _Line:
+class _Connection:
     """A connection to one process, with a buffer of unsent bytes."""
 
     def __init__(self, address: Address) -> None:
         self.address = address
         self.socket = _socket(address)
         self.waiting = bytearray()
-        self.question = b""
+        self.challenge = b""
         self.open = isinstance(address, str)
         """Whether batches can be sent. A TCP connection must receive the challenge first."""
         try:
@@ -87,15 +89,15 @@ class _Line:
         return bool(self.waiting) or not self.open
 
 
-class Mail:
+class Transport:
     """The sockets of one process. Only `wake` may be called from outside the receiving thread."""
 
     def __init__(self, address: Address, secret: bytes = b"") -> None:
         self._secret = secret
         self._selector = selectors.DefaultSelector()
-        self._lines: dict[HostName, _Line] = {}
+        self._connections: dict[HostName, _Connection] = {}
         self._peers: dict[HostName, tuple[Address | None, int]] = {}
-        self._arrived: dict[socket.socket, bytearray] = {}
+        self._receive_buffers: dict[socket.socket, bytearray] = {}
         self._challenges: dict[socket.socket, bytes] = {}  # challenges awaiting a response
         self._listener = _socket(address)
         self._listener.bind(address)
@@ -117,18 +119,18 @@ class Mail:
         with contextlib.suppress(OSError):  # the socket is closed, or full of pending wake-ups
             self._waker.send(b"!")
 
-    def receive(self, patience: float | None) -> list[bytes]:
-        """Wait up to `patience` seconds for batches, and return them.
+    def receive(self, timeout_s: float | None) -> list[bytes]:
+        """Wait up to `timeout_s` seconds for batches, and return them.
 
-        If `patience` is None, wait indefinitely.
+        If `timeout_s` is None, wait indefinitely.
         """
         batches: list[bytes] = []
-        for key, events in self._selector.select(patience):
-            if isinstance(key.data, _Line):
+        for key, events in self._selector.select(timeout_s):
+            if isinstance(key.data, _Connection):
                 if events & selectors.EVENT_WRITE:
-                    self._push(key.data)
+                    self._send_queued(key.data)
                 else:
-                    self._answer(key.data)
+                    self._answer_challenge(key.data)
             elif key.fileobj is self._listener:
                 self._accept()
             elif key.fileobj is self._woken:
@@ -142,10 +144,10 @@ class Mail:
             while True:
                 sender, _ = self._listener.accept()
                 sender.setblocking(False)
-                self._arrived[sender] = bytearray()
+                self._receive_buffers[sender] = bytearray()
                 self._selector.register(sender, selectors.EVENT_READ)
                 if not isinstance(self.address, str):
-                    self._challenges[sender] = secrets.token_bytes(PROOF_BYTES)
+                    self._challenges[sender] = secrets.token_bytes(CHALLENGE_BYTES)
                     sender.send(self._challenges[sender])
 
     def _read(self, sender: socket.socket, batches: list[bytes]) -> None:
@@ -158,7 +160,7 @@ class Mail:
         if not data:  # the sender has crashed, so drop any incomplete batch
             self._disconnect_sender(sender)
             return
-        buffer = self._arrived[sender]
+        buffer = self._receive_buffers[sender]
         buffer += data
         if sender in self._challenges and not self._authenticate(sender, buffer):
             return
@@ -177,24 +179,24 @@ class Mail:
 
         If the response is wrong, close the connection.
         """
-        if len(buffer) < PROOF_BYTES:
+        if len(buffer) < CHALLENGE_BYTES:
             return False
-        proof = _proof(self._secret, self._challenges[sender], self.address)
-        if not hmac.compare_digest(proof, bytes(buffer[:PROOF_BYTES])):
+        proof = _challenge_response(self._secret, self._challenges[sender], self.address)
+        if not hmac.compare_digest(proof, bytes(buffer[:CHALLENGE_BYTES])):
             self._disconnect_sender(sender)
             return False
-        del buffer[:PROOF_BYTES], self._challenges[sender]
+        del buffer[:CHALLENGE_BYTES], self._challenges[sender]
         return True
 
     def _disconnect_sender(self, sender: socket.socket) -> None:
         self._selector.unregister(sender)
-        del self._arrived[sender]
+        del self._receive_buffers[sender]
         self._challenges.pop(sender, None)
         sender.close()
 
     # --- sending ---
 
-    def meet(self, peers: Mapping[HostName, tuple[Address | None, int]]) -> None:
+    def update_peers(self, peers: Mapping[HostName, tuple[Address | None, int]]) -> None:
         """Update the addresses and incarnations of other processes.
 
         The address of a crashed process is None.
@@ -204,92 +206,94 @@ class Mail:
                 self._disconnect(name)
                 self._peers[name] = peer
 
-    def life(self, host: HostName) -> int:
+    def incarnation(self, host: HostName) -> int:
         """Return the incarnation of `host` that batches are currently sent to."""
         return self._peers[host][1]
 
     def send(self, host: HostName, batch: bytes) -> None:
         """Send a batch to `host` without blocking. The batch is lost if `host` has crashed."""
-        line = self._lines.get(host) or self._call(host)
-        if line is None:
+        connection = self._connections.get(host) or self._connect(host)
+        if connection is None:
             return
         data = _LENGTH.pack(len(batch)) + batch
-        if line.watched:
-            line.waiting += data
+        if connection.watched:
+            connection.waiting += data
             return
-        sent = self._write(line, data)
+        sent = self._write(connection, data)
         if sent is None:
-            self._lose(host)
+            self._mark_unreachable(host)
         elif sent < len(data):
-            line.waiting += data[sent:]
-            self._selector.register(line.socket, selectors.EVENT_WRITE, line)
+            connection.waiting += data[sent:]
+            self._selector.register(connection.socket, selectors.EVENT_WRITE, connection)
 
-    def _call(self, host: HostName) -> _Line | None:
+    def _connect(self, host: HostName) -> _Connection | None:
         address, _ = self._peers[host]
         if address is None:
             return None
         try:
-            line = self._lines[host] = _Line(address)
+            connection = self._connections[host] = _Connection(address)
         except OSError:
-            self._lose(host)
+            self._mark_unreachable(host)
             return None
-        if not line.open:
-            self._selector.register(line.socket, selectors.EVENT_READ, line)
-        return line
+        if not connection.open:
+            self._selector.register(connection.socket, selectors.EVENT_READ, connection)
+        return connection
 
-    def _answer(self, line: _Line) -> None:
+    def _answer_challenge(self, connection: _Connection) -> None:
         """Read the listener's challenge and queue the response. Disconnect on an error."""
         try:
-            received = line.socket.recv(PROOF_BYTES - len(line.question))
+            received = connection.socket.recv(CHALLENGE_BYTES - len(connection.challenge))
         except OSError:
             received = b""
         if not received:
-            self._lose(self._name(line))
+            self._mark_unreachable(self._name(connection))
             return
-        line.question += received
-        if len(line.question) == PROOF_BYTES:
-            line.waiting[:0] = _proof(self._secret, line.question, line.address)
-            line.open = True
-            self._selector.modify(line.socket, selectors.EVENT_WRITE, line)
+        connection.challenge += received
+        if len(connection.challenge) == CHALLENGE_BYTES:
+            connection.waiting[:0] = _challenge_response(
+                self._secret, connection.challenge, connection.address
+            )
+            connection.open = True
+            self._selector.modify(connection.socket, selectors.EVENT_WRITE, connection)
 
-    def _name(self, line: _Line) -> HostName:
-        return next(name for name, other in self._lines.items() if other is line)
+    def _name(self, connection: _Connection) -> HostName:
+        return next(name for name, other in self._connections.items() if other is connection)
 
-    def _write(self, line: _Line, data: bytes | bytearray) -> int | None:
+    def _write(self, connection: _Connection, data: bytes | bytearray) -> int | None:
         """Send as many bytes as possible, and return their number.
 
         Return None if the receiver has crashed.
         """
         try:
-            return line.socket.send(data)
+            return connection.socket.send(data)
         except BlockingIOError:
             return 0
         except OSError:
             return None
 
-    def _push(self, line: _Line) -> None:
+    def _send_queued(self, connection: _Connection) -> None:
         """Send more of the queued bytes now that the socket has room."""
-        sent = self._write(line, line.waiting)
+        sent = self._write(connection, connection.waiting)
         if sent is None:
-            self._lose(self._name(line))
+            self._mark_unreachable(self._name(connection))
             return
-        del line.waiting[:sent]
-        if not line.waiting:
-            self._selector.unregister(line.socket)
+        del connection.waiting[:sent]
+        if not connection.waiting:
+            self._selector.unregister(connection.socket)
 
-    def _lose(self, host: HostName) -> None:
-        """Close a connection. A local process counts as dead until `meet` announces it again."""
+    def _mark_unreachable(self, host: HostName) -> None:
+        """Close a connection. A local process counts as dead until it is announced again."""
         self._disconnect(host)
-        address, life = self._peers[host]
+        address, incarnation = self._peers[host]
         if isinstance(address, str):
-            self._peers[host] = (None, life)
+            self._peers[host] = (None, incarnation)
 
     def _disconnect(self, host: HostName) -> None:
-        line = self._lines.pop(host, None)
-        if line is not None:
-            if line.watched:
-                self._selector.unregister(line.socket)
-            line.socket.close()
+        connection = self._connections.pop(host, None)
+        if connection is not None:
+            if connection.watched:
+                self._selector.unregister(connection.socket)
+            connection.socket.close()
 
     # --- shutdown ---
 
@@ -297,14 +301,14 @@ class Mail:
         """Wait until the kernel has accepted all batches, so that a crash can't lose them."""
         end = time.monotonic() + limit_s
         while (left := end - time.monotonic()) > 0 and any(
-            line.watched for line in self._lines.values()
+            connection.watched for connection in self._connections.values()
         ):
             self.receive(left)
 
     def close(self) -> None:
         """Close all sockets."""
-        for host in list(self._lines):
+        for host in list(self._connections):
             self._disconnect(host)
-        for end in (self._listener, self._woken, self._waker, *self._arrived):
+        for end in (self._listener, self._woken, self._waker, *self._receive_buffers):
             end.close()
         self._selector.close()

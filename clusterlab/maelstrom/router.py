@@ -225,7 +225,7 @@ class Router:
         src, dest = packet.src, packet.dest
         why, link = self._switch.link(src, dest)
         if why or link is not self._switch.default or (src in self.nodes and dest in self.nodes):
-            return self._switch.fate(src, dest, self._random.random)
+            return self._switch.transmit(src, dest, self._random.random)
         if has_client:
             return _IMMEDIATE
         return [MessageCopy(draw_ms(link.delay_ms, self._random.random), reordered=False)]
@@ -263,7 +263,7 @@ class Router:
         self._arrive(packet)
 
     def _arrive(self, packet: Packet) -> None:
-        if why := self._switch.cut(packet.src, packet.dest):
+        if why := self._switch.block_reason(packet.src, packet.dest):
             self.drop(packet, why)
         elif packet.dest in self.nodes:
             self._to_node(packet)

@@ -27,7 +27,7 @@ _VERDICTS = {True: "passed", False: "failed"}
 def create_folder(store: Path, workload: str) -> Path:
     """Create a new directory for a test, and point the `latest` links to it."""
     name = datetime.now().astimezone().strftime("%Y%m%dT%H%M%S.%f")[:-3]
-    with explain_write_errors("the results", store, better="a --store folder"):
+    with explain_write_errors("the results", store, alternative="a --store folder"):
         (store / workload).mkdir(parents=True, exist_ok=True)
         for number in count():
             folder = store / workload / (f"{name}-{number}" if number else name)

@@ -43,7 +43,7 @@ def starter_files() -> dict[str, str]:
 def start_project(folder: Path) -> list[str]:
     """Create the files of a project that don't exist yet, and return their names."""
     files = starter_files()
-    with explain_write_errors("the project", folder, better="a folder"):
+    with explain_write_errors("the project", folder, alternative="a folder"):
         (folder / "handouts").mkdir(parents=True, exist_ok=True)
     missing = [name for name in files if not (folder / name).exists()]
     for name in missing:

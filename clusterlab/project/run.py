@@ -187,7 +187,7 @@ class Run:
 
     def is_idle(self, client: NodeId) -> bool:
         """Whether a client has finished its latest operation."""
-        return client not in self._calls or self._calls[client].answer is not None
+        return client not in self._calls or self._calls[client].result is not None
 
     def wait_for(self, client: NodeId, limit_ms: float = OPERATION_MS) -> None:
         """Wait until a client has finished its latest operation."""
@@ -203,8 +203,8 @@ class Run:
         self.wait_for(client)
         call = self.submit(client, operation)
         self.wait_for(client)
-        assert call.answer is not None
-        return call.answer.value
+        assert call.result is not None
+        return call.result.value
 
     def work(self, operations: int, client: NodeId = "c1") -> None:
         """Run some operations of the workload, one after another."""
@@ -312,7 +312,7 @@ class Run:
 
     def disk_bytes(self, server: NodeId) -> int:
         """Return the size of a server's durable fields."""
-        return size_of(list(self.sim._hosts[server].read().values()))
+        return size_of(list(self.sim._hosts[server].read_disk().values()))
 
 
 def _brief(operation: Message) -> str:

@@ -20,7 +20,11 @@ from typing import Any, ClassVar, Concatenate, NamedTuple, ParamSpec, TypeAlias,
 
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, volatile
-from clusterlab.core.node_support.components import handlers_in, has_handler, listeners_in
+from clusterlab.core.node_support.components import (
+    components_accepting,
+    components_handling,
+    has_handler,
+)
 from clusterlab.core.values import copy_value, equal
 from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.core.values.shapes import attributes
@@ -264,8 +268,8 @@ class Caller(Node):
         for key, index, call in sorted(answered, key=lambda item: repr(item[:2])):
             if self._pending(key, index) is call:  # an earlier procedure may have canceled it
                 self._close(key, index, call._replace(reply=m))
-        is_shared = bool(listeners_in(type(self), type(m)))
-        is_handled = has_handler(type(self), type(m)) or handlers_in(type(self), type(m))
+        is_shared = bool(components_accepting(type(self), type(m)))
+        is_handled = has_handler(type(self), type(m)) or components_handling(type(self), type(m))
         if (is_shared and not is_handled) or (is_handled and not answered):
             super().on_message(src, m)
 

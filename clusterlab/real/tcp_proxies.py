@@ -134,7 +134,7 @@ class TcpProxies:
                     end.transport.abort()
 
     async def _until_open(self, src: NodeId | None, dst: NodeId | None) -> None:
-        while src is not None and dst is not None and self._switch.cut(src, dst):
+        while src is not None and dst is not None and self._switch.block_reason(src, dst):
             await self._changed.wait()
 
     async def _forward(

@@ -76,7 +76,7 @@ def equal_as_recorded(a: Any, b: Any) -> bool:
     A class that a notebook cell has redefined, or a placeholder for an unknown class, matches any
     class with the same name.
     """
-    return equal(a, b) or json.dumps(_plain(encode(a))) == json.dumps(_plain(encode(b)))
+    return equal(a, b) or json.dumps(_normalize(encode(a))) == json.dumps(_normalize(encode(b)))
 
 
 def status_matches(status: Mapping[str, Any], recorded: Mapping[str, Any] | None) -> bool:
@@ -88,12 +88,12 @@ def status_matches(status: Mapping[str, Any], recorded: Mapping[str, Any] | None
     )
 
 
-def _plain(data: Any) -> Any:
+def _normalize(data: Any) -> Any:
     """Normalize encoded data by sorting dict items, so that it can be compared as a string."""
     if isinstance(data, list):
-        return [_plain(item) for item in data]
+        return [_normalize(item) for item in data]
     if isinstance(data, dict):
-        plain = {key: _plain(value) for key, value in data.items()}
+        plain = {key: _normalize(value) for key, value in data.items()}
         if plain.get("$") in ("dict", "list", "set"):
             plain.pop("frozen", None)
         if plain.get("$") in NEW_CLASS_NAMES:  # the trace may be older than a rename
@@ -120,7 +120,7 @@ def track_timers(effect: Effect, pending: set[Timer]) -> bool:
     return True
 
 
-def _result(data: ReturnData) -> dict[str, Any]:
+def _comparable_result(data: ReturnData) -> dict[str, Any]:
     """Return the data of a `return` event, omitting any failure message.
 
     Failure messages vary between versions.
@@ -137,15 +137,15 @@ def saves_match(
     If the disk is unknown, a patch agrees with any value that already contains its changes.
     """
     base = values if disk is None else disk
-    whole = {
+    applied = {
         name: apply_change(base.get(name), value) if type(value) is Patch else value
         for name, value in recorded.items()
     }
     # Old traces leave out a change to an equal value, such as a reordered dict.
     extra = () if disk is None else values.keys() - recorded.keys()
-    equal_ones = {name for name in extra if is_equal_change(base.get(name), values[name])}
+    unchanged = {name for name in extra if is_equal_change(base.get(name), values[name])}
     return equal_as_recorded(
-        {name: v for name, v in values.items() if name not in equal_ones}, whole
+        {name: v for name, v in values.items() if name not in unchanged}, applied
     )
 
 
@@ -164,7 +164,8 @@ def effect_matches(
             return event.kind == "invoke" and equal_as_recorded(operation, event.data["operation"])
         case Send(dst=dst, msg=Returned() as returned) if dst == WORLD:
             return event.kind == "return" and equal_as_recorded(
-                _result(cast("ReturnData", event_data(returned))), _result(event.data)
+                _comparable_result(cast("ReturnData", event_data(returned))),
+                _comparable_result(event.data),
             )
         case Send(dst=dst, msg=msg):
             return (
@@ -188,11 +189,11 @@ def effect_matches(
             )
         case CancelTimer(timer=timer):
             return event.kind == "cancel_timer" and equal_as_recorded(timer, event.data["timer"])
-        case Note(name=name, data=noted):
+        case Note(name=name, data=note_data):
             return (
                 event.kind == "note"
                 and name == event.data["name"]
-                and equal_as_recorded(noted, event.data["data"])
+                and equal_as_recorded(note_data, event.data["data"])
             )
     return False
 

@@ -26,23 +26,23 @@ def describe_difference(name: str, old: Any, new: Any) -> list[str]:
     """
     if equal(old, new):
         return []
-    found: list[str] = []
+    phrases: list[str] = []
     if isinstance(old, Mapping) and isinstance(new, Mapping):
-        found = _mapping_change(name, old, new)
+        phrases = _mapping_change(name, old, new)
     elif isinstance(old, AbstractSet) and isinstance(new, AbstractSet):
         removed, added = sorted(old - new, key=sort_key), sorted(new - old, key=sort_key)
-        found = [f"removes {_items(removed)} from {name}"] if removed else []
-        found += [f"adds {_items(added)} to {name}"] if added else []
+        phrases = [f"removes {_items(removed)} from {name}"] if removed else []
+        phrases += [f"adds {_items(added)} to {name}"] if added else []
     elif type(old) is type(new) and _is_collection(old, new):
-        found = _sequence_change(name, list(old), list(new))
+        phrases = _sequence_change(name, list(old), list(new))
     elif (
         type(old) is type(new)
         and max(len(abbreviate(old)), len(abbreviate(new))) > SMALL_RECORD_CHARS
     ):
         before, after = fields_of(old), fields_of(new)
         for part, value in after.items():
-            found += describe_difference(f"{name}.{part}", before[part], value)
-    return found or [
+            phrases += describe_difference(f"{name}.{part}", before[part], value)
+    return phrases or [
         f"changes {name} from {abbreviate(old, exact=True)} to {abbreviate(new, exact=True)}"
     ]
 
@@ -63,14 +63,14 @@ def _is_collection(old: Any, new: Any) -> bool:
 
 def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[str]:
     removed = [key for key in old if key not in new]
-    found = [f"removes {_items(removed)} from {name}"] if removed else []
+    phrases = [f"removes {_items(removed)} from {name}"] if removed else []
     for key, value in new.items():
         item = f"{name}[{abbreviate(key, exact=True)}]"
         if key in old:
-            found += describe_difference(item, old[key], value)
+            phrases += describe_difference(item, old[key], value)
         else:
-            found.append(f"sets {item} to {abbreviate(value, exact=True)}")
-    return _at_most(found, name)
+            phrases.append(f"sets {item} to {abbreviate(value, exact=True)}")
+    return _limit_phrases(phrases, name)
 
 
 def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
@@ -83,19 +83,23 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
             return [front, *([f"appends {_items(rest)} to {name}"] if rest else [])]
         if len(old) == len(new) and (equal(old[-1], new[-1]) or kept == len(old) - 1):
             pairs = enumerate(zip(old, new, strict=True))
-            found = [
-                text for at, pair in pairs for text in describe_difference(f"{name}[{at}]", *pair)
+            phrases = [
+                text
+                for index, pair in pairs
+                for text in describe_difference(f"{name}[{index}]", *pair)
             ]
-            return _at_most(found, name)
+            return _limit_phrases(phrases, name)
     removed, added = old[kept:], new[kept:]
-    found = [f"truncates {_entries(len(removed))} from {name} ({_items(removed)})"] * bool(removed)
-    return found + [f"appends {_items(added)} to {name}"] * bool(added)
+    phrases = [f"truncates {_entries(len(removed))} from {name} ({_items(removed)})"] * bool(
+        removed
+    )
+    return phrases + [f"appends {_items(added)} to {name}"] * bool(added)
 
 
-def common_prefix(one: Sequence[Any], other: Sequence[Any]) -> int:
+def common_prefix(first: Sequence[Any], second: Sequence[Any]) -> int:
     """Return the number of items at the front of two sequences that are equal."""
-    pairs = enumerate(zip(one, other, strict=False))
-    return next((at for at, pair in pairs if not equal(*pair)), min(len(one), len(other)))
+    pairs = enumerate(zip(first, second, strict=False))
+    return next((index for index, pair in pairs if not equal(*pair)), min(len(first), len(second)))
 
 
 def _begins_with(new: list[Any], old: list[Any], dropped: int) -> bool:
@@ -111,7 +115,7 @@ def _items(items: Sequence[Any]) -> str:
     return join_with_and([*(abbreviate(item, exact=True) for item in items[:ITEMS_MAX]), *more])
 
 
-def _at_most(phrases: list[str], name: str) -> list[str]:
+def _limit_phrases(phrases: list[str], name: str) -> list[str]:
     if len(phrases) <= 2 * ITEMS_MAX:
         return phrases
     return [*phrases[:ITEMS_MAX], f"makes {len(phrases) - ITEMS_MAX} more changes to {name}"]
@@ -138,14 +142,14 @@ def _format(value: Any, exact: bool) -> str:
     if is_dataclass(value):
         named = ((f.name, getattr(value, f.name), f.default) for f in fields(value))
         shown = [(name, item) for name, item, default in named if item != default]
-        return f"{kind.__name__}({_named(shown, exact)})"
+        return f"{kind.__name__}({_format_fields(shown, exact)})"
     if hasattr(value, "_fields"):
         # Omit default values, so that more of a log fits on a line. Omit None too, because a value
         # loaded from a file may have a placeholder class that doesn't know its defaults.
         defaults = value._field_defaults.items()
         given = value._asdict().items()
         shown = [pair for pair in given if pair not in defaults and pair[1] is not None]
-        return f"{kind.__name__}({_named(shown, exact)})"
+        return f"{kind.__name__}({_format_fields(shown, exact)})"
     if kind in (tuple, list, set, frozenset):
         if kind in (set, frozenset):
             value = sorted(value, key=sort_key)
@@ -156,10 +160,10 @@ def _format(value: Any, exact: bool) -> str:
     return repr(value)
 
 
-def _named(items: Iterable[tuple[str, Any]], exact: bool) -> str:
+def _format_fields(items: Iterable[tuple[str, Any]], exact: bool) -> str:
     return ", ".join(f"{name}={_format(value, exact)}" for name, value in items)
 
 
-def join_with_and(words: Sequence[str]) -> str:
+def join_with_and(items: Sequence[str]) -> str:
     """Join words as in "a, b and c"."""
-    return " and ".join([", ".join(words[:-1]), words[-1]] if len(words) > 1 else words)
+    return " and ".join([", ".join(items[:-1]), items[-1]] if len(items) > 1 else items)

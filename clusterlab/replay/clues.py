@@ -18,7 +18,7 @@ from clusterlab.core.replica import EPOCH_FIELD_NAMES
 from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import copy_value, equal
 from clusterlab.replay.changes import abbreviate, fields_of, join_with_and
-from clusterlab.replay.replicas import epoch_text, fields_behind, replica_of
+from clusterlab.replay.replicas import epoch_text, fields_determining, replica_of
 from clusterlab.replay.steps import RecordedStep
 
 LOOKAHEAD = 40
@@ -55,10 +55,10 @@ def changed_fields(old: Node, new: Node) -> list[str]:
     return [name for name in names if not equal(getattr(old, name), getattr(new, name))]
 
 
-def is_less(one: Any, other: Any) -> bool:
+def is_less(first: Any, second: Any) -> bool:
     """Whether two values can be compared, and the first is less than the second."""
     try:
-        return bool(one < other)
+        return bool(first < second)
     except TypeError:
         return False
 
@@ -68,14 +68,14 @@ def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
     clients = {step.node for step in steps if step.has_output("invoke")}
     received: dict[tuple[Any, ...], RecordedStep] = {}
     newest: dict[tuple[Any, ...], RecordedStep] = {}
-    for at, step in enumerate(steps):
+    for index, step in enumerate(steps):
         for error in (event.data for event in step.outputs if event.kind == "error"):
             reason = (
                 error["error"].split(" while ")[0].removeprefix(f"{type(step.before).__name__} ")
             )
             yield Clue(Weight.WRONG, step, reason.rstrip("."), frozenset())
         if step.event.kind == "restart" and fault_of(step.event, Restart).disk == "keep":
-            later = [other for other in steps[at + 1 :] if other.node == step.node]
+            later = [other for other in steps[index + 1 :] if other.node == step.node]
             yield from _lost_fields(step, later[:LOOKAHEAD], clients)
         if step.origin is None or step.message is None:
             continue
@@ -122,10 +122,10 @@ def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
                 )
                 yield Clue(Weight.WRONG, step, reason, frozenset(changed))
                 return
-    answer = step.origin
-    if answer is None or answer.message is None or replica_of(answer.before) is None:
+    reply = step.origin
+    if reply is None or reply.message is None or replica_of(reply.before) is None:
         return
-    request, now = answer.origin, replica_of(step.after)
+    request, now = reply.origin, replica_of(step.after)
     if replica is None or now is None or request is None or request.node != step.node:
         return
     then = replica_of(request.after)
@@ -145,7 +145,7 @@ def _lost_fields(
     if step.origin is None:
         return
     old = step.origin.after
-    expected = fields_behind(old, step.after, lambda r: (r.role, r.commit_index))
+    expected = fields_determining(old, step.after, lambda r: (r.role, r.commit_index))
     for name in changed_fields(old, step.after):
         value = getattr(old, name)
         for other in later if name not in expected else ():
@@ -170,16 +170,16 @@ def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set
     node = step.before.copy()
     node.__dict__[name] = value
     with suppress(NodeError):
-        actual, imagined = (
+        actual, alternative = (
             _sends(step.run().effects, clients),
             _sends(step.run(node).effects, clients),
         )
-        if list(map(_decision, actual)) != list(map(_decision, imagined)):
-            extra = [send for send in imagined if send not in actual]
+        if list(map(_decision, actual)) != list(map(_decision, alternative)):
+            extra = [send for send in alternative if send not in actual]
             send = (
                 extra[0]
                 if extra
-                else next(s for s in actual if s not in imagined[: len(actual) - 1])
+                else next(s for s in actual if s not in alternative[: len(actual) - 1])
             )
             verb = "sent" if extra else "not sent"
             return f"{verb} {abbreviate(send.msg, exact=True)} to {send.dst}"

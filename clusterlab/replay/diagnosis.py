@@ -31,7 +31,7 @@ from clusterlab.replay.source_lines import (
     SourceLine,
     declaration_of,
     executed_lines,
-    is_plumbing,
+    is_framework_field,
     listing,
 )
 from clusterlab.replay.stalls import Stall, until_stuck
@@ -100,7 +100,7 @@ class Diagnosis:
                 "that made the change."
             )
         for suspect in self.suspects:
-            where = _names(suspect.lines)
+            where = _format_lines(suspect.lines)
             title = f"Step {suspect.step}" if suspect.step else "At startup"
             title += f" ({where})" if where else ""
             parts.append("\n".join([f"{title}: {suspect.reason}.", *suspect.code]))
@@ -200,28 +200,28 @@ def _violation_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         yield Clue(Weight.UNUSUAL, last.origin, reason)
 
 
-def _suspects(clues: Iterable[Clue], most: int = SUSPECTS_MAX) -> tuple[Suspect, ...]:
+def _suspects(clues: Iterable[Clue], limit: int = SUSPECTS_MAX) -> tuple[Suspect, ...]:
     """Turn the first clues into suspects, skipping any that would show the same code again."""
     suspects: list[Suspect] = []
     for clue in clues:
-        if len(suspects) == most:
+        if len(suspects) == limit:
             break
         if any(other.step == clue.step.number and clue.declared is None for other in suspects):
             continue
         suspect = _suspect(clue)
-        if not any(_repeats(suspect, other) for other in suspects):
+        if not any(_is_redundant(suspect, other) for other in suspects):
             suspects.append(suspect)
     return tuple(suspects)
 
 
-def _repeats(suspect: Suspect, other: Suspect) -> bool:
+def _is_redundant(suspect: Suspect, other: Suspect) -> bool:
     return suspect.lines == other.lines and set(suspect.executed) <= set(other.executed)
 
 
 def _suspect(clue: Clue) -> Suspect:
     step = clue.step
     executed = executed_lines(step, clue.fields)
-    marked = [e for e in executed if _is_behind(e, clue)]
+    marked = [e for e in executed if _is_responsible(e, clue)]
     declared = declaration_of(step.after, clue.declared) if clue.declared else None
     code = [f"  {describe_input(step.event, MESSAGE_MAX, exact=True)}."] if step.number else []
     lines = [e.line for e in marked]
@@ -242,7 +242,7 @@ def _suspect(clue: Clue) -> Suspect:
     return Suspect(step.number, step.node, clue.reason, tuple(lines), ran, tuple(code))
 
 
-def _is_behind(executed: ExecutedLine, clue: Clue) -> bool:
+def _is_responsible(executed: ExecutedLine, clue: Clue) -> bool:
     if clue.fields is None:
         return bool(executed.changed or executed.sent or executed.raised)
     return executed.raised or bool(executed.changed & clue.fields)
@@ -296,21 +296,21 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
         yield from [f"loses {join_with_and(values)}"] if lost else []
     else:
         by_place: dict[str, list[str]] = defaultdict(list)
-        order = {name: at for at, e in enumerate(executed) for name in e.changed}
+        order = {name: index for index, e in enumerate(executed) for name in e.changed}
         for name in sorted(changed_fields(old, step.after), key=lambda name: order.get(name, 0)):
-            if is_plumbing(old, name):
+            if is_framework_field(old, name):
                 continue
             words = describe_difference(name, getattr(old, name), getattr(step.after, name))
             if name == "procedures" and (own := step.after.describe_change(name, old)) is not None:
                 words = [own] if own else []  # the journal of a waiting procedure is unreadable
-            by_place[_place(e for e in executed if name in e.changed)] += words
+            by_place[_location(e for e in executed if name in e.changed)] += words
         yield from (f"{join_with_and(words)}{place}" for place, words in by_place.items() if words)
     receivers: dict[str, list[NodeId]] = defaultdict(list)
     for sent in step.sends:
         if (step, sent["dst"], sent["msg"]) in delivered:
             receivers[type(sent["msg"]).__name__].append(sent["dst"])
     for kind, names in receivers.items():
-        place = _place(e for e in executed if kind in e.sent)
+        place = _location(e for e in executed if kind in e.sent)
         yield f"sends {kind} to {join_with_and(names)}{place}"
     for event in step.outputs:
         match event.kind:
@@ -321,17 +321,17 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
             case "kill":
                 yield f"crashes after {fault_of(event, Kill).effects} of this step's effects"
             case "error":
-                yield f"raises an exception{_place(e for e in executed if e.raised)}"
+                yield f"raises an exception{_location(e for e in executed if e.raised)}"
 
 
-def _place(executed: Iterable[ExecutedLine]) -> str:
-    names = _names([e.line for e in executed])
+def _location(executed: Iterable[ExecutedLine]) -> str:
+    names = _format_lines([e.line for e in executed])
     return f"  [{names}]" if names else ""
 
 
-def _names(lines: Sequence[SourceLine]) -> str:
+def _format_lines(lines: Sequence[SourceLine]) -> str:
     """List lines as in "raft.py:12, 15"."""
     return ", ".join(
-        str(line.number if at and line.file == lines[at - 1].file else line)
-        for at, line in enumerate(lines)
+        str(line.number if index and line.file == lines[index - 1].file else line)
+        for index, line in enumerate(lines)
     )

@@ -19,11 +19,11 @@ from clusterlab.replay.figures import (
     CELLS_MAX,
     FIGURES_MAX,
     ITEMS_MAX,
-    Plain,
-    fits,
+    FigureJson,
     is_figure,
-    plain,
-    short,
+    matches_schema,
+    one_line,
+    to_json,
 )
 from clusterlab.replay.reconstruct import Reconstruction
 
@@ -37,7 +37,7 @@ NAMED_SHADES = {"orange": 1, "green": 2, "pink": 3, "yellow": 4, "blue": 5, "red
 """Positions in the views' palette, so that a value such as "red" isn't drawn in blue."""
 
 
-Converted: TypeAlias = dict[NodeId, tuple[list[Figure], list[Plain]]]
+Converted: TypeAlias = dict[NodeId, tuple[list[Figure], list[FigureJson]]]
 """The most recent figures of each node, and their JSON form."""
 
 
@@ -46,7 +46,7 @@ class Change(NamedTuple):
 
     seq: int
     node: NodeId
-    figures: list[Plain]
+    figures: list[FigureJson]
 
 
 def declaring_class(node: Node) -> type | None:
@@ -73,13 +73,15 @@ class Drawings:
         self.reached = 0
         """The figures have been computed for all events before this sequence number."""
         self._peers: list[NodeId] = []
-        self._walk = Reconstruction(trace, only=lambda node: declaring_class(node) is not None)
-        self._declared: dict[NodeId, list[Plain]] = {}
+        self._reconstruction = Reconstruction(
+            trace, only=lambda node: declaring_class(node) is not None
+        )
+        self._declared: dict[NodeId, list[FigureJson]] = {}
         self._converted: Converted = {}
-        self._shown: dict[NodeId, list[Plain]] = {}
+        self._shown: dict[NodeId, list[FigureJson]] = {}
         self._shades: dict[str, dict[str, int]] = {}
         self._lock = threading.RLock()
-        if not trace.nodes and _is_stored(trace.drawings):
+        if not trace.nodes and _is_usable(trace.drawings):
             stored: Any = trace.drawings
             self.changes = [Change(*change) for change in stored["changes"]]
             self.reached, self._peers = stored["reached"], stored["peers"]
@@ -108,22 +110,24 @@ class Drawings:
             end = min(end, len(self.trace), self.reached + EVENTS_MAX)
             while self.reached < end:
                 chunk = self.trace.events[self.reached : min(end, self.reached + CHUNK)]
-                end = next((event.seq for event in chunk if _begins_gaps(event)), end)
-                for event, life in self._walk.lives(min(end, self.reached + CHUNK)):
-                    if life.node is None:
+                end = next((event.seq for event in chunk if _is_trace_full(event)), end)
+                for event, tracker in self._reconstruction.trackers(min(end, self.reached + CHUNK)):
+                    if tracker.node is None:
                         continue
-                    if life.diverged:  # The node deviates from the trace, so its state is unknown.
+                    if (
+                        tracker.diverged
+                    ):  # The node deviates from the trace, so its state is unknown.
                         figures = []
-                    elif life.is_crashed or event.kind == "restart":
-                        figures = _figures_on_disk(life.node, life.disk)
+                    elif tracker.is_crashed or event.kind == "restart":
+                        figures = _figures_on_disk(tracker.node, tracker.disk)
                     else:
-                        figures = _figures_of(life.node, self._converted)
-                    self._update(event, figures, life.clock)
-                self.reached = self._walk.count
+                        figures = _figures_of(tracker.node, self._converted)
+                    self._update(event, figures, tracker.clock)
+                self.reached = self._reconstruction.count
                 if budget_s is not None and time.perf_counter() - began > budget_s:
                     return
 
-    def latest(self, budget_s: float | None = None) -> dict[NodeId, list[Plain]]:
+    def latest(self, budget_s: float | None = None) -> dict[NodeId, list[FigureJson]]:
         """Return each node's figures at the end of the trace.
 
         The result is empty if the figures can't be computed that far.
@@ -151,11 +155,11 @@ class Drawings:
         """Return whether the trace includes every step. With `record=False`, it doesn't."""
         return self.trace.meta.get("record") is not False
 
-    def _update(self, event: AnyEvent, declared: list[Plain], clock: Clock) -> None:
+    def _update(self, event: AnyEvent, declared: list[FigureJson], clock: Clock) -> None:
         name = event.node or ""
         if declared == self._declared.get(name, []) and event.kind != "restart":
             return
-        before = {(one["kind"], one["name"]): one for one in self._shown.get(name, ())}
+        before = {(part["kind"], part["name"]): part for part in self._shown.get(name, ())}
         shown = []
         for figure in declared:
             old = before.get((figure["kind"], figure["name"]))
@@ -163,7 +167,9 @@ class Drawings:
         self._declared[name], self._shown[name] = declared, shown
         self.changes.append(Change(event.seq, name, shown))
 
-    def _derived(self, figure: Plain, old: Plain | None, event: AnyEvent, clock: Clock) -> Plain:
+    def _derived(
+        self, figure: FigureJson, old: FigureJson | None, event: AnyEvent, clock: Clock
+    ) -> FigureJson:
         """Return the fields of a figure that depend on earlier events."""
         kind = figure["kind"]
         if kind == "log" and old is not None:
@@ -174,7 +180,9 @@ class Drawings:
             items = figure["items"]
             if old is not None and event.kind in ("kill", "error"):
                 items = [*items, *_lost_items(old, figure)][:ITEMS_MAX]
-            return {"items": [{**one, "shade": self._shade(kind, one["group"])} for one in items]}
+            return {
+                "items": [{**part, "shade": self._shade(kind, part["group"])} for part in items]
+            }
         if kind == "lease" and figure["expires"] is not None:
             if old is not None and old["expires"] == figure["expires"]:
                 return {"period": old["period"]}
@@ -190,25 +198,25 @@ class Drawings:
         return shades.setdefault(text, len(shades))
 
 
-def _begins_gaps(event: AnyEvent) -> bool:
+def _is_trace_full(event: AnyEvent) -> bool:
     """Return whether a live cluster stopped recording its steps at this event."""
     return event.node is None and event.kind == "note" and event.data["name"] == "trace is full"
 
 
-def _figures_of(node: Node, converted: Converted) -> list[Plain]:
+def _figures_of(node: Node, converted: Converted) -> list[FigureJson]:
     """Return a node's figures as JSON. Most steps change nothing, so the last result is reused."""
     try:
         figures: Any = node.drawing() or ()
         figures = [figures] if isinstance(figures, Figure) else list(figures)
         if node.id not in converted or converted[node.id][0] != figures:
-            converted[node.id] = figures, [plain(figure) for figure in figures[:FIGURES_MAX]]
+            converted[node.id] = figures, [to_json(figure) for figure in figures[:FIGURES_MAX]]
         return converted[node.id][1]
     except Exception as error:  # noqa: BLE001 - the view shows the mistake next to the node
         text = f"{type(node).__name__}.drawing() failed with {type(error).__name__}: {error}"
-        return [{"kind": "error", "name": "", "text": short(text, 240)}]
+        return [{"kind": "error", "name": "", "text": one_line(text, 240)}]
 
 
-def _figures_on_disk(node: Node, disk: dict[str, Any]) -> list[Plain]:
+def _figures_on_disk(node: Node, disk: dict[str, Any]) -> list[FigureJson]:
     """Return the figures for the state that survives a crash.
 
     `drawing` may fail here, because `on_start` has not run.
@@ -216,7 +224,7 @@ def _figures_on_disk(node: Node, disk: dict[str, Any]) -> list[Plain]:
     return [figure for figure in _figures_of(restart(node, disk), {}) if figure["kind"] != "error"]
 
 
-def _lost_entries(old: Plain, new: Plain) -> list[list[Any]]:
+def _lost_entries(old: FigureJson, new: FigureJson) -> list[list[Any]]:
     """Return `[index, term, label]` for the entries that were overwritten or removed."""
     cells = dict(enumerate(new["cells"], new["first"]))
     lost = {index: cell for index, *cell in old["lost"]}
@@ -229,17 +237,17 @@ def _lost_entries(old: Plain, new: Plain) -> list[list[Any]]:
     ][:CELLS_MAX]
 
 
-def _lost_items(old: Plain, new: Plain) -> list[Plain]:
+def _lost_items(old: FigureJson, new: FigureJson) -> list[FigureJson]:
     """Return the items that a crash destroyed. They stay visible until the node restarts."""
     kept = {item["label"] for item in new["items"]}
     lost = {"state": "stopping", "note": "lost", "progress": None}
     return [item | lost for item in old["items"] if item["label"] not in kept]
 
 
-def _is_stored(stored: Any) -> bool:
+def _is_usable(stored: Any) -> bool:
     """Return whether a file's figures are usable. If not, the trace is shown without them."""
     schema = {"peers": [str], "reached": int, "changes": [(int, str, list)]}
-    return fits(stored, schema) and all(
+    return matches_schema(stored, schema) and all(
         len(figures) <= FIGURES_MAX and all(map(is_figure, figures))
         for _, _, figures in stored["changes"]
     )

@@ -17,7 +17,7 @@ from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
 from clusterlab.core.values import sort_key
 
-Plain: TypeAlias = dict[str, Any]
+FigureJson: TypeAlias = dict[str, Any]
 """A figure as JSON. `SCHEMAS` lists the fields of each kind."""
 
 FIGURES_MAX = 12
@@ -35,25 +35,25 @@ ITEM_STATES = ("active", "pending", "stopping")
 _CONTROL = re.compile(r"[\x00-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
-def short(value: object, length: int = TEXT_MAX) -> str:
+def one_line(value: object, length: int = TEXT_MAX) -> str:
     """Return a value as one short line of text."""
     if isinstance(value, set | frozenset):
         value = sorted(value, key=sort_key)
     if isinstance(value, list) or type(value) is tuple:
-        value = ", ".join(short(one) for one in value[:length]) or "empty"
+        value = ", ".join(one_line(one) for one in value[:length]) or "empty"
     text = _CONTROL.sub(" ", str(value)[: length + 1])
     return text if len(text) <= length else text[: length - 1] + "…"
 
 
-def plain(figure: object) -> Plain:
+def to_json(figure: object) -> FigureJson:
     """Convert a figure to JSON. Raises TypeError or ValueError if it is malformed."""
     convert = _CONVERTERS.get(type(figure))
     if convert is None:
         raise TypeError(
-            f"{short(repr(figure))} is not a figure. "
+            f"{one_line(repr(figure))} is not a figure. "
             'Return a list such as [draw.Value("x", self.x)]'
         )
-    return {"name": short(getattr(figure, "name", "")), **convert(figure)}
+    return {"name": one_line(getattr(figure, "name", "")), **convert(figure)}
 
 
 # --- logs ---
@@ -97,11 +97,11 @@ def label_of(entry: Any, depth: int = 0) -> str:
     if "voters" in parts:
         return "joint" if parts.get("old") else "config"
     if "key" in parts:
-        key = short(parts["key"])
+        key = one_line(parts["key"])
         if type(entry).__name__ == "Get":
             return f"{key}?"
         written = next((parts[n] for n in ("value", "new") if parts.get(n) is not None), None)
-        return key if written is None else f"{key}={short(written)}"
+        return key if written is None else f"{key}={one_line(written)}"
     rest = [value for name, value in parts.items() if name not in TERM_FIELDS]
     if depth == 0 and len(rest) == len(parts) > 1 and term_of(entry) is not None:
         rest = rest[1:]  # The first field is the term.
@@ -110,7 +110,7 @@ def label_of(entry: Any, depth: int = 0) -> str:
         return label_of((nested or rest)[-1], depth + 1)
     if parts:
         return ""
-    return "no-op" if entry is None or entry == () else short(entry).removesuffix("()")
+    return "no-op" if entry is None or entry == () else one_line(entry).removesuffix("()")
 
 
 class _SameObject:
@@ -128,7 +128,7 @@ class _SameObject:
 
 @lru_cache(maxsize=1_024)
 def _default_cell(entry: _SameObject) -> list[Any]:
-    return [term_of(entry.value), short(label_of(entry.value))]
+    return [term_of(entry.value), one_line(label_of(entry.value))]
 
 
 def _cell(entry: Any, log: draw.Log) -> list[Any] | None:
@@ -136,10 +136,10 @@ def _cell(entry: Any, log: draw.Log) -> list[Any] | None:
         return None
     if isinstance(entry, tuple) and log.term is None and log.label is None:
         return _default_cell(_SameObject(entry))  # Tuples are shared from one step to the next.
-    return [_integer((log.term or term_of)(entry)), short((log.label or label_of)(entry))]
+    return [_integer((log.term or term_of)(entry)), one_line((log.label or label_of)(entry))]
 
 
-def _log(log: draw.Log) -> Plain:
+def _log(log: draw.Log) -> FigureJson:
     entries, start = log.entries, int(log.start)
     if isinstance(entries, Mapping):
         last = max(start, max(entries, default=0))
@@ -174,20 +174,20 @@ def _ordered(values: Iterable[Any]) -> list[Any]:
     return sorted(values, key=sort_key) if isinstance(values, set | frozenset) else list(values)
 
 
-def _value(value: draw.Value) -> Plain:
+def _value(value: draw.Value) -> FigureJson:
     version = value.version
     return {
         "kind": "value",
-        "text": None if value.value is None else short(value.value),
-        "version": f"v{version}" if type(version) is int else short(version or ""),
+        "text": None if value.value is None else one_line(value.value),
+        "version": f"v{version}" if type(version) is int else one_line(version or ""),
         "compare": bool(value.compare),
         "shade": 0,
     }
 
 
-def _quorum(quorum: draw.Quorum) -> Plain:
+def _quorum(quorum: draw.Quorum) -> FigureJson:
     members = _ordered(quorum.of)
-    have = [short(name) for name in members if name in quorum.have]
+    have = [one_line(name) for name in members if name in quorum.have]
     return {
         "kind": "quorum",
         "have": have[:ITEMS_MAX],
@@ -197,7 +197,7 @@ def _quorum(quorum: draw.Quorum) -> Plain:
     }
 
 
-def _queue(queue: draw.Queue) -> Plain:
+def _queue(queue: draw.Queue) -> FigureJson:
     return {
         "kind": "queue",
         "waiting": _count(queue.waiting),
@@ -230,13 +230,13 @@ def _size(size: int) -> int:
     return int(size)
 
 
-def _ranges(ranges: draw.Ranges) -> Plain:
+def _ranges(ranges: draw.Ranges) -> FigureJson:
     size = _size(ranges.size)
     owned, moving = _spans(ranges.owned, size), _spans(ranges.moving, size)
     return {"kind": "ranges", "size": size, "owned": owned, "moving": moving}
 
 
-def _hash_ring(ring: draw.HashRing) -> Plain:
+def _hash_ring(ring: draw.HashRing) -> FigureJson:
     """Convert a hash ring to JSON.
 
     Each arc is stored as its end position (a fraction of the ring) and the index of its owner.
@@ -248,20 +248,20 @@ def _hash_ring(ring: draw.HashRing) -> Plain:
     # Points that are too close to tell apart are merged.
     ends = {int(at % size / size * ARCS_MAX): numbers[owner] for at, owner in points}
     arcs = [[end / ARCS_MAX, owner] for end, owner in sorted(ends.items())]
-    return {"kind": "ring", "owners": [short(owner) for owner in owners], "arcs": arcs}
+    return {"kind": "ring", "owners": [one_line(owner) for owner in owners], "arcs": arcs}
 
 
-def _items(items: draw.Items) -> Plain:
+def _items(items: draw.Items) -> FigureJson:
     every = [one if isinstance(one, draw.Item) else draw.Item(one) for one in _ordered(items.items)]
     for item in every:
         if item.state not in ITEM_STATES:
             raise ValueError(f"an item's state must be one of {ITEM_STATES}, not {item.state!r}")
     shown = [
         {
-            "label": short(item.label),
+            "label": one_line(item.label),
             "state": item.state,
-            "group": "" if item.group is None else short(item.group),
-            "note": short(item.note),
+            "group": "" if item.group is None else one_line(item.group),
+            "note": one_line(item.note),
             "progress": None if item.progress is None else round(max(0, min(1, item.progress)), 3),
             "shade": 0,
         }
@@ -276,12 +276,12 @@ def _items(items: draw.Items) -> Plain:
     }
 
 
-def _lease(lease: draw.Lease) -> Plain:
+def _lease(lease: draw.Lease) -> FigureJson:
     expires = lease.expires if lease.holder is not None else None
     is_time = expires is not None and not isinstance(expires, Timer) and math.isfinite(expires)
     return {
         "kind": "lease",
-        "holder": None if lease.holder is None else short(lease.holder),
+        "holder": None if lease.holder is None else one_line(lease.holder),
         "token": _integer(lease.token),
         "timer": repr(expires).removesuffix("()") if isinstance(expires, Timer) else None,
         "expires": expires if is_time else None,
@@ -289,7 +289,7 @@ def _lease(lease: draw.Lease) -> Plain:
     }
 
 
-_CONVERTERS: dict[type, Callable[[Any], Plain]] = {
+_CONVERTERS: dict[type, Callable[[Any], FigureJson]] = {
     draw.Log: _log,
     draw.Value: _value,
     draw.Quorum: _quorum,
@@ -336,19 +336,19 @@ SCHEMAS: dict[str, dict[str, Any]] = {
 }
 
 
-def fits(value: Any, schema: Any) -> bool:
+def matches_schema(value: Any, schema: Any) -> bool:
     """Return whether a JSON value has the shape that `schema` describes."""
     if isinstance(schema, frozenset):
-        return any(fits(value, choice) for choice in schema)
+        return any(matches_schema(value, choice) for choice in schema)
     if isinstance(schema, dict):
         return isinstance(value, dict) and all(
-            name in value and fits(value[name], part) for name, part in schema.items()
+            name in value and matches_schema(value[name], part) for name, part in schema.items()
         )
     if isinstance(schema, list):
-        return isinstance(value, list) and all(fits(one, schema[0]) for one in value)
+        return isinstance(value, list) and all(matches_schema(one, schema[0]) for one in value)
     if isinstance(schema, tuple):
         is_list = isinstance(value, list) and len(value) == len(schema)
-        return is_list and all(map(fits, value, schema))
+        return is_list and all(map(matches_schema, value, schema))
     if schema is float:
         return type(value) is int or (type(value) is float and math.isfinite(value))
     return value is None if schema is None else type(value) is schema
@@ -356,6 +356,6 @@ def fits(value: Any, schema: Any) -> bool:
 
 def is_figure(value: Any) -> bool:
     """Return whether a JSON value from a file is a figure that the views can draw."""
-    if not fits(value, {"kind": str, "name": str}) or value["kind"] not in SCHEMAS:
+    if not matches_schema(value, {"kind": str, "name": str}) or value["kind"] not in SCHEMAS:
         return False
-    return fits(value, SCHEMAS[value["kind"]]) and value.get("size", 1) != 0
+    return matches_schema(value, SCHEMAS[value["kind"]]) and value.get("size", 1) != 0

@@ -11,7 +11,7 @@ from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate, describe_difference, fields_of, join_with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
-from clusterlab.replay.replicas import Replica, epoch_text, fields_behind, replica_of
+from clusterlab.replay.replicas import Replica, epoch_text, fields_determining, replica_of
 from clusterlab.replay.steps import RecordedStep
 
 
@@ -23,14 +23,14 @@ def log_clues(steps: Sequence[RecordedStep], nodes: Sequence[Node]) -> Iterator[
             groups[replica.group].append(node)
     for group, servers in groups.items():
         spares = {node.id for node in servers if _is_spare(node)}
-        detective = _Group(len(servers) - len(spares), spares)
+        analysis = _GroupAnalysis(len(servers) - len(spares), spares)
         for step in steps:
             restarts = step.event.kind == "restart" and step.origin is not None
             previous = step.origin.after if restarts and step.origin else step.before
             old, new = replica_of(previous), replica_of(step.after)
             if old is not None and new is not None and new.group == group:
-                yield from detective.examine(step, old, new)
-        yield from detective.divergence()
+                yield from analysis.examine(step, old, new)
+        yield from analysis.divergence()
 
 
 def _is_spare(node: Node) -> bool:
@@ -55,7 +55,7 @@ class _Commit(NamedTuple):
     how: str
 
 
-class _Group:
+class _GroupAnalysis:
     """Follows the replicas of one group through a run."""
 
     def __init__(self, size: int, spares: set[NodeId]) -> None:
@@ -120,7 +120,7 @@ class _Group:
 
     def _clue(self, weight: Weight, reason: str, aspect: Callable[[Replica], Any]) -> Clue:
         step = self.step
-        fields = fields_behind(step.before, step.after, aspect)
+        fields = fields_determining(step.before, step.after, aspect)
         return Clue(weight, step, f"{step.node} {reason}", fields or None)
 
     def _restart(self) -> Iterator[Clue]:
@@ -138,7 +138,7 @@ class _Group:
             (bool(lost), f"log entry {min(lost, default=0)}", lambda r: r.log),
         ]
         for is_lost, what, aspect in losses:
-            names = fields_behind(step.origin.after, step.after, aspect) if is_lost else ()
+            names = fields_determining(step.origin.after, step.after, aspect) if is_lost else ()
             for name in sorted(names):
                 reason = f"{step.node} restarts and loses {what}"
                 yield Clue(Weight.WRONG, step, reason, frozenset([name]), name)
@@ -178,12 +178,14 @@ class _Group:
             )
             yield from self._undone_votes(earlier, [step, *votes])
         yield from self._incomplete_leader(votes)
-        yield from self._leftovers(self.history[step.node][0])
+        yield from self._stale_tallies(self.history[step.node][0])
 
-    def _undone_votes(self, one: list[RecordedStep], other: list[RecordedStep]) -> Iterator[Clue]:
+    def _undone_votes(
+        self, first_votes: list[RecordedStep], other: list[RecordedStep]
+    ) -> Iterator[Clue]:
         """Report a step between a node's two votes that erases the record of the first."""
-        for name in sorted({vote.node for vote in one} & {vote.node for vote in other}):
-            last = max(vote.number for vote in (*one, *other) if vote.node == name)
+        for name in sorted({vote.node for vote in first_votes} & {vote.node for vote in other}):
+            last = max(vote.number for vote in (*first_votes, *other) if vote.node == name)
             for step in (s for s in self.history[name][1:] if s.number < last):
                 for field in changed_fields(step.before, step.after):
                     old = getattr(step.before, field)
@@ -195,7 +197,7 @@ class _Group:
                         )
                         yield Clue(Weight.WRONG, step, reason, frozenset([field]))
 
-    def _leftovers(self, blamed: RecordedStep) -> Iterator[Clue]:
+    def _stale_tallies(self, blamed: RecordedStep) -> Iterator[Clue]:
         """Report a tally of votes or acknowledgments that wasn't reset for the current epoch."""
         step, history = self.step, self.history[self.step.node]
         if not history[0].number or history[0].event.kind == "restart":
@@ -204,7 +206,9 @@ class _Group:
             states = [history[0].before, *(earlier.after for earlier in history)]
             first, *later = (_tally(getattr(state, name)) for state in states)
             for server in sorted(first.keys() & self.now.keys() - {step.node, step.src}):
-                if first[server] and all(equal(first[server], one.get(server)) for one in later):
+                if first[server] and all(
+                    equal(first[server], first_votes.get(server)) for first_votes in later
+                ):
                     reason = (
                         f"{step.node} doesn't reset {name} for epoch {epoch_text(self.new.epoch)}, "
                         f"so an item for {server} from an earlier epoch is still there in step "
@@ -314,7 +318,7 @@ class _Group:
         step, new = self.step, self.new
         history = self.history[step.node]
         elected = next((s for s in history if (r := replica_of(s.after)) and r.leads), history[0])
-        yield from self._leftovers(elected)
+        yield from self._stale_tallies(elected)
         holders = self.holders[
             index, (new if index in (new.log or ()) else self.old).command(index)
         ]

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import FAULT_CLASSES
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import (
     CancelTimer,
     Deliver,
@@ -71,13 +72,14 @@ class _NodeTracker(RecordedHost):
     """Disk writes that the trace hasn't confirmed yet, keyed by the step's sequence number."""
     diverged: bool = False
 
-    def seen(self, seq: int, name: NodeId) -> NodeState:
+    def known_state(self, seq: int, name: NodeId) -> NodeState:
         """Return the known state of the node after event `seq`."""
         if self.node is None or self.is_crashed or self.diverged:
             return NodeState(seq, name, dict(self.disk), {}, self.is_crashed, whole=False)
         return NodeState(seq, name, self.node.state(), self.node.marks(), dead=False, whole=True)
 
 
+@aliases(lives="trackers")
 class Reconstruction:
     """Reconstructs the state of every node along a trace.
 
@@ -103,78 +105,78 @@ class Reconstruction:
         self._given = tuple(nodes)
         self._choices = choices or {}
         self._only = only
-        self._lives: dict[NodeId, _NodeTracker] = {}
+        self._trackers: dict[NodeId, _NodeTracker] = {}
 
     def until(self, end: int) -> Iterator[NodeState]:
         """Process the events before `end`, and yield each updated node state."""
-        for event, life in self.lives(end):
-            yield life.seen(event.seq, event.node or "")
+        for event, tracker in self.trackers(end):
+            yield tracker.known_state(event.seq, event.node or "")
 
-    def lives(self, end: int) -> Iterator[tuple[AnyEvent, _NodeTracker]]:
+    def trackers(self, end: int) -> Iterator[tuple[AnyEvent, _NodeTracker]]:
         """Like `until`, but yield each event together with the affected node's `_NodeTracker`."""
         events = self.trace.events
         for node in self._given or self.trace.nodes:  # clients may have joined
-            if node.id not in self._lives:
-                self._lives[node.id] = _NodeTracker(
+            if node.id not in self._trackers:
+                self._trackers[node.id] = _NodeTracker(
                     node.saved(), node=node.copy() if self._only(node) else None
                 )
         while self.count < min(end, len(events)):
             event = events[self.count]
             self.count += 1
             if event.node is not None:
-                life = self._lives.setdefault(event.node, _NodeTracker())
-                if self._take(event, life):
-                    yield event, life
+                tracker = self._trackers.setdefault(event.node, _NodeTracker())
+                if self._apply_event(event, tracker):
+                    yield event, tracker
 
-    def _take(self, event: AnyEvent, life: _NodeTracker) -> bool:
+    def _apply_event(self, event: AnyEvent, tracker: _NodeTracker) -> bool:
         """Apply an event to its node, and return whether the node's state may have changed."""
         if event.kind in STEPS:
-            return self._step(event, life)
+            return self._step(event, tracker)
         if event.kind == "save":
-            return self._save(event, life)
+            return self._save(event, tracker)
         if event.kind != "error" and event.kind not in FAULT_CLASSES:
             return False
-        disk_before = dict(life.disk)
-        life.apply(event)
+        disk_before = dict(tracker.disk)
+        tracker.apply(event)
         if event.kind in ("kill", "error"):
-            life.saves.clear()
+            tracker.saves.clear()
         elif event.kind != "restart":
-            return any(life.disk.get(name) is not value for name, value in disk_before.items())
-        elif life.node is not None:
-            life.node, life.diverged = restart(life.node, life.disk), False
-            life.disk = life.node.saved()
+            return any(tracker.disk.get(name) is not value for name, value in disk_before.items())
+        elif tracker.node is not None:
+            tracker.node, tracker.diverged = restart(tracker.node, tracker.disk), False
+            tracker.disk = tracker.node.saved()
         return True
 
-    def _save(self, event: SaveEvent, life: _NodeTracker) -> bool:
+    def _save(self, event: SaveEvent, tracker: _NodeTracker) -> bool:
         """Apply a recorded disk write. Return True if only the node's durable state is known."""
         values = event.data["values"]
         for name, value in values.items():
             if type(value) is Splice:
-                life.disk.setdefault(name, ())  # assume that an unknown node's tuple began empty
-        apply_save(life.disk, Save(values))
-        expected = life.saves.pop(event.cause or 0, None)
+                tracker.disk.setdefault(name, ())  # assume that an unknown node's tuple began empty
+        apply_save(tracker.disk, Save(values))
+        expected = tracker.saves.pop(event.cause or 0, None)
         if expected is None or not saves_match(expected, values, None):
-            life.diverged = True
-        return life.node is None or life.diverged
+            tracker.diverged = True
+        return tracker.node is None or tracker.diverged
 
-    def _step(self, event: AnyEvent, life: _NodeTracker) -> bool:
-        if life.node is None or life.is_crashed or life.diverged:
+    def _step(self, event: AnyEvent, tracker: _NodeTracker) -> bool:
+        if tracker.node is None or tracker.is_crashed or tracker.diverged:
             return False
         after = self.trace.events[event.seq + 1 : event.seq + 2]
         if after and after[0].kind == "error" and after[0].cause == event.seq:
             return True  # The step failed. It may have been aborted in an infinite loop.
-        now_ms, script = clock_at(event, life.clock), self._choices.get(event.seq, ())
+        now_ms, script = clock_at(event, tracker.clock), self._choices.get(event.seq, ())
         env = ScriptEnv(now_ms, script)
-        result = _run(life.node, event, env)
+        result = _run(tracker.node, event, env)
         if env.options and not script:
-            result = self._chosen(event, life.node, now_ms) or result
-        life.node = result.node
+            result = self._infer_choices(event, tracker.node, now_ms) or result
+        tracker.node = result.node
         for effect in result.effects:
             if isinstance(effect, Save):
-                life.saves[event.seq] = effect.values
+                tracker.saves[event.seq] = effect.values
         return True
 
-    def _chosen(self, event: AnyEvent, node: Node, now_ms: int) -> Step | None:
+    def _infer_choices(self, event: AnyEvent, node: Node, now_ms: int) -> Step | None:
         """Rerun a step with the choices that produce its recorded outputs.
 
         Return None if no such choices are found.
@@ -182,8 +184,8 @@ class Reconstruction:
         following = self.trace.events[event.seq + 1 : event.seq + LOOKAHEAD_EVENTS]
         recorded = [e for e in following if e.cause == event.seq and e.kind in OUTPUTS]
         recorded = [e for e in recorded if e.kind not in ("state", "error", "cancel_timer")]
-        ways = each_choice_sequence(partial(ScriptEnv, now_ms), partial(_run, node, event))
-        tried = (result for _, result in islice(ways, SCRIPTS_MAX))
+        attempts = each_choice_sequence(partial(ScriptEnv, now_ms), partial(_run, node, event))
+        tried = (result for _, result in islice(attempts, SCRIPTS_MAX))
         return next((result for result in tried if _matches_outputs(result, recorded)), None)
 
 
@@ -194,12 +196,14 @@ def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple
     """
     now, lives = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
     choices = replay(trace, nodes).choices if nodes else {}
-    for event, life in Reconstruction(trace, nodes, choices).lives(len(trace) if nodes else 0):
-        if life.node is not None and event.node is not None:
-            before, now[event.node] = now[event.node], life.node
-            lives[event.seq] = before, life.node
+    for event, tracker in Reconstruction(trace, nodes, choices).trackers(
+        len(trace) if nodes else 0
+    ):
+        if tracker.node is not None and event.node is not None:
+            before, now[event.node] = now[event.node], tracker.node
+            lives[event.seq] = before, tracker.node
             if event.kind == "start" and event.cause in lives:
-                lives[event.cause] = lives[event.cause][0], life.node
+                lives[event.cause] = lives[event.cause][0], tracker.node
     return lives
 
 

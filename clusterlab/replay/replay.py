@@ -160,7 +160,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
         The disagreements between the code and the trace, and each node's final state.
 
     Raises:
-        TraceError: The trace was recorded with `record=False`.
+        TraceError: The trace was recorded with `index=False`.
         UnknownName: One of the nodes doesn't appear in the trace.
         ScenarioError: `nodes` is empty.
 
@@ -169,8 +169,8 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
     >>> class Waker(Node):
     ...     def on_start(self):
     ...         self.note("awake", 1)
-    >>> for found in replay(trace, [Waker("n1")]):
-    ...     print(found)
+    >>> for result in replay(trace, [Waker("n1")]):
+    ...     print(result)
     While replaying event 0 (start), n1 produced an effect that isn't in the trace:
     note name='awake', data=1.
     """
@@ -188,20 +188,20 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
             "replay needs at least one node. Pass the nodes that the cluster was created with."
         )
     given = {node.id for node in nodes}
-    found = Replay(left_out=tuple(sorted(known - given)), trace=trace)
-    record = TraceIndex(trace, until)
+    result = Replay(left_out=tuple(sorted(known - given)), trace=trace)
+    index = TraceIndex(trace, until)
     for node in nodes:
-        replayed = _Replayed(node, record)
+        replayed = _NodeReplay(node, index)
         disagreement = replayed.run()
         if disagreement is not None:
-            found.disagreements.append(disagreement)
-        found.steps[node.id] = replayed.steps
-        found.nodes[node.id] = replayed.candidates[0].node
-        found.disks[node.id] = replayed.host.disk
-        found.timers[node.id] = frozenset(replayed.pending)
-        found.choices.update(replayed.candidates[0].chosen())
-    found.disagreements.sort(key=lambda item: item.event.seq)
-    return found
+            result.disagreements.append(disagreement)
+        result.steps[node.id] = replayed.steps
+        result.nodes[node.id] = replayed.candidates[0].node
+        result.disks[node.id] = replayed.host.disk
+        result.timers[node.id] = frozenset(replayed.pending)
+        result.choices.update(replayed.candidates[0].chosen())
+    result.disagreements.sort(key=lambda item: item.event.seq)
+    return result
 
 
 class _Candidate(NamedTuple):
@@ -209,61 +209,61 @@ class _Candidate(NamedTuple):
 
     node: Node
     seq: int | None = None
-    took: tuple[int, ...] = ()
+    choices: tuple[int, ...] = ()
     before: _Candidate | None = None
 
-    def then(self, node: Node, seq: int, took: tuple[int, ...]) -> _Candidate:
+    def after_step(self, node: Node, seq: int, choices: tuple[int, ...]) -> _Candidate:
         """Return the candidate that results from one more step.
 
         Only steps that made choices are stored.
         """
-        return _Candidate(node, seq, took, self) if took else self._replace(node=node)
+        return _Candidate(node, seq, choices, self) if choices else self._replace(node=node)
 
     def chosen(self) -> Iterator[tuple[int, tuple[int, ...]]]:
         """Yield the seq of each step that made choices, with the options that it chose."""
-        at: _Candidate | None = self
-        while at is not None:
-            if at.seq is not None:
-                yield at.seq, at.took
-            at = at.before
+        candidate: _Candidate | None = self
+        while candidate is not None:
+            if candidate.seq is not None:
+                yield candidate.seq, candidate.choices
+            candidate = candidate.before
 
 
-class _Try(NamedTuple):
+class _Attempt(NamedTuple):
     """One possible result of a step, and how much of it matches the trace."""
 
     node: Node
     effects: tuple[Effect, ...]
     pending: set[Timer]
-    agreed: int
+    matched: int
     event: AnyEvent | None = None
     did: str | None = None
-    agrees: bool = False
-    took: tuple[int, ...] = ()
+    matches: bool = False
+    choices: tuple[int, ...] = ()
 
 
-class _Replayed:
+class _NodeReplay:
     """The state of one node during a replay: candidates, disk, timers and clock."""
 
-    def __init__(self, node: Node, record: TraceIndex) -> None:
+    def __init__(self, node: Node, index: TraceIndex) -> None:
         self.id = node.id
-        self.record = record
+        self.index = index
         self.candidates = [_Candidate(node.copy())]
         self.host = RecordedHost(node.saved())
         self.written = node.saved()  # like the host's disk, but without later corruption
         self.pending: set[Timer] = set()
-        self.shown: Mapping[str, Any] | None = None
+        self.last_status: Mapping[str, Any] | None = None
         self.steps = 0
-        self.chose = 0
+        self.choice_count = 0
 
     def run(self) -> Disagreement | None:
         """Replay all of the node's events. Return the first disagreement, or None if all match."""
         begun: set[int] = set()
-        for event in self.record.of[self.id]:
+        for event in self.index.of[self.id]:
             if event.kind in STEPS:
                 begun.add(event.seq)
-                found = self._begin(event)
-                if found is not None:
-                    return found
+                result = self._replay_input(event)
+                if result is not None:
+                    return result
             elif event.kind in FAULT_CLASSES or (event.kind == "error" and event.cause is None):
                 self._apply_fault(event)
             elif event.kind in OUTPUTS and event.cause not in begun:
@@ -277,26 +277,28 @@ class _Replayed:
                 )
         return None
 
-    def _begin(self, event: AnyEvent) -> Disagreement | None:
+    def _replay_input(self, event: AnyEvent) -> Disagreement | None:
         """Check that a recorded event could happen, and replay its step."""
         if self.host.is_crashed:
             return self._impossible(event, f"{self.id} had crashed")
         if event.kind == "deliver":
-            if not self.record.sent(event):
+            if not self.index.sent(event):
                 sent = "no node sent" if event.cause is None else f"event {event.cause} didn't send"
                 return self._impossible(event, f"{sent} that message")
             return self._step(event, Deliver(event.data["src"], event.data["msg"]))
         if event.kind == "fire":
             timer = event.data["timer"]
-            mine = next((t for t in self.pending if equal_as_recorded(t, timer)), None)
-            if mine is None:
+            pending_timer = next((t for t in self.pending if equal_as_recorded(t, timer)), None)
+            if pending_timer is None:
                 return self._impossible(event, "that timer was not pending")
-            self.pending.discard(mine)
-            return self._step(event, Fire(mine))
+            self.pending.discard(pending_timer)
+            return self._step(event, Fire(pending_timer))
         return self._step(event, Start())
 
-    def _impossible(self, event: AnyEvent, why: str) -> Disagreement:
-        sentence = f"The trace contains {describe_event(event)}, which is impossible because {why}."
+    def _impossible(self, event: AnyEvent, reason: str) -> Disagreement:
+        sentence = (
+            f"The trace contains {describe_event(event)}, which is impossible because {reason}."
+        )
         return Disagreement(event, event.describe(), None, sentence)
 
     def _apply_fault(self, event: AnyEvent) -> None:
@@ -308,48 +310,49 @@ class _Replayed:
             self.candidates = [first._replace(node=restart(first.node, self.host.disk))]
             self.host.disk = self.candidates[0].node.saved()
             self.written = dict(self.host.disk)
-            self.shown = None
+            self.last_status = None
 
     def _step(self, begin: AnyEvent, event: Event) -> Disagreement | None:
-        recorded = self.record.outputs.get(begin.seq, [])
+        recorded = self.index.outputs.get(begin.seq, [])
         now = clock_at(begin, self.host.clock)
-        agreed: list[tuple[_Candidate, _Try]] = []
-        best: _Try | None = None
-        self.chose = 0
+        matched: list[tuple[_Candidate, _Attempt]] = []
+        best: _Attempt | None = None
+        self.choice_count = 0
         for candidate in self.candidates:
-            for attempt in self._ways(candidate.node, event, now, recorded):
-                if attempt.agrees:
-                    agreed.append((candidate, attempt))
-                elif best is None or attempt.agreed > best.agreed:
+            for attempt in self._attempts(candidate.node, event, now, recorded):
+                if attempt.matches:
+                    matched.append((candidate, attempt))
+                elif best is None or attempt.matched > best.matched:
                     best = attempt
-            if len(agreed) > 1:  # deduplicate only if needed, since keys are costly
-                distinct: dict[Hashable, tuple[_Candidate, _Try]] = {}
-                for item in agreed:
+            if len(matched) > 1:  # deduplicate only if needed, since keys are costly
+                distinct: dict[Hashable, tuple[_Candidate, _Attempt]] = {}
+                for item in matched:
                     distinct.setdefault(item[1].node.frozen_key(), item)
-                agreed = [*distinct.values()]
-            if len(agreed) > CANDIDATES_MAX:
+                matched = [*distinct.values()]
+            if len(matched) > CANDIDATES_MAX:
                 break
-        if not agreed:
+        if not matched:
             assert best is not None
             return self._disagreement(begin, best)
-        _, first = agreed[0]
+        _, first = matched[0]
         self.candidates = [
-            candidate.then(attempt.node, begin.seq, attempt.took) for candidate, attempt in agreed
+            candidate.after_step(attempt.node, begin.seq, attempt.choices)
+            for candidate, attempt in matched
         ][:CANDIDATES_MAX]
         self.pending = first.pending
         for effect in first.effects:
             if isinstance(effect, Save):
                 apply_save(self.written, effect)
-                self.host.disk |= self._stored(effect, recorded)
+                self.host.disk |= self._disk_changes(effect, recorded)
         for output in recorded:
             if output.kind == "state":
-                self.shown = output.data
+                self.last_status = output.data
             elif output.kind in ("kill", "error"):
                 self._apply_fault(output)
         self.steps += 1
         return None
 
-    def _stored(self, save: Save, recorded: list[AnyEvent]) -> dict[str, Any]:
+    def _disk_changes(self, save: Save, recorded: list[AnyEvent]) -> dict[str, Any]:
         """Return the fields on the disk after a save. A patch doesn't repair a damaged field."""
         changes: Mapping[str, Any] = next(
             (e.data["values"] for e in recorded if e.kind == "save"), {}
@@ -360,23 +363,23 @@ class _Replayed:
             if not (type(changes.get(name)) is Patch and self.host.disk.get(name) == Damaged())
         }
 
-    def _ways(
+    def _attempts(
         self, node: Node, event: Event, now_ms: int, recorded: list[AnyEvent]
-    ) -> Iterator[_Try]:
+    ) -> Iterator[_Attempt]:
         """Run a step with every combination of choices, comparing each result with the trace."""
 
-        def run(env: ScriptEnv) -> _Try:
+        def run(env: ScriptEnv) -> _Attempt:
             try:
                 after, effects = step(node, event, env)
             except NodeError as error:
                 return self._compare(node, (), recorded, error)
             return self._compare(after, effects, recorded, None)
 
-        for took, attempt in islice(
+        for choices, attempt in islice(
             each_choice_sequence(partial(ScriptEnv, now_ms), run), SCRIPTS_MAX
         ):
-            self.chose += bool(took)
-            yield attempt._replace(took=took)
+            self.choice_count += bool(choices)
+            yield attempt._replace(choices=choices)
 
     def _compare(
         self,
@@ -384,62 +387,64 @@ class _Replayed:
         effects: tuple[Effect, ...],
         recorded: list[AnyEvent],
         raised: NodeError | None,
-    ) -> _Try:
+    ) -> _Attempt:
         pending = set(self.pending)
         end = next((e for e in recorded if e.kind in ("kill", "error")), None)
         if end is not None and end.kind == "kill":
             effects = effects[: fault_of(end, Kill).effects]
         outputs = [e for e in recorded if e.kind not in ("kill", "error", "state")]
-        agreed = 0
+        matched = 0
         for index, effect in enumerate(effects):
             if not track_timers(effect, pending) or self._is_unrecorded_save(effect, outputs):
                 continue
-            if agreed == len(outputs):
+            if matched == len(outputs):
                 if end is not None and end.kind == "error" and self._has_unknown_receiver(effect):
-                    return _Try(node, effects[:index], pending, agreed, agrees=True)
-                return _Try(node, effects, pending, agreed, None, describe_effect(effect))
+                    return _Attempt(node, effects[:index], pending, matched, matches=True)
+                return _Attempt(node, effects, pending, matched, None, describe_effect(effect))
             if not effect_matches(
-                effect, outputs[agreed], timed=self.record.timed, disk=self.written
+                effect, outputs[matched], timed=self.index.timed, disk=self.written
             ):
-                return _Try(
-                    node, effects, pending, agreed, outputs[agreed], describe_effect(effect)
+                return _Attempt(
+                    node, effects, pending, matched, outputs[matched], describe_effect(effect)
                 )
-            agreed += 1
-        if agreed < len(outputs):
+            matched += 1
+        if matched < len(outputs):
             did = f"raise: {raised}" if raised is not None else None
-            return _Try(node, effects, pending, agreed, outputs[agreed], did)
+            return _Attempt(node, effects, pending, matched, outputs[matched], did)
         if raised is not None:
             is_expected = end is not None and end.kind == "error"
-            return _Try(node, (), pending, agreed, None, f"raise: {raised}", is_expected)
+            return _Attempt(node, (), pending, matched, None, f"raise: {raised}", is_expected)
         if end is not None and end.kind == "error":
-            return _Try(node, effects, pending, agreed, end, None)
-        attempt = _Try(node, effects, pending, agreed)
-        return self._compare_state(attempt, recorded, dies=end is not None)
+            return _Attempt(node, effects, pending, matched, end, None)
+        attempt = _Attempt(node, effects, pending, matched)
+        return self._compare_state(attempt, recorded, crashes=end is not None)
 
     def _is_unrecorded_save(self, effect: Effect, outputs: list[AnyEvent]) -> bool:
         """Whether this is a save of equal values, such as a reordered dict, in an old trace."""
         return (
             isinstance(effect, Save)
-            and not self.record.trace._has_origins
+            and not self.index.trace._has_origins
             and not any(output.kind == "save" for output in outputs)
             and all(is_equal_change(self.written.get(n), v) for n, v in effect.values.items())
         )
 
-    def _compare_state(self, attempt: _Try, recorded: list[AnyEvent], *, dies: bool) -> _Try:
+    def _compare_state(
+        self, attempt: _Attempt, recorded: list[AnyEvent], *, crashes: bool
+    ) -> _Attempt:
         state_event = next((e for e in recorded if e.kind == "state"), None)
         status_of = status_reader(type(attempt.node), record=True)
-        if dies or status_of is None:
-            return attempt._replace(event=state_event, agrees=state_event is None)
+        if crashes or status_of is None:
+            return attempt._replace(event=state_event, matches=state_event is None)
         status = status_of(attempt.node)
-        if status_matches(status, self.shown if state_event is None else state_event.data):
-            return attempt._replace(agrees=True)
+        if status_matches(status, self.last_status if state_event is None else state_event.data):
+            return attempt._replace(matches=True)
         return attempt._replace(event=state_event, did=f"state {dict(status)}")
 
     def _has_unknown_receiver(self, effect: Effect) -> bool:
         """Whether the effect is a message to a node that does not exist."""
-        return isinstance(effect, Send) and effect.dst != WORLD and effect.dst not in self.record.of
+        return isinstance(effect, Send) and effect.dst != WORLD and effect.dst not in self.index.of
 
-    def _disagreement(self, begin: AnyEvent, best: _Try) -> Disagreement:
+    def _disagreement(self, begin: AnyEvent, best: _Attempt) -> Disagreement:
         event, did = best.event, best.did
         if event is None:
             text = (
@@ -450,10 +455,10 @@ class _Replayed:
             text = f"While replaying {describe_event(begin)}, {self.id} should have produced "
             text += describe_event(event)
             text += f", but produced this instead: {did}" if did else ", but didn't"
-        if self.chose > 1:
+        if self.choice_count > 1:
             text += (
-                f". The trace doesn't record the results of `choose`, and none of the {self.chose} "
-                "possible combinations matches"
+                ". The trace doesn't record the results of `choose`, and none of the "
+                f"{self.choice_count} possible combinations matches"
             )
         recorded = None if event is None else event.describe()
         return Disagreement(event or begin, recorded, did, text + ".")

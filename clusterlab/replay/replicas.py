@@ -70,7 +70,7 @@ def _from_views(node: Node) -> ReplicaState | None:
     return ReplicaState(status["role"], status["epoch"])
 
 
-def fields_behind(old: Node, new: Node, aspect: Callable[[Replica], Any]) -> frozenset[str]:
+def fields_determining(old: Node, new: Node, aspect: Callable[[Replica], Any]) -> frozenset[str]:
     """Return the fields whose change from `old` to `new` changed one aspect of the replica."""
     found = set()
     now = replica_of(new)

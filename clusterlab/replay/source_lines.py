@@ -29,7 +29,7 @@ VALUE_MAX, VALUES_MAX = 32, 6
 """The maximum length of a value that is shown beside a line, and the maximum number of values."""
 
 _CORE = str(Path(PACKAGE_DIR, "core"))
-_PLUMBING = (
+_FRAMEWORK_CLASSES = (
     _CORE,
     *(str(Path(PROTOCOLS_DIR, name)) for name in ("calls.py", "client.py")),
     *(str(Path(PACKAGE_DIR, "project", name)) for name in ("client.py", "log_probe.py")),
@@ -207,7 +207,9 @@ def _files_of(kind: type[Node]) -> frozenset[str]:
     functions = (value for cls in kind.__mro__ for value in vars(cls).values())
     files = {value.__code__.co_filename for value in functions if inspect.isfunction(value)}
     files.update(*(_files_of(getattr(kind, name).node_class) for name in kind._components))
-    return frozenset(file for file in files if not file.startswith((*_PLUMBING, "<string>")))
+    return frozenset(
+        file for file in files if not file.startswith((*_FRAMEWORK_CLASSES, "<string>"))
+    )
 
 
 def _statements(file: str) -> dict[int, tuple[int, int]]:
@@ -260,11 +262,11 @@ def _declares(cls: type, name: str) -> bool:
     return own is not None and all(own is not field for field in inherited)
 
 
-def is_plumbing(node: Node, name: str) -> bool:
+def is_framework_field(node: Node, name: str) -> bool:
     """Whether a field is bookkeeping of the base class for clients or procedures."""
     owner = next((cls for cls in type(node).__mro__ if _declares(cls, name)), None)
     file = getattr(sys.modules.get(owner.__module__), "__file__", None) if owner else None
-    return isinstance(file, str) and file.startswith(_PLUMBING)
+    return isinstance(file, str) and file.startswith(_FRAMEWORK_CLASSES)
 
 
 def declaration_of(node: Node, name: str) -> SourceLine | None:

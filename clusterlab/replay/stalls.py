@@ -71,11 +71,11 @@ class Stall:
             waiting = f"pending timers: {', '.join(timers)}" if timers else "no timer is pending"
             yield f"{name} is down" if step.crashes else f"{name} is up ({waiting})"
             values = [
-                f"{field}={_brief(value)}"
+                f"{field}={_short_value(value)}"
                 + (f" (step {changes[name, field]})" if changes.get((name, field)) else "")
                 for field, value in surviving_state(step).state().items()
             ]
-            yield from _wrapped(values)
+            yield from _wrap_lines(values)
 
     def holes(self) -> Iterator[str]:
         """Describe each leader that can't commit further because its log lacks an entry."""
@@ -176,7 +176,7 @@ class Stall:
         groups: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
         for step in chain(*self.repeating):
             groups[_behavior(step), step.src, step.node].append(step)
-        behind = self._behind()
+        behind = self._lagging_nodes()
 
         def rank(group: list[RecordedStep]) -> tuple[bool, bool, float]:
             step = group[-1]
@@ -189,7 +189,7 @@ class Stall:
 
         return sorted((group for group in groups.values() if len(group) >= REPEATS_MIN), key=rank)
 
-    def _behind(self) -> set[NodeId]:
+    def _lagging_nodes(self) -> set[NodeId]:
         """The running replicas with the shortest log or the lowest commit index."""
         found = {name: replica_of(s.after) for name, s in self.last.items() if not s.crashes}
         ends = {
@@ -215,7 +215,7 @@ def _message(message: Any) -> str:
     return abbreviate(message, exact=True, most=2 * VALUE_MAX)
 
 
-def _brief(value: Any) -> str:
+def _short_value(value: Any) -> str:
     """Format a field. For a long collection, give its size and its first or last item."""
     text = abbreviate(value, exact=True, most=2 * VALUE_MAX)
     if len(text) <= VALUE_MAX or not isinstance(value, dict | list | tuple | deque):
@@ -242,7 +242,7 @@ def until_stuck(trace: Trace, end_ms: float) -> tuple[Trace, float]:
     return trace, end_ms
 
 
-def _wrapped(items: list[str], width: int = 96) -> Iterator[str]:
+def _wrap_lines(items: list[str], width: int = 96) -> Iterator[str]:
     line = ""
     for item in items:
         if line and len(line) + len(item) > width:

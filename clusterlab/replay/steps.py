@@ -98,7 +98,7 @@ class RecordedStep:
                 f"No handler runs in step {self.number}, because that step is a fault at "
                 f"{self.node}. Choose a step with a message, a timer or a restart."
             )
-        return step(node or self.before, event, _ForgivingEnv(self.now_ms, self.choices))
+        return step(node or self.before, event, _WrappingScriptEnv(self.now_ms, self.choices))
 
     def debug(self) -> None:
         """Rerun the step under pdb, which stops as the handler is called."""
@@ -117,7 +117,7 @@ class RecordedStep:
                 raise
 
 
-class _ForgivingEnv(ScriptEnv):
+class _WrappingScriptEnv(ScriptEnv):
     """Scripted choices that also work if the node has fewer options than in the recorded step."""
 
     __slots__ = ()
@@ -148,25 +148,27 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
     previous: dict[NodeId, RecordedStep] = {}
     steps: list[RecordedStep] = []
     count = 0
-    for event, life in Reconstruction(trace, list(latest.values()), choices).lives(len(trace)):
-        if life.node is None or event.kind in ("save", "error"):
+    for event, tracker in Reconstruction(trace, list(latest.values()), choices).trackers(
+        len(trace)
+    ):
+        if tracker.node is None or event.kind in ("save", "error"):
             continue
-        name = life.node.id
+        name = tracker.node.id
         if event.kind == "kill" and event.cause in by_seq:
             continue  # the node crashed during a step, which lists the crash as an output
         if event.kind == "start" and event.cause in by_seq:
             current = by_seq[event.cause]  # the handler that a restart runs
         else:
             count += event.kind != "start"
-            before = life.node if event.kind == "restart" else latest[name]
+            before = tracker.node if event.kind == "restart" else latest[name]
             current = RecordedStep(0 if event.kind == "start" else count, event, before, before)
             current.origin = (
                 previous.get(name) if event.kind == "restart" else _sender(trace, event, by_seq)
             )
             steps.append(current)
         current.outputs = outputs[event.seq]
-        current.now_ms, current.choices = clock_at(event, life.clock), choices.get(event.seq, ())
-        latest[name] = current.after = life.node
+        current.now_ms, current.choices = clock_at(event, tracker.clock), choices.get(event.seq, ())
+        latest[name] = current.after = tracker.node
         by_seq[event.seq] = previous[name] = current
     return steps
 

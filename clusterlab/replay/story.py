@@ -102,10 +102,10 @@ def explain_run(
     """
     property = property or trace.meta.get("property")  # noqa: A001 - as above
     explanation = explanation or trace.meta.get("explanation", "")
-    return _Explainer(trace, list(nodes) or trace.nodes).tell(property, explanation)
+    return _Explainer(trace, list(nodes) or trace.nodes).explain(property, explanation)
 
 
-class _Moment(NamedTuple):
+class _Step(NamedTuple):
     """One step of a node: its input, its outputs, and the node's fields before and after."""
 
     begin: AnyEvent
@@ -123,8 +123,8 @@ class _Explainer:
         for event in trace:
             if event.cause is not None and event.kind not in ("deliver", "drop"):
                 self.outputs[event.cause].append(event)
-        self.lives = states_around_events(trace, nodes)
-        self.moments = self._moments()
+        self.states = states_around_events(trace, nodes)
+        self.steps = self._find_steps()
         # For each (node, field), the seq and description of its latest change. Changes that are
         # lost in a crash move to `forgotten`.
         self.changes: dict[tuple[NodeId, str], tuple[int, str]] = {}
@@ -132,9 +132,9 @@ class _Explainer:
         self.state_at_crash: dict[NodeId, Mapping[str, Any]] = {}
         self.arrived: set[int] = set()
 
-    def tell(self, name: str | None, explanation: str) -> Story:
+    def explain(self, name: str | None, explanation: str) -> Story:
         """Describe all the steps that led to the violation."""
-        chosen = self._past(explanation)
+        chosen = self._causal_past(explanation)
         self.arrived = {self._source(self.trace[seq]) for seq in chosen}
         order = sorted(chosen)
         sentences = []
@@ -146,21 +146,21 @@ class _Explainer:
                 if restarted:
                     skip.add(after or 0)
                 text = self._sentence(
-                    self.moments[seq], self.moments[after or 0] if restarted else None
+                    self.steps[seq], self.steps[after or 0] if restarted else None
                 )
-                node = self.moments[seq].begin.node or ""
+                node = self.steps[seq].begin.node or ""
                 sentences.append(Sentence(seq, node, text))
-        why = f": {explanation.rstrip('.')}" if explanation else ""
+        detail = f": {explanation.rstrip('.')}" if explanation else ""
         quoted = f"“{name}”" if name and " " in name else name  # the name may be a phrase
-        end = f"As a result, {quoted} is violated{why}." if name else ""
+        end = f"As a result, {quoted} is violated{detail}." if name else ""
         return Story(tuple(sentences), end)
 
     # --- selecting steps ---
 
-    def _moments(self) -> dict[int, _Moment]:
+    def _find_steps(self) -> dict[int, _Step]:
         """Return every step by sequence number, except for each node's initial start."""
         known: dict[NodeId, dict[str, Any]] = defaultdict(dict)
-        moments: dict[int, _Moment] = {}
+        steps: dict[int, _Step] = {}
         for event in self.trace:
             if event.node is None or not _is_input(event):
                 continue
@@ -168,27 +168,27 @@ class _Explainer:
             if event.kind == "restart":
                 starts = [item for item in outputs if item.kind == "start"]
                 outputs = [item for start in starts for item in self.outputs[start.seq]]
-            node_pair = self.lives.get(event.seq)
+            node_pair = self.states.get(event.seq)
             if node_pair is not None:
                 before, after = node_pair[0].state(), node_pair[1].state()
             else:
                 before, after = dict(known[event.node]), dict(known[event.node])
-                _write(after, outputs)
+                _apply_saves(after, outputs)
                 known[event.node] = after
             if event.kind != "start":
-                moments[event.seq] = _Moment(event, outputs, before, after, node_pair)
-        return moments
+                steps[event.seq] = _Step(event, outputs, before, after, node_pair)
+        return steps
 
-    def _past(self, explanation: str) -> set[int]:
+    def _causal_past(self, explanation: str) -> set[int]:
         """Return the sequence numbers of the steps in the causal past of the violation."""
-        if not self.moments or self.trace.meta.get("by_hand"):
-            return set(self.moments)
-        ends = {max(self.moments)}
-        for node in {moment.begin.node for moment in self.moments.values()}:
+        if not self.steps or self.trace.meta.get("by_hand"):
+            return set(self.steps)
+        ends = {max(self.steps)}
+        for node in {step.begin.node for step in self.steps.values()}:
             if re.search(rf"\b{re.escape(node or '')}\b", explanation):
-                ends.add(max(s for s, m in self.moments.items() if m.begin.node == node))
+                ends.add(max(s for s, m in self.steps.items() if m.begin.node == node))
         past = {event.seq for end in ends for event in self.trace.causes(end)} | ends
-        return past & self.moments.keys()
+        return past & self.steps.keys()
 
     def _source(self, event: AnyEvent) -> int:
         """Return the seq of the event that sent a delivered message, or -1 if there is none."""
@@ -198,29 +198,29 @@ class _Explainer:
         return -1 if cause is None else cause
 
     def _is_crash_and_restart(self, seq: int, after: int) -> bool:
-        item, other = self.moments[seq].begin, self.moments[after].begin
+        item, other = self.steps[seq].begin, self.steps[after].begin
         return (item.kind, other.kind) == ("kill", "restart") and item.node == other.node
 
     # --- sentences ---
 
-    def _sentence(self, moment: _Moment, restarted: _Moment | None) -> str:
-        node = moment.begin.node or ""
-        text = describe_input(moment.begin)
-        if moment.begin.kind == "kill":
-            self.state_at_crash[node] = moment.before
-        elif any(item.kind == "kill" for item in moment.outputs):
-            self.state_at_crash[node] = moment.after  # the step's changes may have reached the disk
+    def _sentence(self, step: _Step, restarted: _Step | None) -> str:
+        node = step.begin.node or ""
+        text = describe_input(step.begin)
+        if step.begin.kind == "kill":
+            self.state_at_crash[node] = step.before
+        elif any(item.kind == "kill" for item in step.outputs):
+            self.state_at_crash[node] = step.after  # the step's changes may have reached the disk
         if restarted is not None:
             text += f" and {describe_input(restarted.begin).removeprefix(node).strip()}"
-            moment = restarted
-        if isinstance(moment.begin.fault, Kill | DiskFault):
+            step = restarted
+        if isinstance(step.begin.fault, Kill | DiskFault):
             return f"{text}."
-        if moment.begin.kind == "restart":
-            moment = moment._replace(before=self.state_at_crash.pop(node, moment.before))
-            clauses = self._forgets(node, moment)
+        if step.begin.kind == "restart":
+            step = step._replace(before=self.state_at_crash.pop(node, step.before))
+            clauses = self._forgotten_changes(node, step)
         else:
-            clauses = [*self._changes(node, moment), *self._notes(moment), *self._sends(moment)]
-        for output in moment.outputs:
+            clauses = [*self._changes(node, step), *self._notes(step), *self._sends(step)]
+        for output in step.outputs:
             if output.kind == "kill":
                 clauses.append(
                     f"crashes after {fault_of(output, Kill).effects} of this step's effects"
@@ -229,49 +229,49 @@ class _Explainer:
                 clauses.append(f"fails with an error: {output.data['error']}".rstrip("."))
         if not clauses:
             return f"{text}."
-        ends_with_node = moment.begin.kind == "fire" or is_external(moment.begin)
+        ends_with_node = step.begin.kind == "fire" or is_external(step.begin)
         return f"{text}{', which' if ends_with_node else '. It'} {join_with_and(clauses)}."
 
-    def _changes(self, node: NodeId, moment: _Moment) -> list[str]:
+    def _changes(self, node: NodeId, step: _Step) -> list[str]:
         clauses = []
-        for name, new in moment.after.items():
-            words = _in_words(moment, name, moment.before.get(name), new)
-            if not words:
+        for name, new in step.after.items():
+            phrase = _in_words(step, name, step.before.get(name), new)
+            if not phrase:
                 continue
-            seq, key = moment.begin.seq, (node, name)
+            seq, key = step.begin.seq, (node, name)
             lost = self.forgotten.pop(key, None)
-            self.changes[key] = (seq, words)
+            self.changes[key] = (seq, phrase)
             if lost is not None:
-                words += f" (having forgotten step #{lost[0]}, “{lost[1]}”)"
-            clauses.append(words)
+                phrase += f" (having forgotten step #{lost[0]}, “{lost[1]}”)"
+            clauses.append(phrase)
         return clauses
 
-    def _forgets(self, node: NodeId, moment: _Moment) -> list[str]:
+    def _forgotten_changes(self, node: NodeId, step: _Step) -> list[str]:
         """Describe the previously mentioned changes that the node lost in its crash."""
         lost = []
-        for (owner, name), (seq, words) in list(self.changes.items()):
-            if owner == node and not equal(moment.before.get(name), moment.after.get(name)):
+        for (owner, name), (seq, phrase) in list(self.changes.items()):
+            if owner == node and not equal(step.before.get(name), step.after.get(name)):
                 self.forgotten[owner, name] = self.changes.pop((owner, name))
-                lost.append(f"step #{seq} (“{words}”)")
+                lost.append(f"step #{seq} (“{phrase}”)")
         return [f"has forgotten {join_with_and(lost)}"] if lost else []
 
-    def _notes(self, moment: _Moment) -> list[str]:
+    def _notes(self, step: _Step) -> list[str]:
         if (
-            moment.nodes is not None
-            and type(moment.nodes[1]).describe_change is not Node.describe_change
+            step.nodes is not None
+            and type(step.nodes[1]).describe_change is not Node.describe_change
         ):
             return []  # the protocol describes its own steps
-        notes = [item.data for item in moment.outputs if item.kind == "note"]
+        notes = [item.data for item in step.outputs if item.kind == "note"]
         return [f"records the note {item['name']} {abbreviate(item['data'])}" for item in notes]
 
-    def _sends(self, moment: _Moment) -> list[str]:
+    def _sends(self, step: _Step) -> list[str]:
         """Describe the messages that a step sends.
 
         This covers replies to users, and messages whose delivery is also part of the explanation.
         """
         to: dict[str, list[NodeId]] = defaultdict(list)
         clauses = []
-        for item in moment.outputs:
+        for item in step.outputs:
             if item.kind == "send" and item.seq in self.arrived:
                 to[type(item.data["msg"]).__name__].append(item.data["dst"])
             elif item.kind == "return":
@@ -318,19 +318,19 @@ def describe_input(event: AnyEvent, most: int = VALUE_CHARS_MAX, *, exact: bool 
     return f"{node} receives {abbreviate(msg, exact=exact, most=most)} from {data['src']}"
 
 
-def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
+def _in_words(step: _Step, name: str, old: Any, new: Any) -> str:
     """Describe a change to a field. Return "" if the field is unchanged or not worth mentioning."""
-    if moment.nodes is not None:
-        before, after = moment.nodes
-        words = after.describe_change(name, before)
-        if words is not None:
-            return words
+    if step.nodes is not None:
+        before, after = step.nodes
+        phrase = after.describe_change(name, before)
+        if phrase is not None:
+            return phrase
         if name not in after._durable and isinstance(new, (dict, list, set, tuple)):
             return ""  # skip volatile collections, whose effects show up in later steps
     return join_with_and(describe_difference(name, old, new))
 
 
-def _write(fields: dict[str, Any], outputs: Iterable[AnyEvent]) -> None:
+def _apply_saves(fields: dict[str, Any], outputs: Iterable[AnyEvent]) -> None:
     for item in outputs:
         if item.kind == "save":
             for name, value in item.data["values"].items():

@@ -41,7 +41,7 @@ from clusterlab.core.values import (
     is_named_tuple_or_enum,
     sort_key,
 )
-from clusterlab.core.values.encoding import Encoded, Origins, create
+from clusterlab.core.values.encoding import Encoded, Origins, create_instance
 from clusterlab.core.values.frozen import FrozenDict, FrozenList, FrozenSet, freeze_fields
 from clusterlab.core.values.shapes import SHAPES, attributes, constant_name
 
@@ -373,7 +373,7 @@ class Codec:
         fields = zip(info.fields, items, strict=True)
         is_complete = is_immutable and getattr(cls, "__post_init__", freeze_fields) is freeze_fields
         if not is_complete and issubclass(cls, Message):
-            return create(cls, dict(fields))
+            return create_instance(cls, dict(fields))
         value = object.__new__(cls)  # the constructor has run at the other end
         for field, item in fields:
             object.__setattr__(value, field, item)

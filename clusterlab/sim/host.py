@@ -62,17 +62,17 @@ class Host:
         "calls",
         "channels",
         "clock",
+        "corrupted",
         "crash_after",
         "disk",
         "env",
-        "flips",
+        "flushed",
         "held",
         "id",
+        "last_status",
         "node",
         "paused",
         "read_status",
-        "shown",
-        "synced",
         "timers",
         "tracker",
     )  # fmt: skip
@@ -88,9 +88,9 @@ class Host:
         self.disk: dict[str, Any] = node.saved()
         # The corrupted items, as (field, index) pairs. The node notices the corruption when it
         # reads the disk.
-        self.flips: tuple[tuple[str, int], ...] = ()
+        self.corrupted: tuple[tuple[str, int], ...] = ()
         # The data that has actually been flushed to disk. Used only while DiskLies is active.
-        self.synced: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
+        self.flushed: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
         self.clock = ACCURATE_CLOCK
         self.env: Env = HostEnv(now, self, random)
         self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
@@ -99,32 +99,32 @@ class Host:
         self.held: list[tuple[Any, ...]] = []  # entries that came due while the node was paused
         self.crash_after: int | None = None
         self.read_status = status_reader(type(node), record=record)
-        self.shown: StateData | None = None
+        self.last_status: StateData | None = None
 
     def cache_writes(self, enabled: bool) -> bool:
         """See `FaultyDisk`."""
-        if enabled == (self.synced is not None):
+        if enabled == (self.flushed is not None):
             return False
-        self.synced = (copy_value(self.disk), self.flips) if enabled else None
+        self.flushed = (copy_value(self.disk), self.corrupted) if enabled else None
         return True
 
     def lose_cache(self) -> None:
         """Discard unflushed writes after a crash."""
-        if self.synced is not None:
-            (self.disk, self.flips), self.synced = self.synced, None
+        if self.flushed is not None:
+            (self.disk, self.corrupted), self.flushed = self.flushed, None
 
     def corrupt(self, field: str, item: int) -> bool:
         """See `FaultyDisk`."""
-        if self.synced is not None or not damage(dict(self.disk), field, item):
+        if self.flushed is not None or not damage(dict(self.disk), field, item):
             return False
         stored = self.disk[field]
-        self.flips += ((field, item % len(stored) if type(stored) is tuple else 0),)
+        self.corrupted += ((field, item % len(stored) if type(stored) is tuple else 0),)
         return True
 
-    def read(self) -> dict[str, Any]:
+    def read_disk(self) -> dict[str, Any]:
         """Return the disk's contents, with `Damaged()` in place of corrupted values."""
         disk: dict[str, Any] = copy_value(self.disk)
-        for field, item in self.flips:
+        for field, item in self.corrupted:
             damage(disk, field, item)
         return disk
 
@@ -135,10 +135,12 @@ class Host:
                 apply_patch(self.disk[name], change)
             else:
                 self.disk[name] = copy_value(self.node.__dict__[name])
-        if self.flips:
+        if self.corrupted:
             rewritten = ((name, v) for name, v in values.items() if type(v) is not Patch)
             kept = {name: v.keep if type(v) is Splice else 0 for name, v in rewritten}
-            self.flips = tuple(flip for flip in self.flips if flip[1] < kept.get(flip[0], math.inf))
+            self.corrupted = tuple(
+                item for item in self.corrupted if item[1] < kept.get(item[0], math.inf)
+            )
 
 
 Entry: TypeAlias = tuple[float, int, Host, Channel | None, Any, int | None, float]

@@ -20,11 +20,11 @@ from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation
 
 STEP_MS = 20.0
-FAR_MS = 20_000.0
+HORIZON_MS = 20_000.0
 """How far ahead to simulate. Elections and recovery take only a second or two."""
-WORTH_S = 3.0
+TIME_LIMIT_S = 3.0
 """The limit on one simulation, in seconds of real time. After that, the prediction is abandoned."""
-READ = {"health", "history", "leader", "now_ms", "state", "status", "trace"}
+SIMULATED_ATTRIBUTES = {"health", "history", "leader", "now_ms", "state", "status", "trace"}
 """The attributes of a cluster that change as the simulation runs."""
 
 
@@ -36,15 +36,15 @@ def look_ahead(
     Return None if the condition might hold, if the condition is waiting for the user to inject a
     fault, or if the outcome can't be predicted.
     """
-    situation = cluster.snapshot()
-    if situation is None:
+    snapshot = cluster.snapshot()
+    if snapshot is None:
         return None
-    forecast = _Forecast(cluster, situation, condition, min(limit_ms, FAR_MS))
-    if forecast.holds() is not False or not forecast.reads or forecast.awaits_a_click():
+    forecast = _Forecast(cluster, snapshot, condition, min(limit_ms, HORIZON_MS))
+    if forecast.holds() is not False or not forecast.reads or forecast.waits_for_fault():
         return None
-    working = (advice for advice, faults in _fixes(cluster, situation) if forecast.holds(*faults))
+    working = (advice for advice, faults in _fixes(cluster, snapshot) if forecast.holds(*faults))
     advice = next(working, "Start a new cluster")
-    cause = " and ".join(_active_faults(situation)) or "Every node is up and reachable"
+    cause = " and ".join(_active_faults(snapshot)) or "Every node is up and reachable"
     if re.search(r"\bleader\b", what):
         if not any("role" in cluster.status(node) for node in cluster.servers):
             return (
@@ -60,7 +60,7 @@ def look_ahead(
     return f"{cause}, so {effect}. {advice}."
 
 
-class _Future:
+class _SimulatedCluster:
     """The view of the cluster that a condition receives during a forecast.
 
     It records which attributes the condition reads.
@@ -70,7 +70,7 @@ class _Future:
         self._cluster, self._simulation, self._reads = cluster, simulation, reads
 
     def __getattr__(self, name: str) -> Any:
-        if name in READ:
+        if name in SIMULATED_ATTRIBUTES:
             self._reads.add(name)
             return getattr(self._simulation, name)
         return getattr(self._cluster, name)
@@ -82,30 +82,30 @@ class _Forecast:
     def __init__(
         self,
         cluster: BaseCluster,
-        situation: ClusterSnapshot,
+        snapshot: ClusterSnapshot,
         condition: Callable[[Any], object],
         limit_ms: float,
     ) -> None:
-        self._cluster, self._situation, self._condition = cluster, situation, condition
+        self._cluster, self._snapshot, self._condition = cluster, snapshot, condition
         self._limit_ms = limit_ms
         self.reads: set[str] = set()
         """The attributes of the cluster that the condition has read."""
 
-    def holds(self, *faults: Fault, at_once: bool = False) -> bool | None:
+    def holds(self, *faults: Fault, immediately: bool = False) -> bool | None:
         """Return whether the condition becomes true after these faults are injected.
 
         Return None if the simulation takes too long.
         """
-        deadline_s = time.monotonic() + WORTH_S
+        deadline_s = time.monotonic() + TIME_LIMIT_S
         try:
             with unobserved():
                 copy = resume_simulation(
-                    self._situation, network=self._cluster.network, record=False
+                    self._snapshot, network=self._cluster.network, record=False
                 )
                 for fault in faults:
                     copy.apply(fault)
-                until_ms = copy.now_ms + (0 if at_once else self._limit_ms)
-                future = _Future(self._cluster, copy, self.reads)
+                until_ms = copy.now_ms + (0 if immediately else self._limit_ms)
+                future = _SimulatedCluster(self._cluster, copy, self.reads)
                 while not self._condition(future):
                     if copy.now_ms >= until_ms:
                         return False
@@ -116,35 +116,35 @@ class _Forecast:
             return None
         return True
 
-    def awaits_a_click(self) -> bool:
+    def waits_for_fault(self) -> bool:
         """Whether the condition watches for faults, and a single fault would satisfy it."""
         if not self.reads & {"health", "trace"}:
             return False
-        names = [node.id for node in self._situation.servers]
-        clicks = [kind(name) for kind in (Kill, Pause, Isolate, Restart) for name in names]
-        return any(self.holds(click, at_once=True) for click in (Heal(), *clicks))
+        names = [node.id for node in self._snapshot.servers]
+        candidates = [kind(name) for kind in (Kill, Pause, Isolate, Restart) for name in names]
+        return any(self.holds(fault, immediately=True) for fault in (Heal(), *candidates))
 
 
 def _fixes(
-    cluster: BaseCluster, situation: ClusterSnapshot
+    cluster: BaseCluster, snapshot: ClusterSnapshot
 ) -> Iterator[tuple[str, tuple[Fault, ...]]]:
     """Yield possible fixes, smallest first.
 
     Each fix is a pair: the advice for the user, and the faults that simulate the fix.
     """
-    name = _name_of(cluster)
-    crashed = [node.id for node in situation.servers if node.id in situation.dead]
-    paused = [node.id for node in situation.servers if node.id in situation.paused]
+    name = _variable_name(cluster)
+    crashed = [node.id for node in snapshot.servers if node.id in snapshot.dead]
+    paused = [node.id for node in snapshot.servers if node.id in snapshot.paused]
     for node in crashed:
         yield f'Restart {node} with `{name}.restart("{node}")`', (Restart(node),)
     for node in paused:
         yield f'Resume {node} with `{name}.resume("{node}")`', (Kill(node), Restart(node))
-    if situation.faults:
+    if snapshot.faults:
         yield f"Heal the network with `{name}.heal()`", (Heal(),)
     recover = (Heal(), *map(Kill, paused), *map(Restart, [*crashed, *paused]))
-    bring_back = f"Bring back {_listed([*crashed, *paused])}" if crashed or paused else ""
+    bring_back = f"Bring back {_join_names([*crashed, *paused])}" if crashed or paused else ""
     if bring_back:
-        yield bring_back + (" and heal the network" if situation.faults else ""), recover
+        yield bring_back + (" and heal the network" if snapshot.faults else ""), recover
     leader = cluster.leader()
     if leader is not None:
         kill = f'the current leader with `{name}.kill("{leader}")`'
@@ -153,12 +153,12 @@ def _fixes(
             yield f"{bring_back}, then crash {kill}", (*recover, Kill(leader))
 
 
-def _active_faults(situation: ClusterSnapshot) -> Iterator[str]:
-    for nodes, health in ((situation.dead, "down"), (situation.paused, "paused")):
-        names = [node.id for node in situation.servers if node.id in nodes]
+def _active_faults(snapshot: ClusterSnapshot) -> Iterator[str]:
+    for nodes, health in ((snapshot.dead, "down"), (snapshot.paused, "paused")):
+        names = [node.id for node in snapshot.servers if node.id in nodes]
         if names:
-            yield f"{_listed(names)} {'is' if len(names) == 1 else 'are'} {health}"
-    for fault in situation.faults:
+            yield f"{_join_names(names)} {'is' if len(names) == 1 else 'are'} {health}"
+    for fault in snapshot.faults:
         if isinstance(fault, Partition):
             yield f"the network is partitioned ({' | '.join(map(' '.join, fault.groups))})"
         elif isinstance(fault, Isolate):
@@ -167,12 +167,12 @@ def _active_faults(situation: ClusterSnapshot) -> Iterator[str]:
             yield f"the link from {fault.src} to {fault.dst} is blocked"
 
 
-def _listed(names: list[NodeId]) -> str:
+def _join_names(names: list[NodeId]) -> str:
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
-def _name_of(cluster: BaseCluster) -> str:
+def _variable_name(cluster: BaseCluster) -> str:
     """Return the name of the notebook variable that holds the cluster, defaulting to "cluster"."""
-    here = ipython_shell()
-    names = [] if here is None else [n for n, v in here.user_ns.items() if v is cluster]
+    shell = ipython_shell()
+    names = [] if shell is None else [n for n, v in shell.user_ns.items() if v is cluster]
     return next((name for name in names if not name.startswith("_")), "cluster")

@@ -7,6 +7,7 @@ from typing import Any
 
 from clusterlab._runtime.background import BackgroundTask, cooperative_sleep
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.core.naming.aliases import aliases
 
 TICK_S = 1 / 60
 LAG_S_MAX = 0.1
@@ -39,8 +40,11 @@ class Pacer:
         """Whether playback stopped because of an error."""
         return self._error is not None
 
-    def wait(self, condition: Callable[[], bool], look: Callable[[], None] = lambda: None) -> bool:
-        """Wait until `condition()` is true, calling `look` on every poll.
+    @aliases(look="on_poll")
+    def wait(
+        self, condition: Callable[[], bool], on_poll: Callable[[], None] = lambda: None
+    ) -> bool:
+        """Wait until `condition()` is true, calling `on_poll` on every poll.
 
         If an exception stopped playback, this method re-raises the exception.
 
@@ -48,7 +52,7 @@ class Pacer:
             True if the condition became true, or False if playback ended first.
         """
         while not condition():
-            look()
+            on_poll()
             if self._error is not None:
                 raise self._error
             if self._finished:

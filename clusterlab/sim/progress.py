@@ -18,21 +18,23 @@ def with_progress(begin_ms: float, until_ms: float) -> Iterator[float]:
     If the run is expected to take minutes, progress is printed after the first 1%.
     """
     started = last_printed = time.monotonic()
-    wrote = False
+    has_printed = False
     # A notebook shows stderr in red, and would keep an empty red bar after the line is erased.
     stream = sys.stdout if type(sys.stderr).__module__.startswith("ipykernel") else sys.stderr
     for part in range(1, PARTS):
         yield begin_ms + (until_ms - begin_ms) * part / PARTS
         now = time.monotonic()
         elapsed = now - started
-        left = elapsed / part * (PARTS - part)
-        long = left > MINUTE_S and not wrote
-        if long or (elapsed > PRINT_DELAY_S and left > REMAINING_S_MIN and now - last_printed > 1):
-            wrote, last_printed = True, now
-            stream.write(f"\r{part}% simulated, {format_duration(left)} to go   ")
+        remaining_s = elapsed / part * (PARTS - part)
+        is_long = remaining_s > MINUTE_S and not has_printed
+        if is_long or (
+            elapsed > PRINT_DELAY_S and remaining_s > REMAINING_S_MIN and now - last_printed > 1
+        ):
+            has_printed, last_printed = True, now
+            stream.write(f"\r{part}% simulated, {format_duration(remaining_s)} to go   ")
             stream.flush()
     yield until_ms
-    if wrote:
+    if has_printed:
         stream.write(f"\r{'':40}\r")
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, TypeAlias
 
 from clusterlab.core.history import Invoked, Returned, event_data
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent, EventData, EventKind, TraceEvent
@@ -24,6 +25,7 @@ RawRecord: TypeAlias = (
 STEPS: Final = ("start", "deliver", "fire")
 
 
+@aliases(told="records", keep_up="update_events")
 class Recording(Trace):
     """A Trace that builds its events from the raw records that the engine appends to `records`."""
 
@@ -56,7 +58,7 @@ class Recording(Trace):
         if begin < end:
             records[begin:end] = built[begin:end] = list(_events(built, begin, records[begin:end]))
 
-    def keep_up(self) -> None:
+    def update_events(self) -> None:
         """If `events` has been read, bring the list that it returned up to date."""
         if self._events:
             self._build_events()
@@ -72,7 +74,7 @@ class Recording(Trace):
         """Add an event, and return its sequence number."""
         seq = len(self.records)
         self.records.append((at_ms, node, kind, data, cause))
-        self.keep_up()
+        self.update_events()
         return seq
 
     def __len__(self) -> int:
@@ -84,7 +86,7 @@ class Recording(Trace):
         return vars(self)
 
 
-_new: Callable[..., AnyEvent] = (
+_new_tuple: Callable[..., AnyEvent] = (
     tuple.__new__
 )  # builds a NamedTuple faster than its own constructor does
 
@@ -121,7 +123,7 @@ def _events(
                     data = {"dst": host.id, "msg": m, "delay_ms": due_ms - at_ms}
             case _, at_ms, node, kind, data, cause:  # another thread has already built the event
                 pass
-        event = _new(TraceEvent, (seq, at_ms, node, kind, data, cause))
+        event = _new_tuple(TraceEvent, (seq, at_ms, node, kind, data, cause))
         if kind in STEPS:
             step = event
         yield event

@@ -7,36 +7,36 @@ from clusterlab.sim.simulation import Simulation
 
 
 def resume_simulation(
-    situation: ClusterSnapshot,
+    snapshot: ClusterSnapshot,
     *,
     seed: int = 0,
     network: Network | None = None,
     record: bool = True,
 ) -> Simulation:
     """Create a simulation that continues from `snapshot`."""
-    nodes = [*situation.servers, *situation.clients]
+    nodes = [*snapshot.servers, *snapshot.clients]
     sim = Simulation(nodes, network=network, seed=seed, record=record, start=False)
-    sim.servers = tuple(node.id for node in situation.servers)
-    sim.clients = tuple(node.id for node in situation.clients)
-    sim.trace.meta.update(servers=list(sim.servers), clients=list(sim.clients), **situation.meta)
-    sim.trace.events = list(situation.past)
-    sim.trace.nodes = tuple(situation.born)
-    sim._now = situation.now_ms
-    for fault in situation.faults:
+    sim.servers = tuple(node.id for node in snapshot.servers)
+    sim.clients = tuple(node.id for node in snapshot.clients)
+    sim.trace.meta.update(servers=list(sim.servers), clients=list(sim.clients), **snapshot.meta)
+    sim.trace.events = list(snapshot.events)
+    sim.trace.nodes = tuple(snapshot.initial_nodes)
+    sim._now = snapshot.now_ms
+    for fault in snapshot.faults:
         sim._change_links(fault)
     for name, host in sim._hosts.items():
-        host.alive = name not in situation.dead
-        host.paused = name in situation.paused
-        host.disk = copy_value(dict(situation.disks[name]))
-        if name in situation.clocks:
-            host.clock = situation.clocks[name]
-        if name in situation.shown:
-            host.shown = sim._statuses[name] = situation.shown[name]
-    for pending in situation.timers:
+        host.alive = name not in snapshot.dead
+        host.paused = name in snapshot.paused
+        host.disk = copy_value(dict(snapshot.disks[name]))
+        if name in snapshot.clocks:
+            host.clock = snapshot.clocks[name]
+        if name in snapshot.statuses:
+            host.last_status = sim._statuses[name] = snapshot.statuses[name]
+    for pending in snapshot.timers:
         host = sim._hosts[pending.node]
         number = sim._push(pending.due_ms, host, None, pending.timer, pending.cause)
         host.timers[pending.timer] = number
-    for flight in sorted(situation.flights, key=lambda message: message.seq or 0):
+    for flight in sorted(snapshot.in_flight, key=lambda message: message.seq or 0):
         channel = sim._channel(flight.src, flight.dst)
         sim._push(flight.due_ms, channel.target, channel, flight.msg, flight.seq)
         if flight.in_order:

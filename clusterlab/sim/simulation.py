@@ -140,7 +140,7 @@ class Simulation(BaseCluster):
             host = self._host(node)
             if host.alive:
                 return host.node.state()
-            return {name: copy_value(value) for name, value in host.read().items()}
+            return {name: copy_value(value) for name, value in host.read_disk().items()}
 
     def health(self, node: NodeId) -> Health:
         """Return "up", "paused" or "dead" (crashed) for a node."""
@@ -200,29 +200,31 @@ class Simulation(BaseCluster):
         is_true = bind(condition, self)
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
             if not self._run_until_true(is_true, limit_ms, wait):
-                quiet = "" if self._pending_entries() else ", and no messages or timers are pending"
-                raise wait.timeout_error(limit_ms, quiet)
+                detail = (
+                    "" if self._pending_entries() else ", and no messages or timers are pending"
+                )
+                raise wait.timeout_error(limit_ms, detail)
 
     def _run_until_true(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
         """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
         end = self._now + limit_ms
-        held = False
+        is_met = False
 
-        def over() -> bool:
-            nonlocal held
+        def is_done() -> bool:
+            nonlocal is_met
             with self._lock:
-                held = condition()
-                return held or self._now >= end
+                is_met = condition()
+                return is_met or self._now >= end
 
-        if not self._wait_during_playback(over, wait):
+        if not self._wait_during_playback(is_done, wait):
             with self._lock, no_garbage_collection():
                 self._check_running()
-                while not over() and self._heap and self._heap[0][0] <= end:
+                while not is_done() and self._heap and self._heap[0][0] <= end:
                     self._advance(end, once=True)
-                if not held:
+                if not is_met:
                     self._now = max(self._now, end)
-                    held = condition()  # the condition may depend on the time
-        return held
+                    is_met = condition()  # the condition may depend on the time
+        return is_met
 
     def snapshot(self) -> ClusterSnapshot | None:
         """Return a snapshot of the cluster, from which another simulation can continue."""
@@ -230,25 +232,25 @@ class Simulation(BaseCluster):
             hosts = self._hosts
             if any(host.crash_after is not None for host in hosts.values()):
                 return None
-            timers, flights = [], []
+            timers, copies = [], []
             for due_ms, _, host, channel, m, cause, _ in self._pending_entries():
                 if channel is None:
                     timers.append(PendingTimer(host.id, m, due_ms, cause or 0))
                 elif channel.src != WORLD:
-                    flights.append(InFlight(channel.src, host.id, m, due_ms, cause))
+                    copies.append(InFlight(channel.src, host.id, m, due_ms, cause))
             return ClusterSnapshot(
                 now_ms=self._now,
                 servers=[hosts[name].node.copy() for name in self.servers],
                 clients=[hosts[name].node.copy() for name in self.clients],
-                disks={name: host.read() for name, host in hosts.items()},
+                disks={name: host.read_disk() for name, host in hosts.items()},
                 dead=frozenset(name for name in hosts if self.health(name) == "dead"),
                 paused=frozenset(name for name in hosts if self.health(name) == "paused"),
-                flights=flights,
+                in_flight=copies,
                 timers=timers,
                 clocks={name: host.clock for name, host in hosts.items()},
                 faults=tuple(self._switch.faults),
-                shown=dict(self._statuses),
-                past=list(self.trace.events),
+                statuses=dict(self._statuses),
+                events=list(self.trace.events),
             )
 
     def play(self, speed: float | None = None) -> None:
@@ -270,10 +272,10 @@ class Simulation(BaseCluster):
         reference = weakref.ref(self)  # playback must not keep an unused simulation alive
 
         def advance(ms: float) -> bool:
-            playing = reference()
-            if playing is not None:
-                playing.advance_to(playing._now + ms)
-            return playing is not None
+            simulation = reference()
+            if simulation is not None:
+                simulation.advance_to(simulation._now + ms)
+            return simulation is not None
 
         self._pacer = Pacer(advance, self._lock, speed)
 
@@ -289,8 +291,8 @@ class Simulation(BaseCluster):
         self._stopped = True
         self._run_stop_callbacks()
 
-    def _wait_during_playback(self, over: Callable[[], bool], wait: Wait) -> bool:
-        """During playback, wait until `over()` is true. Return False if playback isn't running.
+    def _wait_during_playback(self, is_done: Callable[[], bool], wait: Wait) -> bool:
+        """During playback, wait until `is_done()` is true. Return False if playback isn't running.
 
         If an event raises an exception, playback stops and the exception is raised here.
         """
@@ -298,7 +300,7 @@ class Simulation(BaseCluster):
         if pace is None:
             return False
         try:
-            return pace.wait(over, wait.poll)
+            return pace.wait(is_done, wait.poll)
         except Exception:
             if self._pacer is pace and pace.failed:
                 self.halt()
@@ -479,8 +481,8 @@ class Simulation(BaseCluster):
     def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         with waiting_for(self, node, limit_ms) as wait:
             call = self._submit(node, operation)
-            self._run_until_true(lambda: call.answer is not None, limit_ms, wait)
-            return call.answer
+            self._run_until_true(lambda: call.result is not None, limit_ms, wait)
+            return call.result
 
     def _submit(self, node: NodeId, operation: Message) -> Call:
         with self._lock:
@@ -526,11 +528,11 @@ class Simulation(BaseCluster):
             case faults.Kill():
                 self._crash(host)
             case faults.Restart(disk=disk):
-                host.node = restart(host.node, host.read() if disk == "keep" else {})
+                host.node = restart(host.node, host.read_disk() if disk == "keep" else {})
                 host.disk, host.tracker = host.node.saved(), Tracker(host.node)
-                host.alive, host.crash_after, host.shown = True, None, None
+                host.alive, host.crash_after, host.last_status = True, None, None
                 self._start(host, seq)
-                host.flips = ()  # kept until now, since monitors may read them at the start
+                host.corrupted = ()  # kept until now, since monitors may read them at the start
             case faults.Pause():
                 host.paused = True
             case faults.Resume():
@@ -552,15 +554,15 @@ class Simulation(BaseCluster):
     def _apply_message_fault(self, fault: faults.MessageFault) -> bool:
         """Apply a fault to a single message, if it is still in flight."""
         seq = fault.message
-        held = seq in self._held_messages
+        is_held = seq in self._held_messages
         entry = self._held_messages.get(seq) or self._find_in_flight(seq)
-        redundant = faults.HoldMessage if held else faults.ReleaseMessage
+        redundant = faults.HoldMessage if is_held else faults.ReleaseMessage
         if entry is None or isinstance(fault, redundant):
             return False
         self.trace.append(self._now, None, fault.kind, fault.data())
         due, number, host, channel, msg, *_ = entry
         assert channel is not None
-        if not held and not isinstance(fault, faults.DuplicateMessage):
+        if not is_held and not isinstance(fault, faults.DuplicateMessage):
             self._removed.add(number)
         match fault:
             case faults.HoldMessage():
@@ -651,7 +653,7 @@ class Simulation(BaseCluster):
                     self._run_step(host, channel.src, m, seq)
             if once:
                 break
-        self.trace.keep_up()
+        self.trace.update_events()
 
     def _fire(self, host: Host, timer: Timer, cause: int | None) -> None:
         del host.timers[timer]
@@ -660,12 +662,12 @@ class Simulation(BaseCluster):
 
     def _arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
         if not host.alive or channel.plain is None:
-            why = self._drop_reason(host, channel)
-            if why is not None:
+            reason = self._drop_reason(host, channel)
+            if reason is not None:
                 if channel.src == WORLD:
                     host.calls.clear()
                 else:
-                    self._log_drop(host.id, channel.src, msg, why, cause)
+                    self._log_drop(host.id, channel.src, msg, reason, cause)
                 return
         seq = None
         if self._record:
@@ -678,9 +680,9 @@ class Simulation(BaseCluster):
             return "dead"
         if channel.src == WORLD:
             return None
-        why = self._switch.cut(channel.src, host.id)
+        reason = self._switch.block_reason(channel.src, host.id)
         channel.plain = self._switch.plain.get((channel.src, host.id))
-        return why
+        return reason
 
     def _start(self, host: Host, cause: int | None) -> None:
         self._run_step(host, None, None, self._log(host.id, "start", {}, cause))
@@ -689,13 +691,13 @@ class Simulation(BaseCluster):
         records = self._records
         seq = len(records)
         records.append((self._now, node, kind, data, cause))
-        self.trace.keep_up()
+        self.trace.update_events()
         return seq
 
     def _log_drop(
-        self, dst: NodeId, src: NodeId, msg: Message, why: str, cause: int | None
+        self, dst: NodeId, src: NodeId, msg: Message, reason: str, cause: int | None
     ) -> None:
-        self._log(dst, "drop", {"src": src, "msg": msg, "why": why}, cause)
+        self._log(dst, "drop", {"src": src, "msg": msg, "why": reason}, cause)
 
     def _crash(self, host: Host) -> None:
         host.alive = host.paused = False
@@ -703,9 +705,9 @@ class Simulation(BaseCluster):
         host.lose_cache()
         if host.calls:  # keep the calls that haven't arrived yet, since the node may restart first
             channels = (entry[3] for entry in self._heap if entry[2] is host)
-            coming = sum(channel is not None and channel.src == WORLD for channel in channels)
-            unstarted = [call for call in host.calls if not call.begun]
-            host.calls[:] = unstarted[-coming:] if coming else []
+            queued = sum(channel is not None and channel.src == WORLD for channel in channels)
+            unstarted = [call for call in host.calls if not call.has_started]
+            host.calls[:] = unstarted[-queued:] if queued else []
         for _, _, _, channel, msg, cause, _ in host.held:
             # Messages queued at a paused node are lost if the node crashes.
             if channel is not None and channel.src != WORLD:
@@ -754,10 +756,10 @@ class Simulation(BaseCluster):
             self._crash(host)
         elif host.read_status is not None:
             status = host.read_status(host.node)
-            if status is not host.shown and status != host.shown:
+            if status is not host.last_status and status != host.last_status:
                 if not all_immutable(status.values()):
                     status = copy_value(dict(status))
-                host.shown = self._statuses[host.id] = status
+                host.last_status = self._statuses[host.id] = status
                 self._log(host.id, "state", status, cause)
 
     def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
@@ -789,35 +791,35 @@ class Simulation(BaseCluster):
         if plain is not None:
             self._schedule(channel.target, channel, msg, plain[0] + self._draw() * plain[1])
             return
-        flights = self._switch.fate(host.id, dst, self._draw)
-        if isinstance(flights, str):
+        copies = self._switch.transmit(host.id, dst, self._draw)
+        if isinstance(copies, str):
             data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
             seq = self._log(host.id, "send", data, cause) if self._record else None
-            self._log_drop(dst, host.id, msg, flights, seq)
+            self._log_drop(dst, host.id, msg, copies, seq)
             return
         kind: Literal["send", "duplicate"] = "send"
-        for flight in flights:
-            cause = self._transmit(channel, msg, flight, kind, cause)
+        for copy in copies:
+            cause = self._transmit(channel, msg, copy, kind, cause)
             kind = "duplicate"  # further copies have the send as their cause
 
     def _transmit(
         self,
         channel: Channel,
         msg: Message,
-        flight: MessageCopy,
+        copy: MessageCopy,
         kind: EventKind,
         cause: int | None,
     ) -> int | None:
         """Schedule one copy of a message on a possibly faulty link, and return its seq."""
-        if kind == "send" and not flight.reordered:
+        if kind == "send" and not copy.reordered:
             seq = len(self._records) if self._record else None
-            self._schedule(channel.target, channel, msg, flight.delay_ms)
+            self._schedule(channel.target, channel, msg, copy.delay_ms)
             return seq
-        due_ms = self._now + flight.delay_ms
-        if not flight.reordered:
+        due_ms = self._now + copy.delay_ms
+        if not copy.reordered:
             channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
         data: SendData = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self._now}
-        if flight.reordered:
+        if copy.reordered:
             data["reordered"] = True
         recorded = self._record or kind == "duplicate"
         seq = self._log(channel.src, kind, data, cause) if recorded else None

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from clusterlab.core.node import NodeId
-from clusterlab.replay.figures import Plain
+from clusterlab.replay.figures import FigureJson
 from clusterlab.views.palette import CELL_STYLES
 from clusterlab.views.records import truncate
 from clusterlab.views.state import State
@@ -33,18 +33,18 @@ class Context(NamedTuple):
     width: float
     state: State
     node: NodeId
-    column: Mapping[NodeId, list[Plain]]
+    column: Mapping[NodeId, list[FigureJson]]
     """The figures that have the same kind and name as this figure, across all nodes."""
 
 
 def figure_rows(
-    state: State, figures: Mapping[NodeId, list[Plain]], top: float, width: float
+    state: State, figures: Mapping[NodeId, list[FigureJson]], top: float, width: float
 ) -> tuple[list[str], float]:
     """Return the SVG elements for the nodes' figures, and their total height.
 
     The first row starts at the y coordinate `top`.
     """
-    columns: dict[tuple[str, str], dict[NodeId, list[Plain]]] = {}
+    columns: dict[tuple[str, str], dict[NodeId, list[FigureJson]]] = {}
     for name in state.nodes:
         for figure in figures.get(name, ()):
             if figure["kind"] != "arrow":
@@ -75,7 +75,7 @@ def figure_rows(
 
 
 def _row(
-    columns: Mapping[tuple[str, str], Mapping[NodeId, list[Plain]]],
+    columns: Mapping[tuple[str, str], Mapping[NodeId, list[FigureJson]]],
     state: State,
     node: NodeId,
     room: float,
@@ -121,11 +121,11 @@ def _box(
     return "".join(parts)
 
 
-def _last_index(log: Plain) -> int:
+def _last_index(log: FigureJson) -> int:
     return int(max([log["first"] + len(log["cells"]) - 1, *(entry[0] for entry in log["lost"])]))
 
 
-def _log(log: Plain, context: Context) -> Iterator[str]:
+def _log(log: FigureJson, context: Context) -> Iterator[str]:
     newest = max(_last_index(other[0]) for other in context.column.values())
     first = max(1, newest - int(context.width / CELL) + 1)
     cells = dict(enumerate(log["cells"], log["first"]))
@@ -154,7 +154,7 @@ def _log(log: Plain, context: Context) -> Iterator[str]:
             yield stroke(path.format(end), INK, 2, class_=mark)
 
 
-def _value(value: Plain, context: Context) -> Iterator[str]:
+def _value(value: FigureJson, context: Context) -> Iterator[str]:
     siblings = context.column[context.node]
     held = {
         name: tuple(sorted(str(span["text"]) for span in own))
@@ -176,7 +176,7 @@ def _value(value: Plain, context: Context) -> Iterator[str]:
         )
 
 
-def _quorum(quorum: Plain, context: Context) -> Iterator[str]:
+def _quorum(quorum: FigureJson, context: Context) -> Iterator[str]:
     count, need, shown = quorum["count"], quorum["need"], max(1, min(quorum["of"], 24))
     reached = f"{count} ≥ {need} ✓" if count >= need else f"{count}/{need}"
     yield _caption(f"{quorum['name']} {reached}", context.width)
@@ -187,7 +187,7 @@ def _quorum(quorum: Plain, context: Context) -> Iterator[str]:
         yield _box(number * pitch, pitch - 2, style, *name, solid=number < count)
 
 
-def _queue(queue: Plain, context: Context) -> Iterator[str]:
+def _queue(queue: FigureJson, context: Context) -> Iterator[str]:
     busy, slots, waiting = queue["busy"], queue["slots"], queue["waiting"]
     yield _caption(f"{busy}/{slots} busy · {waiting} waiting", context.width)
     shown = max(0, min(slots, 8, int(context.width / 54)))
@@ -198,7 +198,7 @@ def _queue(queue: Plain, context: Context) -> Iterator[str]:
         yield _box(27 * shown + 5 + 8 * number, 5.5, ORANGE)
 
 
-def _ranges(ranges: Plain, context: Context) -> Iterator[str]:
+def _ranges(ranges: FigureJson, context: Context) -> Iterator[str]:
     unit = context.width / ranges["size"]
     style = _shade(list(context.state.nodes).index(context.node))
     yield _caption(ranges["name"], context.width)
@@ -209,7 +209,7 @@ def _ranges(ranges: Plain, context: Context) -> Iterator[str]:
             yield _box(start * unit, (stop - start) * unit, style, text, solid=part == "owned")
 
 
-def _ring(ring: Plain, context: Context) -> Iterator[str]:
+def _ring(ring: FigureJson, context: Context) -> Iterator[str]:
     """Draw the hash ring as one bar, with a segment for each owner's share."""
     shares: dict[int, float] = {}
     start = ring["arcs"][-1][0] - 1 if ring["arcs"] else 0
@@ -223,7 +223,7 @@ def _ring(ring: Plain, context: Context) -> Iterator[str]:
         x += share * context.width
 
 
-def _items(figure: Plain, context: Context) -> Iterator[str]:
+def _items(figure: FigureJson, context: Context) -> Iterator[str]:
     items, desired = figure["items"], figure["desired"]
     wanted = "" if desired is None else f": {figure['active']} of {desired} desired"
     shown = items[: int(context.width / 68)]
@@ -239,7 +239,7 @@ def _items(figure: Plain, context: Context) -> Iterator[str]:
         yield _box(68 * number, 64, GRAY, "?", solid=False)
 
 
-def _lease(lease: Plain, context: Context) -> Iterator[str]:
+def _lease(lease: FigureJson, context: Context) -> Iterator[str]:
     node = context.state.nodes[context.node]
     until_ms = lease["period"][1] if lease["period"] else None
     for timer, event in node.timers.items():
@@ -256,7 +256,7 @@ def _lease(lease: Plain, context: Context) -> Iterator[str]:
     )
 
 
-def _error(error: Plain, context: Context) -> Iterator[str]:
+def _error(error: FigureJson, context: Context) -> Iterator[str]:
     yield text_at(0, 27, truncate(error["text"], int(context.width / 5.4)), 10, INK)
 
 

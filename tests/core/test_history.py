@@ -116,8 +116,8 @@ def test_a_caller_gets_its_result_although_another_operation_finishes_first() ->
     call = sim._submit("n1", Put("x", 1))
     assert sim.invoke("n1", Get("x")) == "at once"
     sim.run(20)
-    assert call.answer is not None
-    assert call.answer.value == "later"
+    assert call.result is not None
+    assert call.result.value == "later"
 
 
 def test_a_call_that_outlives_a_restart_does_not_answer_the_next_equal_call() -> None:
@@ -156,7 +156,7 @@ def test_callers_and_histories_pair_results_alike(steps: list[tuple[str, int]]) 
     results = {op.call: op.value for op in History.of(trace)}
     for call in calls:
         if isinstance(call.operation, Put):
-            assert (call.answer and call.answer.value) == results[call.operation]
+            assert (call.result and call.result.value) == results[call.operation]
 
 
 class Register(Node):

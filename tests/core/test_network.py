@@ -20,7 +20,9 @@ def switch(*faults: Fault, network: Network | None = None) -> Switch:
 def cuts(made: Switch) -> dict[str, str]:
     """Map each link that is down (`ab` is from a to b) to the reason."""
     pairs = ((src, dst) for src in NODES for dst in NODES)
-    return {src + dst: why for src, dst in pairs if (why := made.cut(src, dst)) is not None}
+    return {
+        src + dst: why for src, dst in pairs if (why := made.block_reason(src, dst)) is not None
+    }
 
 
 CUTS: list[tuple[list[Fault], str, str]] = [
@@ -75,7 +77,7 @@ def test_unspecified_link_conditions_keep_their_defaults() -> None:
 def test_message_fates_are_sampled(
     network: Network, drawn: tuple[float, ...], fate: object
 ) -> None:
-    assert switch(network=network).fate("a", "b", iter(drawn).__next__) == fate
+    assert switch(network=network).transmit("a", "b", iter(drawn).__next__) == fate
 
 
 ANY = [Link("a", "b", loss=0.5), *(fault for faults, _, _ in CUTS for fault in faults)]
@@ -94,6 +96,6 @@ def test_link_lookups_between_faults_change_nothing(faults: list[Fault]) -> None
         (src, dst)
         for src in NODES
         for dst in NODES
-        if asked.cut(src, dst) is None and not asked.link(src, dst)[1].loss
+        if asked.block_reason(src, dst) is None and not asked.link(src, dst)[1].loss
     ]
     assert sorted(asked.plain) == sorted(plain)

@@ -13,7 +13,7 @@ from clusterlab import Cluster, Message, Node, Trace, durable, volatile
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Env, handle_event
 from clusterlab.core.values import Patch, apply_change, copy_value, encode, tracked, tracking
-from clusterlab.live.disk import Disk, written
+from clusterlab.live.disk import Disk, encode_save
 from clusterlab.live.wire import Wire
 from clusterlab.replay.replay import replay
 
@@ -264,13 +264,13 @@ def test_a_live_disk_applies_patches_in_order_until_the_field_is_damaged(tmp_pat
     node, wire = Large("n1"), Wire([Slot, Table])
     tracker = tracking.Tracker(node)
     with Disk(tmp_path / "n1.sqlite") as disk:
-        disk.commit([("n1", written(node.saved(), wire))])
+        disk.commit([("n1", encode_save(node.saved(), wire))])
     for n in range(2 * SIZE + 5):  # long enough to include a full save
         with Disk(tmp_path / "n1.sqlite") as disk:
             [(_, values)] = handle_event(
                 node, "n2", Change("self.d[n % 3].votes += [n]", n), Env(), tracker
             )
-            disk.commit([("n1", written(values, wire))])
+            disk.commit([("n1", encode_save(values, wire))])
             assert disk.read("n1", wire) == node.saved()
     with Disk(tmp_path / "n1.sqlite") as disk:
         assert disk.corrupt("n1", "d", -1)

@@ -14,9 +14,9 @@ from clusterlab.core.trace import Trace
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.host import Host
-from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, Waiting, journal_path
-from clusterlab.live.merge import Death, Merger
-from clusterlab.live.transport import Mail
+from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, WaitingCall, journal_path
+from clusterlab.live.merge import Crash, Merger
+from clusterlab.live.transport import Transport
 from clusterlab.live.wire import Wire, vocabulary
 
 
@@ -81,7 +81,7 @@ class Keeper(Node):
         return {"role": "keeper", "epoch": self.total}
 
 
-class Stop(Mail):
+class Stop(Transport):
     """The mail of one host, which the test delivers."""
 
     def __init__(self, world: World) -> None:
@@ -91,7 +91,7 @@ class Stop(Mail):
     def wake(self) -> None:
         """Does nothing, since the test runs the host step by step."""
 
-    def receive(self, patience: float | None) -> list[bytes]:
+    def receive(self, timeout_s: float | None) -> list[bytes]:
         batches, self.arrived = self.arrived, []
         return batches
 
@@ -99,8 +99,8 @@ class Stop(Mail):
         self.world.before_send()
         self.world.batches.append((host, batch))
 
-    def life(self, host: HostName) -> int:
-        return self.world.hosts[host].setting.life
+    def incarnation(self, host: HostName) -> int:
+        return self.world.hosts[host].config.incarnation
 
     def flush(self, limit_s: float) -> None:
         self.world.flushed += 1
@@ -137,16 +137,24 @@ class World:
         self.clock: type[ClusterClock] = ClusterClock
 
     def host(self, name: HostName, *nodes: Node, record: bool = True) -> Host:
-        life = len(self.hosts) + 1
-        setting = ProcessConfig(
-            name, life, str(self.folder), "", self.network, (), 0, name == nodes[0].id, record
+        incarnation = len(self.hosts) + 1
+        config = ProcessConfig(
+            name,
+            incarnation,
+            str(self.folder),
+            "",
+            self.network,
+            (),
+            0,
+            name == nodes[0].id,
+            record,
         )
-        host = Host(setting, Wire(self.wire.classes), Stop(self), lambda: self.dead.append(name))
+        host = Host(config, Wire(self.wire.classes), Stop(self), lambda: self.dead.append(name))
         host._clock = self.clock(self.begun_s)
         self.hosts[name] = host
         self.where.update((node.id, name) for node in nodes)
         host._outbox.where = self.where
-        host._control_bear([NodeStart(node) for node in nodes])
+        host._control_start_nodes([NodeStart(node) for node in nodes])
         return host
 
     def turn(self, *hosts: Host, at_ms: float = 0.0) -> None:
@@ -156,27 +164,31 @@ class World:
             batches, self.batches = self.batches, []
             for name, batch in batches:
                 if name not in self.dead:
-                    self.hosts[name]._post.arrived.append(batch)  # type: ignore[attr-defined]
+                    self.hosts[name]._transport.arrived.append(batch)  # type: ignore[attr-defined]
             for host in hosts or self.hosts.values():
-                if host.setting.name not in self.dead:
-                    host._take(0.0)
+                if host.config.name not in self.dead:
+                    host._receive(0.0)
                     host._turn()
 
     def pair(self) -> tuple[Host, Host]:
         return self.host("a", self.nodes[0]), self.host("b", self.nodes[1])
 
-    def trace(self) -> tuple[Trace, list[Death]]:
-        deaths = list[Death]()
-        return self.merged(deaths)[1], deaths
+    def trace(self) -> tuple[Trace, list[Crash]]:
+        crashes = list[Crash]()
+        return self.merged(crashes)[1], crashes
 
-    def merged(self, deaths: list[Death] | None = None) -> tuple[Merger, Trace]:
+    def merged(self, crashes: list[Crash] | None = None) -> tuple[Merger, Trace]:
         trace = Trace()
-        merger = Merger(trace, {}, (deaths if deaths is not None else []).append, 10_000, self.wire)
+        merger = Merger(
+            trace, {}, (crashes if crashes is not None else []).append, 10_000, self.wire
+        )
         for name, host in self.hosts.items():
-            life = host.setting.life
-            merger.feed(name, [(r.LIFE, 0.0, life)])
-            frames = r.Frames(self.wire)
-            merger.feed(name, frames.feed(journal_path(self.folder, name, life).read_bytes()))
+            incarnation = host.config.incarnation
+            merger.feed(name, [(r.INCARNATION, 0.0, incarnation)])
+            frames = r.FrameReader(self.wire)
+            merger.feed(
+                name, frames.feed(journal_path(self.folder, name, incarnation).read_bytes())
+            )
         merger.merge()
         return merger, trace
 
@@ -184,7 +196,7 @@ class World:
         return [event.kind for event in self.trace()[0] if event.node == node]
 
 
-def add(host: Host, number: int) -> Waiting:
-    waiting = Waiting(Add(number))
-    host._inbox.put(("invoke", host.setting.name, waiting))
+def add(host: Host, number: int) -> WaitingCall:
+    waiting = WaitingCall(Add(number))
+    host._inbox.put(("invoke", host.config.name, waiting))
     return waiting

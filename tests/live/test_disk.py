@@ -19,7 +19,7 @@ from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Message
 from clusterlab.core.values import Splice, diff
 from clusterlab.live import disk as disks
-from clusterlab.live.disk import lose, newest_frame, read_disk, written
+from clusterlab.live.disk import delete_disk, encode_save, newest_frame, read_disk
 from clusterlab.live.wire import Wire, vocabulary
 from clusterlab.protocols.raft.snapshots import Snapshot, Snapshots, pieces
 
@@ -44,8 +44,12 @@ WIRE = Wire([Entry, Add, Nothing, Splice])
 class Disk(disks.Disk):
     """A disk that takes the values of a Save as they are."""
 
-    def save(self, saves: list[tuple[str, dict[str, Any]]], life: int = 0, frame: int = 0) -> None:
-        self.commit([(node, written(values, WIRE)) for node, values in saves], life, frame)
+    def save(
+        self, saves: list[tuple[str, dict[str, Any]]], incarnation: int = 0, frame: int = 0
+    ) -> None:
+        self.commit(
+            [(node, encode_save(values, WIRE)) for node, values in saves], incarnation, frame
+        )
 
 
 Opened = Callable[[Path], Disk]
@@ -128,7 +132,7 @@ def test_a_commit_that_fails_leaves_the_disk_as_it_was(opened: Opened, path: Pat
     disk.save([("n1", {"a": 1})])
     wrong: Any = [("b", 0, None, object())]
     with pytest.raises(TypeError, match="bytes"):
-        disk.commit([("n1", written({"a": 2}, WIRE)), ("n1", wrong)])
+        disk.commit([("n1", encode_save({"a": 2}, WIRE)), ("n1", wrong)])
     disk.save([("n1", {"c": 3})])
     assert disk.read("n1", WIRE) == {"a": 1, "c": 3}
 
@@ -180,7 +184,7 @@ def test_a_snapshot_round_trips_through_the_disk(opened: Opened, path: Path) -> 
     wire = Wire(vocabulary(Snapshots.group(1)))
     state = {"machine": {"x": {"y": 1}}, "sessions": {"c1": (1, None)}}
     snapshot = Snapshot(2, 1, pieces(state))
-    opened(path).commit([("n1", written({"snapshot": snapshot}, wire))])
+    opened(path).commit([("n1", encode_save({"snapshot": snapshot}, wire))])
     back = read_disk(path, "n1", wire)["snapshot"]
     assert (back, back.state()) == (snapshot, state)
 
@@ -201,7 +205,7 @@ def test_losing_the_disk_loses_all_fields(opened: Opened, path: Path) -> None:
     disk.save([("n1", {"a": (4,)})])
     assert disk.read("n1", WIRE) == {"a": (4,)}
     disk.close()
-    lose(path)
+    delete_disk(path)
     assert list(path.parent.iterdir()) == []
     assert read_disk(path, "n2", WIRE) == {}
 

@@ -17,7 +17,7 @@ from clusterlab.core.node import Node, SetTimer, durable
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import read_disk
-from clusterlab.live.hosted import Waiting, disk_path
+from clusterlab.live.hosted import WaitingCall, disk_path
 from clusterlab.replay.replay import replay
 from tests.live.hosts import Add, Bad, ByHand, Copy, Soon, World, add
 
@@ -35,7 +35,7 @@ def test_an_operation_completes_and_all_its_events_are_traced(world: World) -> N
     waiting = add(a, 5)
     world.turn()
     assert waiting.done.is_set()
-    assert waiting.answer == Returned("ok", 5)
+    assert waiting.result == Returned("ok", 5)
     trace, _ = world.trace()
     assert world.kinds("a") == [
         "start", "state", "deliver", "save", "invoke", "note", "send", "set_timer", "state",
@@ -58,7 +58,7 @@ def test_messages_are_sent_only_after_the_save_and_the_journal_record(
 
     world.before_send = look
     add(a, 5)
-    a._take(0.0)
+    a._receive(0.0)
     a._turn()
     assert seen == [(5, True)]
 
@@ -70,7 +70,7 @@ def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: World) -
     a._disk.commit = lambda saves, *rest: (commits.append(len(saves)), commit(saves, *rest))  # type: ignore[method-assign,assignment,func-returns-value]
     for n in range(20):
         add(a, n)
-    a._take(0.0)
+    a._receive(0.0)
     a._turn()
     assert commits == [20]
     assert len(world.batches) == 1
@@ -87,7 +87,7 @@ def test_a_partition_drops_messages_in_flight(world: World) -> None:
     add(a, 5)
     world.turn()
     for host in (a, b):
-        host._control_switch([faults.Partition((("a",), ("b",)))])
+        host._control_set_network_faults([faults.Partition((("a",), ("b",)))])
     world.turn(at_ms=30)
     add(a, 6)
     world.turn(at_ms=30)
@@ -100,7 +100,7 @@ def test_a_partition_drops_messages_in_flight(world: World) -> None:
 def test_the_switch_decides_loss_duplication_and_delay(world: World) -> None:
     a, b = world.pair()
     for host in (a, b):
-        host._control_switch([faults.Link("a", "b", duplicate=1.0)])
+        host._control_set_network_faults([faults.Link("a", "b", duplicate=1.0)])
     add(a, 1)
     world.turn()
     trace, _ = world.trace()
@@ -108,7 +108,7 @@ def test_the_switch_decides_loss_duplication_and_delay(world: World) -> None:
         "send", "duplicate",
     ]  # fmt: skip
     assert len(trace.of("deliver", node="b")) == 2
-    a._control_switch([faults.Heal(), faults.Link("a", "b", loss=1.0)])
+    a._control_set_network_faults([faults.Heal(), faults.Link("a", "b", loss=1.0)])
     add(a, 1)
     world.turn()
     assert [e.data["why"] for e in world.trace()[0].of("drop")] == ["lost"]
@@ -125,19 +125,21 @@ def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: World) ->
     sent = [event.seq for event in trace.of("send", node="a")]
     (first, dst), (second, _), (third, _) = (merger.flight(seq) or ((0, 0), "") for seq in sent)
     assert dst == "b"
-    assert b._control_message(faults.HoldMessage(sent[0]), first)
-    assert b._control_message(faults.DuplicateMessage(sent[1]), second)
-    assert b._control_message(faults.DropMessage(sent[2]), third)
-    assert not b._control_message(faults.ReleaseMessage(sent[1]), second), "nobody holds it"
+    assert b._control_apply_message_fault(faults.HoldMessage(sent[0]), first)
+    assert b._control_apply_message_fault(faults.DuplicateMessage(sent[1]), second)
+    assert b._control_apply_message_fault(faults.DropMessage(sent[2]), third)
+    assert not b._control_apply_message_fault(faults.ReleaseMessage(sent[1]), second), (
+        "nobody holds it"
+    )
     world.turn(at_ms=30)
-    assert b._control_message(faults.ReleaseMessage(sent[0]), first)
+    assert b._control_apply_message_fault(faults.ReleaseMessage(sent[0]), first)
     world.turn(at_ms=30)
     trace = world.trace()[0]
     (copy,) = trace.of("duplicate")
     assert (copy.cause, copy.node) == (sent[1], "a")
     assert [(e.cause, e.data["why"]) for e in trace.of("drop")] == [(sent[2], "lost")]
     assert [e.cause for e in trace.of("deliver", node="b")] == [sent[1], copy.seq, sent[0]]
-    assert not b._control_message(faults.DropMessage(sent[0]), first), "it has arrived"
+    assert not b._control_apply_message_fault(faults.DropMessage(sent[0]), first), "it has arrived"
 
 
 @pytest.mark.parametrize(
@@ -153,9 +155,9 @@ def test_a_kill_within_a_step_performs_its_first_effects(
     world: World, effects: int, total: int, recorded: list[str], batches: int
 ) -> None:
     a, _ = world.pair()
-    a._control_strike(faults.Kill("a", effects))
+    a._control_apply_fault(faults.Kill("a", effects))
     waiting = add(a, 5)
-    a._take(0.0)
+    a._receive(0.0)
     a._turn()
     assert world.dead == ["a"]
     assert world.flushed == 1
@@ -170,13 +172,13 @@ def test_a_kill_within_a_step_performs_its_first_effects(
 def test_steps_before_a_crash_are_complete(world: World) -> None:
     a, _ = world.pair()
     add(a, 1)
-    a._take(0.0)
-    a._control_strike(faults.Kill("a", 0))
+    a._receive(0.0)
+    a._control_apply_fault(faults.Kill("a", 0))
     a._nodes["a"].crash_after = None
     a._turn()
-    a._control_strike(faults.Kill("a", 0))
+    a._control_apply_fault(faults.Kill("a", 0))
     add(a, 10)
-    a._take(0.0)
+    a._receive(0.0)
     a._turn()
     assert read_disk(disk_path(world.folder, "a"), "a", world.wire)["total"] == 1
     assert len(world.batches) == 1
@@ -194,49 +196,49 @@ def test_a_failing_node_reports_its_error_and_crashes(
     world: World, how: str, kind: str, words: str, recorded: list[str]
 ) -> None:
     a, b = world.pair()
-    b._outbox.letters["a"] = ([(0.0, "b", "a", (2, 99))], [Bad(how)], 1)
-    b._outbox.outs = []
+    b._outbox.batches["a"] = ([(0.0, "b", "a", (2, 99))], [Bad(how)], 1)
+    b._outbox.outputs = []
     b._outbox.records.append(
         (r.STEP, 0.0, "b", (r.SILENT,), [(r.SEND, 99, "a", Bad(how), 0.0, False, 1)])
     )
     b._perform()
     world.turn(a)
-    trace, deaths = world.trace()
+    trace, crashes = world.trace()
     assert world.dead == ["a"]
     assert world.kinds("a")[2:] == recorded
-    assert [(death.node, death.kind) for death in deaths] == [("a", kind)]
-    assert words in deaths[0].sentence
+    assert [(crash.node, crash.kind) for crash in crashes] == [("a", kind)]
+    assert words in crashes[0].message
     assert words in trace.of("error")[0].data["error"]
-    assert "Traceback" in deaths[0].details
+    assert "Traceback" in crashes[0].details
 
 
 def test_an_unserializable_value_gives_a_clear_error() -> None:
-    kind, told = r.failure("a", __import__("pickle").PicklingError("a lock"))[2:0:-1]
+    kind, told = r.failure_record("a", __import__("pickle").PicklingError("a lock"))[2:0:-1]
     assert kind == "BadValue"
     assert "ints, strings, tuples" in told
-    assert r.failure("a", ZeroDivisionError())[2] == "ClusterlabError"
+    assert r.failure_record("a", ZeroDivisionError())[2] == "ClusterlabError"
 
 
 def test_clients_share_a_process_and_faults_affect_them_individually(world: World) -> None:
     both = world.host("clients", *world.nodes)
     world.turn()
-    both._control_strike(faults.Pause("b"))
-    waiting = Waiting(Add(5))
+    both._control_apply_fault(faults.Pause("b"))
+    waiting = WaitingCall(Add(5))
     both._inbox.put(("invoke", "a", waiting))
     world.turn()
     assert not waiting.done.is_set()  # the other node is paused, so its mail waits
-    both._control_strike(faults.Resume("b"))
+    both._control_apply_fault(faults.Resume("b"))
     world.turn()
-    assert waiting.answer == Returned("ok", 5)
-    both._control_strike(faults.Kill("b"))
+    assert waiting.result == Returned("ok", 5)
+    both._control_apply_fault(faults.Kill("b"))
     assert world.dead == []
-    both._inbox.put(("invoke", "a", Waiting(Add(1))))
+    both._inbox.put(("invoke", "a", WaitingCall(Add(1))))
     world.turn()
     assert world.trace()[0].of("drop")[-1].data["why"] == "dead"
-    both._control_strike(faults.Restart("b"))
+    both._control_apply_fault(faults.Restart("b"))
     assert both._control_state("b")[0]["total"] == 5
-    both._control_strike(faults.Kill("b"))
-    both._control_strike(faults.Restart("b", disk="lose"))
+    both._control_apply_fault(faults.Kill("b"))
+    both._control_apply_fault(faults.Restart("b", disk="lose"))
     assert both._control_state("b")[0]["total"] == 0
     both._perform()
     kinds = [e.kind for e in world.trace()[0] if e.node == "b"]
@@ -249,9 +251,9 @@ def test_a_skewed_clock_changes_readings_and_timer_rates(world: World) -> None:
     a, _ = world.pair()
     world.turn()
     host = a._nodes["a"]
-    a._wake(host, Soon(), 100_050.0)
+    a._schedule_timer(host, Soon(), 100_050.0)
     for rate, due_ms in ((0.5, 200_050), (2.0, 50_050)):  # pending timers go on at the new rate
-        a._control_strike(faults.Skew("a", offset_ms=1_000_000, rate=rate), at_ms=50.0)
+        a._control_apply_fault(faults.Skew("a", offset_ms=1_000_000, rate=rate), at_ms=50.0)
         assert host.timers[Soon()][1] == due_ms
     host.env.at_ms = 60.0
     assert host.env.now_ms == 1_000_000 + 70
@@ -266,7 +268,7 @@ def test_a_reset_timer_fires_once_at_its_latest_deadline(world: World) -> None:
     a, _ = world.pair()
     host = a._nodes["a"]
     for due_ms in (10.0, 30.0, 20.0):
-        a._wake(host, Soon(), due_ms)
+        a._schedule_timer(host, Soon(), due_ms)
     fired = []
     for at_ms in (10.0, 19.0, 20.0, 30.0):
         world.turn(at_ms=at_ms)
@@ -310,7 +312,7 @@ def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: World) ->
     world.clock = Hurrying
     host = world.host("i", node)
     world.turn()
-    host._control_strike(faults.Skew("i", offset_ms=500, rate=1.7))
+    host._control_apply_fault(faults.Skew("i", offset_ms=500, rate=1.7))
     world.turn()
     trace, _ = world.trace()
     shown = [note.data["data"] for note in trace.notes("clock")]
@@ -326,7 +328,7 @@ def test_rare_events_are_recorded_even_without_record(world: World) -> None:
     world.host("b", world.nodes[1], record=False)
     waiting = add(a, 5)
     world.turn()
-    assert waiting.answer == Returned("ok", 5)
+    assert waiting.result == Returned("ok", 5)
     assert set(world.kinds("a")) == {"start", "state", "invoke", "note", "return"}
 
 
@@ -337,7 +339,7 @@ def test_a_batch_for_several_receivers_is_serialized_once(world: World) -> None:
     dumps = a._wire.dumps
     a._wire.dumps = lambda value: (calls.append(value), dumps(value))[1]  # type: ignore[method-assign]
     same = [Copy(1), Copy(2)]
-    a._mail(
+    a._send_batches(
         {
             "b": ([(1.0, "a", "b", (1, 1))] * 2, same, 2),
             "c": ([], list(same), 3),

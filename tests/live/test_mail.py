@@ -1,4 +1,4 @@
-"""Mail between processes: what arrives, what waits, and what is lost with its reader."""
+"""Transport between processes: what arrives, what waits, and what is lost with its reader."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.live.transport import Mail
+from clusterlab.live.transport import Transport
 
 BIG = 3_000_000
 """More bytes than the kernel holds for a reader that does not read."""
 
 DIES_AT_ONCE = """
 import os, signal, sys
-from clusterlab.live.transport import Mail
-mail = Mail(sys.argv[1])
+from clusterlab.live.transport import Transport
+mail = Transport(sys.argv[1])
 mail.meet({"b": (sys.argv[2], 1)})
 for number in range(100):
     mail.send("b", str(number).encode())
@@ -32,23 +32,23 @@ os.kill(os.getpid(), signal.SIGKILL)
 
 
 class Office:
-    """Several Mail objects that know each other's addresses."""
+    """Several Transport objects that know each other's addresses."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.boxes: list[Mail] = []
+        self.boxes: list[Transport] = []
 
-    def open(self, name: str) -> Mail:
-        self.boxes.append(Mail(str(self.folder / name)))
+    def open(self, name: str) -> Transport:
+        self.boxes.append(Transport(str(self.folder / name)))
         return self.boxes[-1]
 
-    def over_tcp(self, secret: bytes = b"ours", port: int = 0) -> Mail:
-        self.boxes.append(Mail(("127.0.0.1", port), secret))
+    def over_tcp(self, secret: bytes = b"ours", port: int = 0) -> Transport:
+        self.boxes.append(Transport(("127.0.0.1", port), secret))
         return self.boxes[-1]
 
-    def pair(self, tcp: bool = False) -> tuple[Mail, Mail]:
+    def pair(self, tcp: bool = False) -> tuple[Transport, Transport]:
         a, b = (self.over_tcp(), self.over_tcp()) if tcp else (self.open("a"), self.open("b"))
-        a.meet({"b": (b.address if tcp else str(self.folder / "b"), 2)})
+        a.update_peers({"b": (b.address if tcp else str(self.folder / "b"), 2)})
         return a, b
 
 
@@ -61,7 +61,7 @@ def office() -> Iterator[Office]:
             box.close()
 
 
-def read(box: Mail, count: int, *, pushing: Mail | None = None) -> list[bytes]:
+def read(box: Transport, count: int, *, pushing: Transport | None = None) -> list[bytes]:
     """Receive until there are `count` batches; `pushing` sends what it still holds meanwhile."""
     batches: list[bytes] = []
     end = time.monotonic() + 60
@@ -85,7 +85,7 @@ def test_batches_arrive_intact_and_in_order_without_blocking_the_sender(
     assert read(b, len(sent), pushing=a) == sent
     a.send("b", b"again")
     assert read(b, 1) == [b"again"]
-    assert a.life("b") == 2
+    assert a.incarnation("b") == 2
 
 
 def test_a_mailbox_blocks_until_a_batch_arrives(office: Office) -> None:
@@ -120,10 +120,10 @@ def test_messages_to_a_crashed_process_are_dropped_until_it_restarts(office: Off
     for _ in range(3):
         a.send("b", b"lost")
     again = office.open("b2")
-    a.meet({"b": (str(office.folder / "b2"), 3)})
+    a.update_peers({"b": (str(office.folder / "b2"), 3)})
     a.send("b", b"found")
     assert read(again, 1) == [b"found"]
-    assert a.life("b") == 3
+    assert a.incarnation("b") == 3
 
 
 def test_queued_messages_are_lost_when_their_reader_crashes(office: Office) -> None:
@@ -131,11 +131,11 @@ def test_queued_messages_are_lost_when_their_reader_crashes(office: Office) -> N
     a.send("b", b"x" * BIG)
     b.close()
     end = time.monotonic() + 60
-    while a._lines:
+    while a._connections:
         assert time.monotonic() < end
         a.receive(0.05)
     a.send("b", b"nobody is there")
-    a.meet({"b": (None, 2)})
+    a.update_peers({"b": (None, 2)})
     a.send("b", b"nobody is there")
 
 
@@ -147,7 +147,7 @@ def test_a_partially_sent_batch_is_discarded(office: Office) -> None:
     a.close()
     assert b.receive(0.2) == []
     c = office.open("c")
-    c.meet({"b": (str(office.folder / "b"), 2)})
+    c.update_peers({"b": (str(office.folder / "b"), 2)})
     c.send("b", b"somebody else")
     assert read(b, 1) == [b"somebody else"]
 
@@ -157,7 +157,7 @@ def test_unauthenticated_senders_are_ignored(office: Office) -> None:
     with socket.create_connection(b.address) as silent, socket.create_connection(b.address) as loud:
         loud.sendall(b"\0\0\0\5hello" * 10)
         for stranger in (other, right):
-            stranger.meet({"b": (b.address, 1)})
+            stranger.update_peers({"b": (b.address, 1)})
             stranger.send("b", b"a pickle")
         heard = []
         while not heard or b._challenges.keys() != {next(iter(b._challenges))}:
@@ -173,13 +173,13 @@ def test_an_authentication_response_cannot_be_replayed_to_another_receiver(offic
     """A program that took the port of a dead process passes on the question of a living one."""
     a, b = office.over_tcp(), office.over_tcp()
     with socket.create_server(("127.0.0.1", 0)) as taken, socket.create_connection(b.address) as to:
-        a.meet({"c": (taken.getsockname(), 1)})
+        a.update_peers({"c": (taken.getsockname(), 1)})
         a.send("c", b"a pickle")
         from_a, _ = taken.accept()
         with from_a:
             b.receive(5.0)
             from_a.sendall(to.recv(32))
-            while a._lines["c"].watched:
+            while a._connections["c"].watched:
                 a.receive(0.05)
             to.sendall(from_a.recv(100))
         while b._challenges:
@@ -188,12 +188,12 @@ def test_an_authentication_response_cannot_be_replayed_to_another_receiver(offic
 
 def test_a_disconnected_machine_is_reconnected(office: Office) -> None:
     a, b = office.over_tcp(), office.over_tcp()
-    a.meet({"b": (b.address, 1)})
+    a.update_peers({"b": (b.address, 1)})
     a.send("b", b"heard")
     assert read(b, 1, pushing=a) == [b"heard"]
     port = b.address[1]
     b.close()
-    while a._lines:
+    while a._connections:
         a.send("b", b"lost")
         a.receive(0.01)
     back = office.over_tcp(port=int(port))

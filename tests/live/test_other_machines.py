@@ -22,7 +22,7 @@ from clusterlab.live import records as r
 from clusterlab.live import remote
 from clusterlab.live.cluster import _collect
 from clusterlab.live.processes import CLIENTS, Processes
-from clusterlab.live.remote import Machines, OtherMachine
+from clusterlab.live.remote import Machines, RemoteMachine
 from clusterlab.live.replies import NoReplyError
 from clusterlab.live.wire import Wire
 
@@ -122,8 +122,8 @@ def ray(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> StandIn:
     made = StandIn(*THREE)
     folders = (tmp_path / f"there-{number}" for number in range(9))
     monkeypatch.setattr(remote, "load_ray", lambda: made)
-    monkeypatch.setattr(remote.temporary, "Folder", lambda _: Kept(next(folders)))
-    monkeypatch.setattr(remote.Caretaker, "_watch", lambda _: None)  # it ends its process
+    monkeypatch.setattr(remote.temporary, "TemporaryFolder", lambda _: Kept(next(folders)))
+    monkeypatch.setattr(remote.MachineAgent, "_watch", lambda _: None)  # it ends its process
     return made
 
 
@@ -133,7 +133,11 @@ def find(folder: Path, wanted: int = 5, address: str | None = "10.0.0.1:6379") -
 
 def test_nodes_are_placed_round_robin_on_healthy_machines(ray: StandIn, tmp_path: Path) -> None:
     machines = find(tmp_path)
-    assert [machine.name for machine in machines.spread] == ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+    assert [machine.name for machine in machines.for_servers] == [
+        "10.0.0.1",
+        "10.0.0.2",
+        "10.0.0.3",
+    ]
     assert sorted(ray.made) == ["b", "c"]
     processes = Processes.__new__(Processes)
     processes._machines, processes._by_name = machines, {}
@@ -144,47 +148,47 @@ def test_nodes_are_placed_round_robin_on_healthy_machines(ray: StandIn, tmp_path
         made: Any = types.SimpleNamespace(machine=machine, alive=True)
         processes._by_name[f"n{number}"] = made
     assert "".join(placed) == "12312"
-    assert processes.place(CLIENTS) is machines.here
+    assert processes.place(CLIENTS) is machines.local
     assert processes.place("n4").name == "10.0.0.2", "its disk is there"
-    machines.spread[1].gone = True
+    machines.for_servers[1].gone = True
     assert processes.place("n4").name == "10.0.0.3"
 
 
 def test_one_machine_needs_no_network_and_several_do(ray: StandIn, tmp_path: Path) -> None:
-    assert find(tmp_path).here.address(7) == ("10.0.0.1", 0)
-    assert find(tmp_path, address=None).here.address(7) == str(tmp_path / "7")
-    assert find(tmp_path, wanted=1).here.address(7) == str(tmp_path / "7")
+    assert find(tmp_path).local.address(7) == ("10.0.0.1", 0)
+    assert find(tmp_path, address=None).local.address(7) == str(tmp_path / "7")
+    assert find(tmp_path, wanted=1).local.address(7) == str(tmp_path / "7")
 
 
 def test_a_head_without_cpus_gets_no_nodes(ray: StandIn, tmp_path: Path) -> None:
     ray.machines = (node("a", 1, cpus=0), node("b", 2))
     machines = find(tmp_path)
-    assert [machine.name for machine in machines.spread] == ["10.0.0.2"]
-    assert machines.here.address(1) == ("10.0.0.1", 0), "clients are here, and reach the others"
+    assert [machine.name for machine in machines.for_servers] == ["10.0.0.2"]
+    assert machines.local.address(1) == ("10.0.0.1", 0), "clients are here, and reach the others"
 
 
 def test_journals_are_copied_as_they_grow(
     ray: StandIn, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(r, "READ_BYTES", 50)
-    other = find(tmp_path).spread[1]
-    there, here = other.folder / "n.1.journal", tmp_path / "n.1.journal"
-    other.watch(there, here)
+    other = find(tmp_path).for_servers[1]
+    there, local = other.folder / "n.1.journal", tmp_path / "n.1.journal"
+    other.watch(there, local)
     writer = r.Journal(there, Wire())
     for number in range(20):
         writer.write([(r.STEP, number)], marked=True)
     other.fetch(True)
-    assert here.read_bytes() == there.read_bytes() != b""
+    assert local.read_bytes() == there.read_bytes() != b""
     writer.write([(r.STEP, 20)], marked=True)
-    writer.call()
+    writer.request_read()
     other.fetch(True)
-    assert r.answer(here)
-    assert here.read_bytes() == there.read_bytes()
+    assert r.take_read_request(local)
+    assert local.read_bytes() == there.read_bytes()
     writer.close()
 
 
 def test_a_node_may_be_restarted_while_journals_are_copied(ray: StandIn, tmp_path: Path) -> None:
-    other = find(tmp_path).spread[1]
+    other = find(tmp_path).for_servers[1]
 
     class Copy(type(tmp_path)):  # type: ignore[misc]
         def stat(self, **options: Any) -> os.stat_result:
@@ -214,7 +218,7 @@ def test_a_collection_error_is_reported_and_collection_continues() -> None:
 
 
 def test_a_remote_process_crash_is_detected(ray: StandIn, tmp_path: Path) -> None:
-    other = find(tmp_path).spread[1]
+    other = find(tmp_path).for_servers[1]
     dead = subprocess.Popen([sys.executable, "-c", ""])
     dead.wait()
     assert other.is_alive(dead.pid), "nobody has asked yet"
@@ -226,25 +230,25 @@ def test_a_remote_process_crash_is_detected(ray: StandIn, tmp_path: Path) -> Non
 def test_a_silent_machine_may_return_but_a_removed_one_does_not(
     ray: StandIn, tmp_path: Path
 ) -> None:
-    other = find(tmp_path).spread[1]
+    other = find(tmp_path).for_servers[1]
     errors_ahead[:] = [ray.exceptions.ActorUnavailableError()]
     other.fetch(True)
-    assert (other.quiet_s > 0, other.gone) == (True, False)
+    assert (other.unresponsive_s > 0, other.gone) == (True, False)
     other.fetch(True)
-    assert (other.quiet_s, other.gone) == (0, False)
+    assert (other.unresponsive_s, other.gone) == (0, False)
     errors_ahead[:] = [NoReplyError()]
     with pytest.raises(ScenarioError, match=r"10\.0\.0\.2 is not responding"):
-        other.do(os.getpid)
+        other.call(os.getpid)
     errors_ahead[:] = [UnavailableError()]
     other.fetch(True)
     assert other.gone
     assert not other.is_alive(os.getpid())
     with pytest.raises(ScenarioError, match=r"10\.0\.0\.2 is gone.*Continue with the other"):
-        other.do(os.getpid)
+        other.call(os.getpid)
 
 
 @pytest.mark.parametrize(
-    ("error", "sentence"),
+    ("error", "message"),
     [
         (NoReplyError(), "start a process on 10.0.0.2 within 60 s"),
         (
@@ -255,10 +259,10 @@ def test_a_silent_machine_may_return_but_a_removed_one_does_not(
     ],
 )
 def test_a_machine_that_cannot_run_clusterlab_is_named(
-    ray: StandIn, tmp_path: Path, error: Exception, sentence: str
+    ray: StandIn, tmp_path: Path, error: Exception, message: str
 ) -> None:
     errors_ahead[:] = [error]
-    with pytest.raises(EngineUnavailable, match=sentence):
+    with pytest.raises(EngineUnavailable, match=message):
         find(tmp_path)
     assert len(ray.ended) == 2, "nothing is left on the others"
 
@@ -269,4 +273,4 @@ def test_a_machine_with_different_sources_is_refused(
     digests = iter(["aaa", "bbb"])
     monkeypatch.setattr(remote, "source_digest", lambda: next(digests))
     with pytest.raises(EngineUnavailable, match="source digest aaa, but bbb on this machine"):
-        OtherMachine("10.0.0.2", "b", Actor(remote.Caretaker()))
+        RemoteMachine("10.0.0.2", "b", Actor(remote.MachineAgent()))

@@ -12,7 +12,7 @@ from clusterlab import Message, Timer, Trace
 from clusterlab.live import collect
 from clusterlab.live import records as r
 from clusterlab.live.collect import Collector
-from clusterlab.live.merge import DRIVER, Death, Merger
+from clusterlab.live.merge import DRIVER, Crash, Merger
 from clusterlab.live.wire import Wire
 
 
@@ -27,8 +27,10 @@ class Tick(Timer):
 WIRE = Wire([Ping, Tick])
 
 
-def sends(at: float, node: str, number: int, dst: str, dst_life: int, **out: Any) -> r.Record:
-    send = (r.SEND, number, dst, Ping(number), out.get("delay", 5.0), False, dst_life)
+def sends(
+    at: float, node: str, number: int, dst: str, dst_incarnation: int, **out: Any
+) -> r.Record:
+    send = (r.SEND, number, dst, Ping(number), out.get("delay", 5.0), False, dst_incarnation)
     return (r.STEP, at, node, (r.FIRED, Tick()), [send])
 
 
@@ -50,11 +52,11 @@ def journal(path: Path, *frames: tuple[list[r.Record], bool]) -> bytes:
 def test_frames_are_reassembled_however_the_bytes_arrive(tmp_path: Path) -> None:
     data = journal(tmp_path / "j", ([(1,)], True), ([(2, Ping(3))], True), ([(4,)], True))
     for size in (1, 7, len(data)):
-        frames = r.Frames(WIRE)
+        frames = r.FrameReader(WIRE)
         pieces = [data[i : i + size] for i in range(0, len(data), size)]
         assert [x for piece in pieces for x in frames.feed(piece)] == [(1,), (2, Ping(3)), (4,)]
     for end in range(len(data) - 10, len(data)):  # as a death cuts it off
-        assert r.Frames(WIRE).feed(data[:end]) == [(1,), (2, Ping(3))]
+        assert r.FrameReader(WIRE).feed(data[:end]) == [(1,), (2, Ping(3))]
 
 
 def test_the_last_frame_counts_only_if_it_is_marked_or_its_saves_reached_the_disk(
@@ -62,10 +64,10 @@ def test_the_last_frame_counts_only_if_it_is_marked_or_its_saves_reached_the_dis
 ) -> None:
     data = journal(tmp_path / "j", ([(1,)], True), ([(2,)], False))
     for saved, expected in [(2, [(2,)]), (1, []), (-1, [])]:
-        frames = r.Frames(WIRE)
+        frames = r.FrameReader(WIRE)
         assert frames.feed(data) == [(1,)]
         assert frames.last(saved) == expected
-    frames, writer = r.Frames(WIRE), r.Journal(tmp_path / "j", WIRE)
+    frames, writer = r.FrameReader(WIRE), r.Journal(tmp_path / "j", WIRE)
     assert frames.feed(data) == [(1,)]
     writer.frame = 2
     writer.mark()
@@ -77,12 +79,12 @@ def test_the_last_frame_counts_only_if_it_is_marked_or_its_saves_reached_the_dis
 # --- merging ---
 
 
-def merger(limit: int = 1000) -> tuple[Merger, Trace, list[Death]]:
-    trace, deaths = Trace(), list[Death]()
-    made = Merger(trace, {}, deaths.append, limit, WIRE)
-    for life, name in enumerate(("a", "b", "c"), 1):
-        made.feed(name, [(r.LIFE, 0.0, life)])
-    return made, trace, deaths
+def merger(limit: int = 1000) -> tuple[Merger, Trace, list[Crash]]:
+    trace, crashes = Trace(), list[Crash]()
+    made = Merger(trace, {}, crashes.append, limit, WIRE)
+    for incarnation, name in enumerate(("a", "b", "c"), 1):
+        made.feed(name, [(r.INCARNATION, 0.0, incarnation)])
+    return made, trace, crashes
 
 
 def kinds(trace: Trace) -> list[str]:
@@ -113,10 +115,10 @@ def test_the_order_of_each_process_is_kept_in_any_interleaving() -> None:
             streams[dst].append(delivers(chance.random() * 100, dst, name))
         else:
             src, dst = chance.sample(names, 2)
-            life = names.index(src) + 1
+            incarnation = names.index(src) + 1
             step = sends(chance.random() * 100, src, number, dst, names.index(dst) + 1)
             streams[src].append(step)
-            flying.append((dst, (life, number)))
+            flying.append((dst, (incarnation, number)))
     merge, trace, _ = merger()
     read = dict.fromkeys(names, 0)
     while any(read[name] < len(streams[name]) for name in names):
@@ -152,12 +154,12 @@ def test_messages_in_flight_to_a_crashed_process_are_lost() -> None:
 
 
 def test_a_node_that_reported_its_own_crash_is_not_killed_again() -> None:
-    merge, trace, deaths = merger()
+    merge, trace, crashes = merger()
     step = (r.STEP, 2.0, "b", (r.STARTED,), [(r.FAILED, "b is wrong.", "BadValue", "...")])
     merge.feed("b", [step, (r.END, 4.0, 2, ("b",))])
     merge.merge()
     assert kinds(trace) == ["b start", "b error"]
-    assert deaths == [Death("b", "b is wrong.", "BadValue", "...")]
+    assert crashes == [Crash("b", "b is wrong.", "BadValue", "...")]
 
 
 def test_a_restart_causes_the_start_event_and_clears_the_status() -> None:
@@ -172,8 +174,11 @@ def test_a_restart_causes_the_start_event_and_clears_the_status() -> None:
 
 def test_a_duplicate_has_the_send_as_its_cause_and_its_own_arrival() -> None:
     merge, trace, _ = merger()
-    outs = [(r.SEND, 1, "b", Ping(1), 5.0, False, 2), (r.DUPLICATE, 2, "b", Ping(1), 9.0, True, 2)]
-    merge.feed("a", [(r.STEP, 0.0, "a", (r.STARTED,), outs)])
+    outputs = [
+        (r.SEND, 1, "b", Ping(1), 5.0, False, 2),
+        (r.DUPLICATE, 2, "b", Ping(1), 9.0, True, 2),
+    ]
+    merge.feed("a", [(r.STEP, 0.0, "a", (r.STARTED,), outputs)])
     merge.feed("b", [delivers(5.0, "b", (1, 1)), (r.DROPPED, 9.0, "b", (1, 2), "partition")])
     merge.merge()
     by_kind = {e.kind: e for e in trace}
@@ -221,10 +226,10 @@ def test_the_merge_does_not_wait_for_a_lost_machines_records() -> None:
 def test_a_reconnected_machine_reports_its_earlier_sends() -> None:
     merge, trace, _ = merger()
     merge.feed("b", [delivers(2.0, "b", (1, 1))])
-    merge.silent = {1}
+    merge.unresponsive = {1}
     merge.merge()
     assert kinds(trace) == ["b note"], "it goes on without the other"
-    merge.silent = set()
+    merge.unresponsive = set()
     merge.feed("a", [sends(1.0, "a", 1, "b", 2)])
     merge.merge()
     assert kinds(trace)[1:] == ["a fire", "a send", "b deliver"]
@@ -238,9 +243,9 @@ def test_the_collector_follows_growing_files_and_a_restart(tmp_path: Path) -> No
     trace = Trace()
     collector = Collector(trace, {}, WIRE, 1000)
     writers = {}
-    for life, name in enumerate(("a", "b"), 1):
+    for incarnation, name in enumerate(("a", "b"), 1):
         writers[name] = r.Journal(tmp_path / name, WIRE)
-        collector.open(name, life, tmp_path / name, 0.0)
+        collector.open(name, incarnation, tmp_path / name, 0.0)
     writers["b"].write([delivers(2.0, "b", (1, 1))], marked=True)
     collector.collect(1.0)
     assert len(trace) == 0
@@ -272,10 +277,10 @@ def test_a_busy_journal_is_flushed_when_it_is_long_or_its_writer_asks_or_idles(
     seen = []
     for call, busy, left in ((0, 1, 999), (1, 1, 999), (0, 1, 999), (0, 1, 9), (0, 999, 999)):
         monkeypatch.setattr(collect, "BUSY_BYTES", busy)
-        monkeypatch.setattr(collect, "LEFT_BYTES", left)
+        monkeypatch.setattr(collect, "BACKLOG_BYTES_MAX", left)
         writer.write([(r.STEP, 1.0, "a", (r.SILENT,), [(r.NOTE, "n", 0)])], marked=True)
         if call:
-            writer.call()
+            writer.request_read()
         collector.collect(1.0)
         seen.append(len(trace))
     assert seen == [0, 2, 2, 4, 5]

@@ -322,7 +322,7 @@ def test_an_address_with_no_listener_fails_before_ray_is_called(fake: FakeRay) -
 
 
 @pytest.mark.parametrize(
-    ("error", "address", "sentence"),
+    ("error", "address", "message"),
     [
         (ConnectionError("no such cluster"), "ray://there:1", "No Ray cluster responded at 'ray:"),
         (RuntimeError("Version mismatch: Ray: 1"), "ray://x:1", "different version of Ray"),
@@ -334,13 +334,13 @@ def test_an_address_with_no_listener_fails_before_ray_is_called(fake: FakeRay) -
     ],
 )  # fmt: skip
 def test_a_failed_start_gives_a_clear_error(
-    fake: FakeRay, error: Exception, address: str | None, sentence: str
+    fake: FakeRay, error: Exception, address: str | None, message: str
 ) -> None:
     fake._init = fails(error)
     session = Session()
     with pytest.raises(EngineUnavailable) as caught:
         session.join(User(), address, quiet)
-    assert sentence in str(caught.value)
+    assert message in str(caught.value)
     assert str(error)[:250] in str(caught.value)
     assert len(str(caught.value)) < 500
     assert "\n" not in str(caught.value)
@@ -402,7 +402,7 @@ def test_a_second_interrupt_does_not_wait(fake: FakeRay, monkeypatch: pytest.Mon
 
     with monkeypatch.context() as impatient:
         impatient.setattr(session, "_watch", interrupt)
-        impatient.setattr(session, "_on_keeper", interrupt)
+        impatient.setattr(session, "_run_on_keeper", interrupt)
         with pytest.raises(KeyboardInterrupt):
             session.join(User(), None, quiet)
     assert session.directory is None
@@ -666,14 +666,14 @@ def test_a_running_ray_is_reused_and_listens_only_on_loopback() -> None:
 
 def test_status_can_be_read_while_a_process_starts() -> None:
     """So a cell that restarts a node on a busy machine says what it waits for."""
-    starting: Any = types.SimpleNamespace(settled=Future(), pid=0)
+    starting: Any = types.SimpleNamespace(ready=Future(), pid=0)
     processes = Processes.__new__(Processes)
     processes._by_name = {"n1": starting}
     looks: list[int] = []
 
     def look() -> None:
         looks.append(starting.pid)
-        starting.settled.set_result((7, "there"))
+        starting.ready.set_result((7, "there"))
 
     processes.wait_until_ready(["n1"], look)
     assert (looks, starting.pid) == ([0], 7)

@@ -122,8 +122,8 @@ members.stop()
 
 def test_a_batch_larger_than_the_default_socket_buffer_survives_its_sender(mac):
     program = """
-from clusterlab.live.transport import Mail
-sender, receiver = Mail("a"), Mail("b")
+from clusterlab.live.transport import Transport
+sender, receiver = Transport("a"), Transport("b")
 sender.meet({"b": ("b", 0)})
 sender.send("b", bytes(100_000))
 sender.close()

@@ -117,7 +117,7 @@ def test_in_a_ring_every_node_reaches_a_different_majority(size):
     nodes, switch = [f"n{i}" for i in range(size)], Switch(Network())
     for fault in partition(split("majorities-ring", nodes)):
         switch.apply(fault)
-    reached = {frozenset(b for b in nodes if not switch.cut(a, b)) for a in nodes}
+    reached = {frozenset(b for b in nodes if not switch.block_reason(a, b)) for a in nodes}
     assert len(reached) == size
     assert all(size / 2 < len(group) < size for group in reached)
 

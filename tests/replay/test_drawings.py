@@ -13,7 +13,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.replay import drawings as module
 from clusterlab.replay.drawings import Drawings
-from clusterlab.replay.figures import is_figure, plain
+from clusterlab.replay.figures import is_figure, to_json
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from clusterlab.views.palette import CELL_STYLES
@@ -84,12 +84,12 @@ def test_a_field_that_marks_names_is_drawn_as_a_log():
     ],
 )
 def test_a_log_can_have_any_common_shape(entries):
-    assert plain(draw.Log(entries))["cells"][0][0] == 3
-    assert plain(draw.Log(entries))["cells"][0][1] == "add"
+    assert to_json(draw.Log(entries))["cells"][0][0] == 3
+    assert to_json(draw.Log(entries))["cells"][0][1] == "add"
 
 
 def test_a_long_log_keeps_its_newest_entries_and_their_indexes():
-    log = plain(draw.Log([(1, n) for n in range(101, 1001)], start=100))
+    log = to_json(draw.Log([(1, n) for n in range(101, 1001)], start=100))
     assert (log["first"], log["cells"][0], len(log["cells"])) == (977, [1, "977"], 24)
 
 

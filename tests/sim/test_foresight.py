@@ -76,7 +76,7 @@ def test_waits_fail_early_and_print_progress_during_playback(
 ) -> None:
     said: list[str] = []
     monkeypatch.setattr(waiting, "QUIET_S", 0.0)
-    monkeypatch.setattr(waiting.ProgressLine, "say", lambda _, text: said.append(text))
+    monkeypatch.setattr(waiting.ProgressLine, "show", lambda _, text: said.append(text))
     five.play(1)
     try:
         five.run(30)

@@ -147,7 +147,7 @@ def run(options: argparse.Namespace) -> int:
         stderr=options.json, highlight=False, markup=False, emoji=False, soft_wrap=True
     )
     class_, tasks, roster = _prepare(options)
-    with explain_write_errors("the reports", options.out, better="a folder"):
+    with explain_write_errors("the reports", options.out, alternative="a folder"):
         (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
     if options.together:
         for warning in landlock.warnings():

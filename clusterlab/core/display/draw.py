@@ -215,8 +215,8 @@ def marked_logs(node: object, marks: Mapping[str, Mapping[str, int]]) -> list[Fi
     """Return a `Log` for each field that `Node.marks` names."""
     logs: list[Figure] = []
     for name, positions in marks.items():
-        applied = _mark(positions, "appl", "exec")
-        committed = _mark(positions, "commit", "chosen", "decided")
+        applied = _find_mark(positions, "appl", "exec")
+        committed = _find_mark(positions, "commit", "chosen", "decided")
         log = Log(
             getattr(node, name),
             committed=applied if committed is None else committed,
@@ -228,6 +228,8 @@ def marked_logs(node: object, marks: Mapping[str, Mapping[str, int]]) -> list[Fi
     return logs
 
 
-def _mark(positions: Mapping[str, int], *stems: str) -> int | None:
+def _find_mark(positions: Mapping[str, int], *stems: str) -> int | None:
     """Find a mark by part of its name, so that `committed` and `commit_index` both work."""
-    return next((at for name, at in positions.items() if any(s in name for s in stems)), None)
+    return next(
+        (position for name, position in positions.items() if any(s in name for s in stems)), None
+    )

@@ -46,7 +46,7 @@ class Plot:
     y_max: float = 0.0
 
     def __post_init__(self) -> None:
-        self.lines, self.dots = _checked(self.lines), _checked(self.dots)
+        self.lines, self.dots = _validate_series(self.lines), _validate_series(self.dots)
         if len(self.lines) + len(self.dots) > SERIES_MAX or len(self.points) > POINTS_MAX:
             raise ScenarioError(_TOO_LARGE)
         if not _is_finite(self.y_max):
@@ -68,7 +68,7 @@ def _is_finite(value: object) -> bool:
     return isinstance(value, Real) and math.isfinite(value)
 
 
-def _checked(series: object) -> dict[str, list[tuple[float, float]]]:
+def _validate_series(series: object) -> dict[str, list[tuple[float, float]]]:
     """Validate the points and copy them into lists, because an iterator can be read only once."""
     if not isinstance(series, Mapping) or not all(isinstance(s, Iterable) for s in series.values()):
         raise ScenarioError(

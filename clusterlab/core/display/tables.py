@@ -7,6 +7,8 @@ from collections.abc import Callable, Mapping
 from html import escape
 from typing import Any, TypeAlias
 
+from clusterlab.core.naming.aliases import aliases
+
 Metric: TypeAlias = "float | int | str | bool | None"
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
 Metrics: TypeAlias = Mapping[str, Metric]
@@ -17,19 +19,20 @@ CELL_CHARS_MAX = 24
 CELL_STYLE = "padding:4px 6px"
 
 
-def format_cell(figure: Metric) -> str:
+@aliases(figure="value")
+def format_cell(value: Metric) -> str:
     """Format a cell, rounding floats below 100 to three significant digits.
 
     >>> [format_cell(value) for value in (0.98765, 12.34, 1234.5, 7, True, None)]
     ['0.988', '12.3', '1,234', '7', 'yes', 'unknown']
     """
-    if figure is None:
+    if value is None:
         return "unknown"
-    if isinstance(figure, bool):
-        return "yes" if figure else "no"
-    if isinstance(figure, float):
-        return f"{figure:,.0f}" if abs(figure) >= 100 else f"{figure:.3g}"
-    return f"{figure:,}" if isinstance(figure, int) else figure
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if isinstance(value, float):
+        return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.3g}"
+    return f"{value:,}" if isinstance(value, int) else value
 
 
 class Table:
@@ -46,7 +49,7 @@ class Table:
     ) -> None:
         self.labels = dict(labels or {})
         """Optional display text for row names, column names and string values."""
-        self.rows = {name: dict(figures) for name, figures in rows.items()}
+        self.rows = {name: dict(row) for name, row in rows.items()}
         self.columns = tuple(dict.fromkeys(item for row in self.rows.values() for item in row))
 
     def column(self, name: str) -> list[Metric]:
@@ -78,9 +81,12 @@ class Table:
     def __repr__(self) -> str:
         if self.labels:
             return repr(self.displayed())
-        text_columns = [name for name in self.columns if self._has_words(name)]
-        figures = [name for name in self.columns if name not in text_columns]
-        lines = [["", *figures], *([name, *self._cells(name, figures)] for name in self.rows)]
+        text_columns = [name for name in self.columns if self._has_long_text(name)]
+        short_columns = [name for name in self.columns if name not in text_columns]
+        lines = [
+            ["", *short_columns],
+            *([name, *self._cells(name, short_columns)] for name in self.rows),
+        ]
         widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
         text = [
             "  ".join([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])]).rstrip()
@@ -92,7 +98,7 @@ class Table:
         )
         return "\n".join([*text, *footnotes] if text_columns else text)
 
-    def _has_words(self, column: str) -> bool:
+    def _has_long_text(self, column: str) -> bool:
         return any(
             isinstance(item, str) and len(item) > CELL_CHARS_MAX for item in self.column(column)
         )
@@ -116,7 +122,7 @@ class Table:
     def _row(self, name: str) -> str:
         cells = [f"<th scope='row' style='{CELL_STYLE}'>{escape(name)}</th>"]
         for column, text in zip(self.columns, self._cells(name, list(self.columns)), strict=True):
-            alignment = "left;min-width:18em" if self._has_words(column) else "right"
+            alignment = "left;min-width:18em" if self._has_long_text(column) else "right"
             cells.append(f"<td style='{CELL_STYLE};text-align:{alignment}'>{escape(text)}</td>")
         return "".join(cells)
 
@@ -134,9 +140,10 @@ _drawing_sources: list[Callable[[Any], dict[str, Any] | None]] = []
 _renderers: list[Renderer] = []
 
 
-def set_renderer(painter: Renderer) -> None:
+@aliases(painter="renderer")
+def set_renderer(renderer: Renderer) -> None:
     """Set the function that draws values in notebooks."""
-    _renderers[:] = [painter]
+    _renderers[:] = [renderer]
 
 
 def set_drawing_source(compute: Callable[[Any], dict[str, Any] | None]) -> None:

@@ -73,8 +73,8 @@ def _parse(text: str) -> dict[str, Any]:
             return tomllib.loads("\n".join(lines))
         except tomllib.TOMLDecodeError as error:
             position = re.search(r"at line (\d+)", str(error))
-            at = int(position[1]) - 1 if position else -1
-            lines[at], count = _WITHOUT_SECONDS.subn(r"\1:00", lines[at])
+            index = int(position[1]) - 1 if position else -1
+            lines[index], count = _WITHOUT_SECONDS.subn(r"\1:00", lines[index])
             if not count:
                 raise
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import IO, Any, cast
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 
 _GZIP = b"\x1f\x8b"
 _UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
@@ -50,18 +51,19 @@ def file_name(text: str) -> str:
     >>> file_name("eu/n1")
     'eu%2Fn1'
     """
-    name = re.sub(r'^\.|[][/\\:*?"<>|%\0-\x1f]', lambda found: f"%{ord(found[0]):02X}", text)
+    name = re.sub(r'^\.|[][/\\:*?"<>|%\0-\x1f]', lambda match: f"%{ord(match[0]):02X}", text)
     if len(name) <= FILE_NAME_CHARS_MAX:
         return name
     return f"{name[: FILE_NAME_CHARS_MAX - 9]}-{zlib.crc32(text.encode(errors='replace')):08x}"
 
 
+@aliases(better="alternative")
 @contextmanager
 def explain_write_errors(
     what: str,
     target: str | Path,
     error: type[ClusterlabError] = ScenarioError,
-    better: str = "a file in a folder",
+    alternative: str = "a file in a folder",
 ) -> Iterator[None]:
     """Convert an OSError raised while writing to `target` into an error that suggests a fix.
 
@@ -69,12 +71,12 @@ def explain_write_errors(
         what: A description of the data, such as "the trace".
         target: The path being written.
         error: The exception class to raise.
-        better: The kind of path to suggest instead, such as "a folder".
+        alternative: The kind of path to suggest instead, such as "a folder".
     """
     try:
         yield
     except OSError as os_error:
-        fix = f"choose {better} that you can write to"
+        fix = f"choose {alternative} that you can write to"
         if os_error.errno in (errno.ENOSPC, errno.EDQUOT):
             fix = OS_ERROR_FIXES[os_error.errno]
         raise error(
@@ -106,16 +108,18 @@ def save_text(
     """
     target = Path(path)
     is_plain = not target.is_symlink() and (target.is_file() or not target.exists())
-    part = target.with_name(f"{target.name}.part") if is_plain else target
+    temporary = target.with_name(f"{target.name}.part") if is_plain else target
     with explain_write_errors(what, target, error):
         try:
-            with part.open("w", encoding=encoding, errors="backslashreplace", newline="") as file:
+            with temporary.open(
+                "w", encoding=encoding, errors="backslashreplace", newline=""
+            ) as file:
                 file.writelines(text)
             if is_plain:
-                part.replace(target)
+                temporary.replace(target)
         finally:
             if is_plain:
-                part.unlink(missing_ok=True)
+                temporary.unlink(missing_ok=True)
     return target
 
 

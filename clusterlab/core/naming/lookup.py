@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from clusterlab.core.errors import ScenarioError, UnknownName
 
-Named = TypeVar("Named")
+T = TypeVar("T")
 
 LISTED_NAMES_MAX = 20
 """The maximum number of names that an error message lists in full."""
@@ -22,12 +22,12 @@ def check_name(name: str, known: Iterable[str], what: str = "node") -> None:
         raise UnknownName(f"There is no {what} {name!r}. Choose from: {', '.join(listed)}.{hint}")
 
 
-def by_name(named: Iterable[tuple[str, Named]], what: str) -> dict[str, Named]:
+def by_name(named: Iterable[tuple[str, T]], what: str) -> dict[str, T]:
     """Build a dict from (name, item) pairs. Raise ScenarioError if two items share a name."""
-    found: dict[str, Named] = {}
+    items: dict[str, T] = {}
     for name, item in named:
-        if found.setdefault(name, item) is not item:
+        if items.setdefault(name, item) is not item:
             raise ScenarioError(
                 f"There is already a {what} named {name!r}. Choose a different name."
             )
-    return found
+    return items

@@ -26,7 +26,7 @@ N = TypeVar("N")
 P = ParamSpec("P")
 R = TypeVar("R")
 
-REPORTS_MAX = 100_000
+CONTAINER_MESSAGES_MAX = 100_000
 """The most messages that components can pass to their container in one step."""
 
 
@@ -146,7 +146,7 @@ def declare_components(cls: Any) -> None:
             part.create(self)
 
     cls.__init__ = initialize_with_components
-    _show_components(cls)
+    _delegate_view_methods(cls)
 
 
 def classes_in(node_class: Any) -> Iterator[type]:
@@ -186,17 +186,19 @@ class Proxy:
         kind, container, name = effect[0], self._container, self._name
         if kind is Send and effect[1] == WORLD:
             if has_handler(type(container), type(effect[2])):
-                self._fields.setdefault("_reports", []).append((container, name, effect[2]))
+                self._fields.setdefault("_container_messages", []).append(
+                    (container, name, effect[2])
+                )
                 return
             if type(effect[2]).__name__ == "Invoked" and hasattr(container, "on_returned"):
                 return  # the container takes the result, so the operation is not in the history
-        elif kind is Send and self._needs_address(effect[2]):
+        elif kind is Send and self._needs_wrapper(effect[2]):
             effect = (Send, effect[1], ToComponent(name, effect[2]))
-        elif kind in (SetTimer, CancelTimer) and self._needs_address(effect[1]):
+        elif kind in (SetTimer, CancelTimer) and self._needs_wrapper(effect[1]):
             effect = (kind, ComponentTimer(name, effect[1]), *effect[2:])
         container._append_effect(effect)
 
-    def _needs_address(self, m: Message) -> bool:
+    def _needs_wrapper(self, m: Message) -> bool:
         if isinstance(m, ToComponent | ComponentTimer):
             return True
         return _is_ambiguous(type(self._container), self._name, type(m))
@@ -261,30 +263,30 @@ def has_handler(node_class: Any, message_class: type) -> bool:
     return any(hasattr(node_class, f"on_{snake_case(n)}") for n in class_names(message_class))
 
 
-def handlers_in(node_class: Any, message_class: type) -> list[str]:
+def components_handling(node_class: Any, message_class: type) -> list[str]:
     """Return the names of the components that have a handler for a class, at any depth."""
     return [
         name
         for name, part in node_class._components.items()
         if has_handler(part.node_class, message_class)
-        or handlers_in(part.node_class, message_class)
+        or components_handling(part.node_class, message_class)
     ]
 
 
-def listeners_in(node_class: Any, message_class: type) -> list[str]:
+def components_accepting(node_class: Any, message_class: type) -> list[str]:
     """Return the names of the components that accept a class without a handler for it."""
     return [
         name
         for name, part in node_class._components.items()
         if issubclass(message_class, part.node_class._accepts)
-        or listeners_in(part.node_class, message_class)
+        or components_accepting(part.node_class, message_class)
     ]
 
 
 @_cached
 def _is_ambiguous(node_class: Any, name: str, message_class: type) -> bool:
     """Whether a message that the component handles could also be meant for another handler."""
-    names = handlers_in(node_class, message_class)
+    names = components_handling(node_class, message_class)
     return name in names and (len(names) > 1 or has_handler(node_class, message_class))
 
 
@@ -294,7 +296,7 @@ def route(node: Any, m: Message) -> Callable[..., None] | None:
         return _unwrap_message
     if isinstance(m, ComponentTimer):
         return _unwrap_timer
-    names = handlers_in(type(node), type(m))
+    names = components_handling(type(node), type(m))
     if len(names) > 1:
         handler = f"on_{snake_case(type(m).__name__)}"
         raise UnhandledMessage(
@@ -302,7 +304,7 @@ def route(node: Any, m: Message) -> Callable[..., None] | None:
             f"Add `def {handler}(self, src, m)` to {type(node).__name__}, and pass the message on "
             f"with `self.{names[0]}.on_message(src, m)`."
         )
-    names = names or listeners_in(type(node), type(m))
+    names = names or components_accepting(type(node), type(m))
     if not names:
         return None
     return partial(_forward, names, "on_timer" if isinstance(m, Timer) else "on_message")
@@ -331,16 +333,17 @@ def start_components(node: Any) -> None:
         part.on_start()
 
 
-def deliver_reports(node: Any) -> None:
+def deliver_to_containers(node: Any) -> None:
     """Call the containers' handlers for the messages that components sent to WORLD.
 
     This happens after the current handler has returned, so that no handler interrupts another.
     """
-    for count, (container, name, m) in enumerate(node.__dict__.get("_reports", ())):
-        if count == REPORTS_MAX:
+    for count, (container, name, m) in enumerate(node.__dict__.get("_container_messages", ())):
+        if count == CONTAINER_MESSAGES_MAX:
             raise BadValue(
-                f"The components of {node} sent {REPORTS_MAX:,} messages to it in one step, most "
-                f"recently {m!r}. Check whether its handler causes the same message again."
+                f"The components of {node} sent {CONTAINER_MESSAGES_MAX:,} messages to it in one "
+                f"step, most recently {m!r}. Check whether its handler causes the same message "
+                "again."
             )
         container.on_message(name, m)
 
@@ -352,7 +355,7 @@ def _overrides(node_class: Any, method: str) -> bool:
     return bool(getattr(node_class, method).__module__ != "clusterlab.core.node")
 
 
-def _from_first(method: str) -> Callable[[Any], Any]:
+def _delegate_to_first(method: str) -> Callable[[Any], Any]:
     def delegate(self: Any) -> Any:
         parts = self._components.items()
         name = next((n for n, part in parts if _overrides(part.node_class, method)), None)
@@ -363,7 +366,9 @@ def _from_first(method: str) -> Callable[[Any], Any]:
 
 def _marks(self: Any) -> dict[str, Any]:
     parts = ((name, getattr(self, name).marks()) for name in self._components)
-    return {f"{name}.{field}": at for name, marks in parts for field, at in marks.items()}
+    return {
+        f"{name}.{field}": positions for name, marks in parts for field, positions in marks.items()
+    }
 
 
 def _drawing(self: Any) -> list[Any]:
@@ -375,15 +380,20 @@ def _describe_change(self: Any, name: str, before: Any) -> Any:
     return getattr(self, part).describe_change(field, getattr(before, part)) if field else None
 
 
-def _show_components(cls: Any) -> None:
+def _delegate_view_methods(cls: Any) -> None:
     """Let views and invariants see the components, unless the class overrides their methods."""
     classes = [part.node_class for part in cls._components.values()]
     defaults: dict[str, Any] = {"marks": _marks, "describe_change": _describe_change}
-    defaults |= {"gauges": _from_first("gauges"), "replica_state": _from_first("replica_state")}
+    defaults |= {
+        "gauges": _delegate_to_first("gauges"),
+        "replica_state": _delegate_to_first("replica_state"),
+    }
     if not _overrides(cls, "replica_state"):
-        defaults |= {"status": _from_first("status"), "drawing": _drawing}
+        defaults |= {"status": _delegate_to_first("status"), "drawing": _drawing}
     for method, default in defaults.items():
-        is_wanted = method == "drawing" or any(_overrides(one, method) for one in classes)
+        is_wanted = method == "drawing" or any(
+            _overrides(component_class, method) for component_class in classes
+        )
         if is_wanted and not _overrides(cls, method):
             for name in (method, *(old for old, new in aliases_of(cls).items() if new == method)):
                 setattr(cls, name, default)

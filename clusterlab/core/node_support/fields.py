@@ -146,18 +146,18 @@ class NodeBase:
         install_own_names(cls)
         redirect_assignments(cls)
 
-    def _reject_return_value(self, answer: Any, handled: type, dst: str) -> None:
+    def _reject_return_value(self, result: Any, handled: type, dst: str) -> None:
         """Raise BadValue if a handler returned its reply instead of sending it (rule 1).
 
         Return values that don't look like a reply are ignored.
         """
         name = f"{self}: on_{snake_case(handled.__name__)}"
-        if hasattr(answer, "close"):  # a plain function returned a coroutine or generator
-            answer.close()
+        if hasattr(result, "close"):  # a plain function returned a coroutine or generator
+            result.close()
             raise BadValue(f"{name} {NEVER_RUNS_ERROR}")
-        if isinstance(answer, Message | dict | tuple | list | str):
+        if isinstance(result, Message | dict | tuple | list | str):
             raise BadValue(
-                f"{name} returned {repr(answer)[:80]}, but a handler's return value is never sent. "
+                f"{name} returned {repr(result)[:80]}, but a handler's return value is never sent. "
                 f"To reply, call self.send({dst}, ...) instead."
             )
 
@@ -210,20 +210,20 @@ def _check_handlers(cls: type) -> None:
         else:
             messages = message_handlers.get(name[3:])
             if messages is None:
-                near = difflib.get_close_matches(name[3:], message_handlers, n=1)
-                hint = f"Did you mean `on_{near[0]}`? " if near else ""
+                matches = difflib.get_close_matches(name[3:], message_handlers, n=1)
+                hint = f"Did you mean `on_{matches[0]}`? " if matches else ""
                 raise DeclarationError(
                     f"{cls.__name__} has a handler {name}, but no message or timer matches it. "
                     f"{hint}A handler's name is `on_` followed by the message's class name in "
                     "snake_case, and the message class must be defined before the node class."
                 )
             allowed = [("t",) if issubclass(m, Timer) else ("src", "m") for m in messages]
-        takes = allowed[-1]
-        given = inspect.signature(function).parameters
+        expected = allowed[-1]
+        parameters = inspect.signature(function).parameters
         if is_async_or_generator(function):
             raise DeclarationError(f"{cls.__name__}.{name} {NEVER_RUNS_ERROR}")
-        if len(given) - 1 not in map(len, allowed):
+        if len(parameters) - 1 not in map(len, allowed):
             raise DeclarationError(
-                f"{cls.__name__}.{name} has the wrong parameters ({', '.join(given)}). Write `def "
-                f"{name}({', '.join(('self', *takes))}):` instead."
+                f"{cls.__name__}.{name} has the wrong parameters ({', '.join(parameters)}). Write "
+                f"`def {name}({', '.join(('self', *expected))}):` instead."
             )

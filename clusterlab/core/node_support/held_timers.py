@@ -28,7 +28,11 @@ def timer_for_engine(node: Any, timer: Any, *, is_set: bool) -> Any:
     held: dict[Any, Any] = vars(node).setdefault("_held_timers", {})
     key = next((key for key, pending in held.items() if _is_same(pending, timer)), None)
     if key is None:
-        key = next(one for one in (_described(timer, n) for n in count()) if one not in held)
+        key = next(
+            candidate
+            for candidate in (_with_placeholders(timer, n) for n in count())
+            if candidate not in held
+        )
     if is_set:
         held[key] = timer
     else:
@@ -39,9 +43,9 @@ def timer_for_engine(node: Any, timer: Any, *, is_set: bool) -> Any:
 def _has_identity(value: Any) -> bool:
     if is_immutable(value):
         return False
-    shape, kind = SHAPES[type(value)], type(value)
+    shape, cls = SHAPES[type(value)], type(value)
     if shape.name == "function" or shape.is_mutable:
-        return kind.__hash__ is not None
+        return cls.__hash__ is not None
     return any(map(_has_identity, parts(value)))
 
 
@@ -50,15 +54,15 @@ def _is_wrapper(value: Any) -> bool:
     return not (shape.is_mutable or shape.name == "function" or is_immutable(value))
 
 
-def _described(value: Any, number: int) -> Any:
+def _with_placeholders(value: Any, number: int) -> Any:
     if _is_wrapper(value):
-        return rebuild(value, lambda part: _described(part, number))
+        return rebuild(value, lambda part: _with_placeholders(part, number))
     name = getattr(value, "__name__", type(value).__name__)
     return value if is_immutable(value) else Held(number, name)
 
 
-def _is_same(one: Any, other: Any) -> bool:
-    if type(one) is not type(other) or not _is_wrapper(one):
-        return one is other or bool(one == other)
-    mine, others = [*parts(one)], [*parts(other)]
-    return len(mine) == len(others) and all(map(_is_same, mine, others))
+def _is_same(first: Any, second: Any) -> bool:
+    if type(first) is not type(second) or not _is_wrapper(first):
+        return first is second or bool(first == second)
+    first_parts, second_parts = [*parts(first)], [*parts(second)]
+    return len(first_parts) == len(second_parts) and all(map(_is_same, first_parts, second_parts))

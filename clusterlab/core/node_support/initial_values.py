@@ -40,18 +40,18 @@ def check_default(cls: type, name: str, default: Any) -> None:
     classes are accepted as configuration, and so are objects from the standard library, such as
     loggers.
     """
-    kind = type(default)
-    if kind.__module__.partition(".")[0] in sys.stdlib_module_names:
+    value_type = type(default)
+    if value_type.__module__.partition(".")[0] in sys.stdlib_module_names:
         return
-    if any(base.__module__.startswith("clusterlab.") for base in kind.__mro__):
+    if any(base.__module__.startswith("clusterlab.") for base in value_type.__mro__):
         return
-    if SHAPES[kind].name not in ("record", "other") or dataclasses.is_dataclass(kind):
+    if SHAPES[value_type].name not in ("record", "other") or dataclasses.is_dataclass(value_type):
         return
     contents = map(type, getattr(default, "__dict__", {}).values())
     if any(inner in MUTABLE_TYPES or is_record(inner) for inner in contents):
         raise DeclarationError(
-            f"All {cls.__name__} nodes would share one {kind.__name__} as their `{name}`, and it "
-            f"would survive a crash. If it is state, write `{name}: {kind.__name__} = "
-            f"volatile({kind.__name__}())`, or `durable(...)`. If it never changes, make "
-            f"{kind.__name__} a `@dataclass(frozen=True)`."
+            f"All {cls.__name__} nodes would share one {value_type.__name__} as their `{name}`, "
+            f"and it would survive a crash. If it is state, write `{name}: {value_type.__name__} "
+            f"= volatile({value_type.__name__}())`, or `durable(...)`. If it never changes, make "
+            f"{value_type.__name__} a `@dataclass(frozen=True)`."
         )

@@ -24,8 +24,10 @@ from clusterlab.core.values.objects import from_contents
 from clusterlab.core.values.saving import Edit, Patch, Splice
 from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named_tuple_or_enum
 
-_OURS = re.compile(r"clusterlab\.(check|core|course|experiments|fuzz|hunts|project|protocols)\.")
-_LIBRARY = LIBRARY_ATOMS | {
+_IMPORTABLE_MODULES = re.compile(
+    r"clusterlab\.(check|core|course|experiments|fuzz|hunts|project|protocols)\."
+)
+_ALLOWED_STDLIB_NAMES = LIBRARY_ATOMS | {
     "array.array", "builtins.bool", "builtins.bytearray", "builtins.bytes", "builtins.dict",
     "builtins.float", "builtins.int", "builtins.list", "builtins.object", "builtins.set",
     "builtins.str", "builtins.tuple", "collections.OrderedDict", "collections.ChainMap",
@@ -43,18 +45,18 @@ def known_classes() -> dict[str, list[type]]:
     For each name the newest class comes first, because a notebook cell may have redefined the
     class.
     """
-    found: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
+    classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
     for cls in reversed(message_classes()):
-        found.setdefault(cls.__name__, []).append(cls)
+        classes.setdefault(cls.__name__, []).append(cls)
         modules[cls.__module__] = None
     for name in modules:
         for value in list(vars(sys.modules.get(name, object)).values()):
             if is_named_tuple_or_enum(value):
-                found.setdefault(value.__name__, []).append(value)
+                classes.setdefault(value.__name__, []).append(value)
     for old in filter(is_named_tuple_or_enum, OLD_CLASSES.values()):
-        found.setdefault(old.__name__, []).append(old)
-    return found
+        classes.setdefault(old.__name__, []).append(old)
+    return classes
 
 
 class TraceClasses(Mapping[str, Any]):
@@ -66,25 +68,25 @@ class TraceClasses(Mapping[str, Any]):
 
     def __init__(self, node_names: Iterable[str] = ()) -> None:
         self._node_names = set(node_names)
-        self._found: dict[str, list[Any]] = {}
+        self._cache: dict[str, list[Any]] = {}
 
     def __getitem__(self, key: str) -> list[Any]:
-        if key not in self._found:
-            self._found[key] = (
+        if key not in self._cache:
+            self._cache[key] = (
                 self._by_origin(*key.split(":")) if ":" in key else self._by_name(key)
             )
-        return self._found[key]
+        return self._cache[key]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._found)
+        return iter(self._cache)
 
     def __len__(self) -> int:
-        return len(self._found)
+        return len(self._cache)
 
     def _by_origin(self, module: str, qualified: str) -> list[Any]:
         package, name = module.partition(".")[0], qualified.rpartition(".")[2]
-        is_library = f"{package.lstrip('_')}.{qualified}" in _LIBRARY
-        if is_library or (_OURS.match(module) and "__main__" not in module):
+        is_library = f"{package.lstrip('_')}.{qualified}" in _ALLOWED_STDLIB_NAMES
+        if is_library or (_IMPORTABLE_MODULES.match(module) and "__main__" not in module):
             with suppress(ImportError):
                 import_module(package if is_library else module)
         exact: list[Any] = []
@@ -94,30 +96,36 @@ class TraceClasses(Mapping[str, Any]):
         if is_library:
             return exact
         if package.lstrip("_") in sys.stdlib_module_names:
-            return [one for one in exact if module == "builtins" and _is_exception(one)]
+            return [
+                candidate
+                for candidate in exact
+                if module == "builtins" and _is_exception(candidate)
+            ]
         if exact and exact[0] is from_contents:
             return exact
-        exact = [one for one in exact if _is_data_class(one) or _is_users(module)]
+        exact = [
+            candidate for candidate in exact if _is_data_class(candidate) or _is_user_module(module)
+        ]
         # The class may be local to a function, or may have moved, as from a script to a module.
         others = [
             cls
-            for cls in self._loaded(name)
+            for cls in self._loaded_classes(name)
             if (cls.__module__.partition(".")[0] == "clusterlab") == (package == "clusterlab")
         ]
         others.sort(key=lambda cls: (cls.__module__, cls.__qualname__) != (module, qualified))
         return exact + others
 
     def _by_name(self, name: str) -> list[Any]:
-        found = self._known.get(name) or [
-            cls for cls in self._loaded(name) if _is_users(cls.__module__)
+        classes = self._known_classes.get(name) or [
+            cls for cls in self._loaded_classes(name) if _is_user_module(cls.__module__)
         ]
-        found = sorted(found, key=lambda cls: cls.__module__ not in self._modules)
-        if len({cls.__module__ for cls in found}) == 1:
-            self._modules.add(found[0].__module__)
-        return found
+        classes = sorted(classes, key=lambda cls: cls.__module__ not in self._modules)
+        if len({cls.__module__ for cls in classes}) == 1:
+            self._modules.add(classes[0].__module__)
+        return classes
 
     @cached_property
-    def _known(self) -> dict[str, list[type]]:
+    def _known_classes(self) -> dict[str, list[type]]:
         return known_classes()
 
     @cached_property
@@ -130,10 +138,12 @@ class TraceClasses(Mapping[str, Any]):
             v.__module__ for v in visible if isinstance(v, type) and issubclass(v, Message)
         }
 
-    def _loaded(self, name: str) -> list[type]:
+    def _loaded_classes(self, name: str) -> list[type]:
         """Return the classes of this name that a trace may create, newest first."""
-        named = [cls for cls in self._all_classes if cls.__name__ == name]
-        return [cls for cls in named if _is_data_class(cls) or _is_users(str(cls.__module__))]
+        matching = [cls for cls in self._all_classes if cls.__name__ == name]
+        return [
+            cls for cls in matching if _is_data_class(cls) or _is_user_module(str(cls.__module__))
+        ]
 
     @cached_property
     def _all_classes(self) -> list[type]:
@@ -146,7 +156,7 @@ def _is_exception(cls: Any) -> bool:
     return isinstance(cls, type) and issubclass(cls, Exception)
 
 
-def _is_users(module: str) -> bool:
+def _is_user_module(module: str) -> bool:
     file = getattr(sys.modules.get(module), "__dict__", {}).get("__file__")
     return module == "__main__" or (isinstance(file, str) and is_user_code(file))
 

@@ -20,7 +20,7 @@ from clusterlab.core.values.shapes import (
     is_immutable,
 )
 
-_COMPARED_BY_PYTHON = frozenset((int, str, bool, bytes, MethodType))
+_SAFE_FOR_BUILTIN_EQ = frozenset((int, str, bool, bytes, MethodType))
 
 
 class _True: ...
@@ -65,38 +65,38 @@ def freeze_state(node: Any) -> tuple[Hashable, ...]:
 
 
 def _freeze(value: Any) -> Hashable:
-    kind = type(value)
-    if kind is int or kind is str or value is None:
+    cls = type(value)
+    if cls is int or cls is str or value is None:
         return cast(Hashable, value)
     # Use types as tags, because a string tag could collide with a string in the state.
-    if kind is bool:
+    if cls is bool:
         return _True if value else _False
-    if kind is float:
+    if cls is float:
         return (float, value) if value == value else _NaN  # noqa: PLR0124
-    if kind is tuple:
+    if cls is tuple:
         return tuple(map(_freeze, value))
-    kind, shape = PLAIN_TYPES.get(kind, kind), SHAPES[kind]
-    if kind is dict:
+    cls, shape = PLAIN_TYPES.get(cls, cls), SHAPES[cls]
+    if cls is dict:
         return (dict, frozenset((_freeze(k), _freeze(v)) for k, v in dict.items(value)))
-    if kind is list:
+    if cls is list:
         return (list, *map(_freeze, list.__iter__(value)))
-    if kind is set or kind is frozenset:
+    if cls is set or cls is frozenset:
         return (set, _freeze_items(value))
-    if hasattr(kind, "_field_values") and is_immutable(value):  # a message is its own key
+    if hasattr(cls, "_field_values") and is_immutable(value):  # a message is its own key
         return cast(Hashable, value)
     if shape.name == "tuple":  # each NamedTuple class is a different state
-        return (tuple, kind.__name__, *map(_freeze, value))
-    if kind in (Counter, defaultdict):  # these handle missing keys differently from a dict
-        return (kind, _freeze(dict(dict.items(value))))
+        return (tuple, cls.__name__, *map(_freeze, value))
+    if cls in (Counter, defaultdict):  # these handle missing keys differently from a dict
+        return (cls, _freeze(dict(dict.items(value))))
     if isinstance(value, Enum):  # an IntEnum equals its number
-        return (kind, value.name or value.value)
+        return (cls, value.name or value.value)
     if shape is ATOM:
-        return value if kind is bytes else (kind, value)
+        return value if cls is bytes else (cls, value)
     if shape.name == "node":
         return cast(Hashable, value.frozen_key())
     if shape.name == "frozenset":
-        return (kind, _freeze_items(value))
-    return (_label(value), *map(_freeze, shape.parts(value)))
+        return (cls, _freeze_items(value))
+    return (_type_key(value), *map(_freeze, shape.parts(value)))
 
 
 def _freeze_items(value: Any) -> Hashable:
@@ -105,19 +105,19 @@ def _freeze_items(value: Any) -> Hashable:
     return distinct if len(distinct) == len(keys) else frozenset(Counter(keys).items())
 
 
-def _label(value: Any) -> Hashable:
+def _type_key(value: Any) -> Hashable:
     """Return everything that distinguishes a value, apart from its parts."""
-    kind = PLAIN_TYPES.get(type(value), type(value))
-    if kind is deque:
+    cls = PLAIN_TYPES.get(type(value), type(value))
+    if cls is deque:
         return (deque, value.maxlen)
-    if kind is FunctionType:
+    if cls is FunctionType:
         return cast(Hashable, value.__code__ if "<locals>" in value.__qualname__ else value)
-    shape = SHAPES[kind]
+    shape = SHAPES[cls]
     if shape.name == "record":
-        return (kind, id(value)) if is_immutable(value) else (kind, *attributes(value))
+        return (cls, id(value)) if is_immutable(value) else (cls, *attributes(value))
     if shape.name == "node":
-        return (kind.__name__, value.id)
-    return (kind, id(value)) if shape.name == "other" and not shape.parts(value) else kind
+        return (cls.__name__, value.id)
+    return (cls, id(value)) if shape.name == "other" and not shape.parts(value) else cls
 
 
 def _freeze_graph(root: Any) -> tuple[Hashable, ...]:
@@ -133,9 +133,9 @@ def _freeze_graph(root: Any) -> tuple[Hashable, ...]:
             key.append((_Shared, numbers[id(value)][0]))
         else:
             numbers[id(value)] = len(numbers), value
-            inside = [*SHAPES[type(value)].parts(value)]
-            key.append((_Shared, _label(value), len(inside)))
-            pending += inside
+            contents = [*SHAPES[type(value)].parts(value)]
+            key.append((_Shared, _type_key(value), len(contents)))
+            pending += contents
     return tuple(key)
 
 
@@ -151,52 +151,54 @@ def equal(one: Any, other: Any) -> bool:
     """
     if one is other:
         return True
-    kind = type(one)
-    if kind is not type(other):  # a read-only or tracked container can equal an ordinary one
-        if kind in ATOMIC_TYPES or _family(one) is not _family(other):
+    cls = type(one)
+    if cls is not type(other):  # a read-only or tracked container can equal an ordinary one
+        if cls in ATOMIC_TYPES or _comparable_type(one) is not _comparable_type(other):
             return False
-    elif kind in _COMPARED_BY_PYTHON or hasattr(kind, "_field_values"):
+    elif cls in _SAFE_FOR_BUILTIN_EQ or hasattr(cls, "_field_values"):
         return cast(bool, one == other)  # for a message, this calls `equal_fields`
     try:
-        answer = _compare_quickly(one, other)
+        result = _compare_quickly(one, other)
     except RecursionError:
         return _freeze_graph(one) == _freeze_graph(other)
-    return freeze(one) == freeze(other) if answer is None else answer
+    return freeze(one) == freeze(other) if result is None else result
 
 
-def _compare_quickly(one: Any, other: Any) -> bool | None:
+def _compare_quickly(first: Any, second: Any) -> bool | None:
     """Compare two values of one family without building keys. Return None if that isn't enough."""
-    shape = SHAPES[type(one)]
+    shape = SHAPES[type(first)]
     if shape.name == "dict":
-        return len(one) == len(other) and _compare_dicts(one, other)
+        return len(first) == len(second) and _compare_dicts(first, second)
     if shape.name in ("set", "frozenset"):
-        if len(one) != len(other) or (one != other and all_immutable(one)):
+        if len(first) != len(second) or (first != second and all_immutable(first)):
             return False
-        return all(map(is_, one, other)) or set(map(id, one)) == set(map(id, other)) or None
+        return all(map(is_, first, second)) or set(map(id, first)) == set(map(id, second)) or None
     if shape.name in ("atom", "node", "other"):
         return None
-    if type(one) is not tuple and type(one) is not list:
-        if _label(one) != _label(other):
+    if type(first) is not tuple and type(first) is not list:
+        if _type_key(first) != _type_key(second):
             return False
-        one, other = tuple(shape.parts(one)), tuple(SHAPES[type(other)].parts(other))
-    elif type(other) is not type(one):
-        other = list.copy(other)
-    return len(one) == len(other) and (all(map(is_, one, other)) or all(map(equal, one, other)))
+        first, second = tuple(shape.parts(first)), tuple(SHAPES[type(second)].parts(second))
+    elif type(second) is not type(first):
+        second = list.copy(second)
+    return len(first) == len(second) and (
+        all(map(is_, first, second)) or all(map(equal, first, second))
+    )
 
 
-def _compare_dicts(one: Any, other: Any) -> bool | None:
-    if all(map(is_, one, other)):  # a copy has the same keys in the same order
-        items, others = dict.values(one), dict.values(other)
-        return all(map(is_, items, others)) or all(map(equal, items, others))
-    if not all_immutable(one):
+def _compare_dicts(first: Any, second: Any) -> bool | None:
+    if all(map(is_, first, second)):  # a copy has the same keys in the same order
+        items, other_parts = dict.values(first), dict.values(second)
+        return all(map(is_, items, other_parts)) or all(map(equal, items, other_parts))
+    if not all_immutable(first):
         return None
-    has_items = all(k in other and equal(v, dict.get(other, k)) for k, v in dict.items(one))
-    return has_items and equal(set(one), set(other))
+    has_items = all(k in second and equal(v, dict.get(second, k)) for k, v in dict.items(first))
+    return has_items and equal(set(first), set(second))
 
 
-def _family(value: Any) -> type:
-    kind = PLAIN_TYPES.get(type(value), type(value))
-    return set if kind is frozenset else kind
+def _comparable_type(value: Any) -> type:
+    cls = PLAIN_TYPES.get(type(value), type(value))
+    return set if cls is frozenset else cls
 
 
 def equal_fields(self: Any, other: object) -> Any:
@@ -214,24 +216,24 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     """
     if value is saved:
         return True
-    kind, saved_kind = type(value), type(saved)
-    if kind is saved_kind is dict:  # the most common case
+    cls, saved_cls = type(value), type(saved)
+    if cls is saved_cls is dict:  # the most common case
         return _is_same_dict(value, saved)
-    shape = SHAPES[kind]
-    if (PLAIN_TYPES.get(kind, kind) if shape.is_mutable else kind) is not saved_kind:
+    shape = SHAPES[cls]
+    if (PLAIN_TYPES.get(cls, cls) if shape.is_mutable else cls) is not saved_cls:
         return False
     if shape is ATOM:  # 0.0 equals -0.0, and Decimal("1.0") equals Decimal("1.00")
-        return value == saved if kind is int or kind is str else _same_atom(value, saved)
+        return value == saved if cls is int or cls is str else _same_atom(value, saved)
     if shape.name in ("set", "frozenset"):
         return len(value) == len(saved) and (
             set(map(id, shape.parts(value))) == set(map(id, saved))
             or _freeze_items(value) == _freeze_items(saved)
         )
-    if kind is not list and _label(value) != _label(saved):
+    if cls is not list and _type_key(value) != _type_key(saved):
         return False
-    mine, others = tuple(shape.parts(value)), tuple(shape.parts(saved))
-    return len(mine) == len(others) and (
-        all(map(is_, mine, others)) or all(map(is_unchanged, mine, others))
+    own_parts, other_parts = tuple(shape.parts(value)), tuple(shape.parts(saved))
+    return len(own_parts) == len(other_parts) and (
+        all(map(is_, own_parts, other_parts)) or all(map(is_unchanged, own_parts, other_parts))
     )
 
 
@@ -250,15 +252,15 @@ def _same_atom(value: Any, saved: Any) -> bool:
 
 def sort_key(value: Any) -> tuple[str, Any]:
     """A key for sorting values of mixed types."""
-    kind: Any = type(value)
+    cls: Any = type(value)
     if isinstance(value, SCALARS[:3]):
-        return (kind.__name__, value)
-    if kind.__repr__ is object.__repr__ and SHAPES[kind].name == "record":  # it shows an address
-        return (kind.__name__, repr([*map(sort_key, attributes(value).values())]))
-    return (kind.__name__, repr(value))
+        return (cls.__name__, value)
+    if cls.__repr__ is object.__repr__ and SHAPES[cls].name == "record":  # it shows an address
+        return (cls.__name__, repr([*map(sort_key, attributes(value).values())]))
+    return (cls.__name__, repr(value))
 
 
 def repr_fields(value: Any) -> str:
     """Implement `repr` for messages and placeholders, as in `RequestVote(term=1)`."""
-    inside = ", ".join(f"{f.name}={getattr(value, f.name)!r}" for f in fields(value))
-    return f"{type(value).__name__}({inside})"
+    contents = ", ".join(f"{f.name}={getattr(value, f.name)!r}" for f in fields(value))
+    return f"{type(value).__name__}({contents})"

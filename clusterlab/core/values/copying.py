@@ -2,7 +2,7 @@
 
 from typing import Any, TypeAlias
 
-from clusterlab.core.values.objects import set_attributes, unsupported
+from clusterlab.core.values.objects import set_attributes, unsupported_value_error
 from clusterlab.core.values.shapes import (
     ATOMIC_TYPES,
     KNOWN_IMMUTABLE,
@@ -32,30 +32,32 @@ def copy_value(value: Any) -> Any:
     try:
         return _copy(value)
     except RecursionError:
-        raise unsupported("A value that contains itself, or is nested very deeply,") from None
+        raise unsupported_value_error(
+            "A value that contains itself, or is nested very deeply,"
+        ) from None
 
 
 def _copy(value: Any) -> Any:
-    kind = type(value)
-    if kind is dict and all_immutable(value):
+    cls = type(value)
+    if cls is dict and all_immutable(value):
         return {
             key: item if type(item) in ATOMIC_TYPES or id(item) in KNOWN_IMMUTABLE else _copy(item)
             for key, item in value.items()
         }
-    if kind is list:
+    if cls is list:
         return [
             item if type(item) in ATOMIC_TYPES or id(item) in KNOWN_IMMUTABLE else _copy(item)
             for item in value
         ]
-    if kind is set and all_immutable(value):
+    if cls is set and all_immutable(value):
         return set(value)
     if is_immutable(value):
         return value
-    shape = SHAPES[kind]
+    shape = SHAPES[cls]
     if shape.name in ("function", "cell") and any(
         hasattr(type(part), "frozen_key") for part in shape.parts(value)
     ):
-        raise unsupported("Except in a volatile field, a function that uses `self`")
+        raise unsupported_value_error("Except in a volatile field, a function that uses `self`")
     return shape.rebuild(
         value, [part if type(part) in ATOMIC_TYPES else _copy(part) for part in shape.parts(value)]
     )
@@ -92,8 +94,8 @@ def copy_graph(value: Any, copies: Copies) -> Any:
     if shape.name == "record":
         new = object.__new__(type(value))
         copies[id(value)] = value, new
-        named = attributes(value).items()
-        return set_attributes(new, [(name, copy_graph(part, copies)) for name, part in named])
+        members = attributes(value).items()
+        return set_attributes(new, [(name, copy_graph(part, copies)) for name, part in members])
     if shape.is_mutable and shape.name in ("list", "dict", "set"):
         new = shape.rebuild(value, ())
         copies[id(value)] = value, new

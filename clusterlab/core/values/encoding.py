@@ -61,57 +61,57 @@ def encode(value: Any, origins: Origins | None = None) -> JSON:
     >>> encode((1, {"x": 2}))
     [1, {'$': 'dict', 'items': [['x', 2]]}]
     """
-    kind = type(value)
-    if kind in SCALARS:
+    cls = type(value)
+    if cls in SCALARS:
         return cast(JSON, value)
-    if kind is tuple:
+    if cls is tuple:
         return [encode(item, origins) for item in value]
-    shape = SHAPES[kind]
-    if kind is frozenset or kind in PLAIN_TYPES or shape.name in ("list", "dict", "set"):
-        data = _encode_container(value, PLAIN_TYPES.get(kind, kind), origins)
-        return data | {"frozen": True} if kind in THAWED_TYPES else data
-    if kind is bytes:
+    shape = SHAPES[cls]
+    if cls is frozenset or cls in PLAIN_TYPES or shape.name in ("list", "dict", "set"):
+        data = _encode_container(value, PLAIN_TYPES.get(cls, cls), origins)
+        return data | {"frozen": True} if cls in THAWED_TYPES else data
+    if cls is bytes:
         return {"$": "bytes", "hex": value.hex()}
     if isinstance(value, Enum):
-        return _tag(kind, origins) | {"member": value.name or value.value}
-    if found := global_name(value):
-        tag = _name(found[1].rpartition(".")[2], ":".join(found), origins)
+        return _type_tag(cls, origins) | {"member": value.name or value.value}
+    if location := global_name(value):
+        tag = _name_tag(location[1].rpartition(".")[2], ":".join(location), origins)
         return {**tag, "$": "global", "name": tag["$"]}
-    named: Mapping[str, Any]
-    if is_named_tuple_or_enum(kind):
-        named = dict(zip(value._fields, value, strict=True))
+    members: Mapping[str, Any]
+    if is_named_tuple_or_enum(cls):
+        members = dict(zip(value._fields, value, strict=True))
     elif shape.name in ("frozen", "record"):
-        named = attributes(value)
+        members = attributes(value)
     elif shape.name == "node":
-        named = value.configuration() | value.state()
-    elif shape.name in ("function", "cell") or kind is object:
-        named = {}
+        members = value.configuration() | value.state()
+    elif shape.name in ("function", "cell") or cls is object:
+        members = {}
     else:
-        named = {"_reduced": reduced(value)}
-    data = _tag(kind, origins) | {name: encode(part, origins) for name, part in named.items()}
-    if origins is not None and shape.name == "frozen" and (found := constant_name(value)):
-        data["$constant"] = ":".join(found)
+        members = {"_reduced": reduced(value)}
+    data = _type_tag(cls, origins) | {name: encode(part, origins) for name, part in members.items()}
+    if origins is not None and shape.name == "frozen" and (location := constant_name(value)):
+        data["$constant"] = ":".join(location)
     return data
 
 
-def _encode_container(value: Any, kind: type, origins: Origins | None) -> dict[str, JSON]:
-    if issubclass(kind, dict):
+def _encode_container(value: Any, cls: type, origins: Origins | None) -> dict[str, JSON]:
+    if issubclass(cls, dict):
         pairs: JSON = [[encode(k, origins), encode(v, origins)] for k, v in dict.items(value)]
         data: dict[str, JSON] = {"$": "dict", "items": pairs}
-        if kind is defaultdict:
+        if cls is defaultdict:
             return {
                 "$": "defaultdict",
                 **_encode_factory(value.default_factory, origins),
                 "items": data,
             }
-        return {"$": "Counter", "items": data} if kind is Counter else data
+        return {"$": "Counter", "items": data} if cls is Counter else data
     items = SHAPES[type(value)].parts(value)
-    if kind is list or kind is deque:
-        data = {"$": kind.__name__, "items": [encode(item, origins) for item in items]}
-        return data | {"maxlen": value.maxlen} if kind is deque else data
+    if cls is list or cls is deque:
+        data = {"$": cls.__name__, "items": [encode(item, origins) for item in items]}
+        return data | {"maxlen": value.maxlen} if cls is deque else data
     # Sort the items so that the encoding doesn't depend on PYTHONHASHSEED.
     data = {"$": "set", "items": [encode(item, origins) for item in sorted(items, key=sort_key)]}
-    return data | {"frozenset": True} if kind is frozenset and origins is not None else data
+    return data | {"frozenset": True} if cls is frozenset and origins is not None else data
 
 
 def _encode_factory(factory: Any, origins: Origins | None) -> dict[str, JSON]:
@@ -123,14 +123,14 @@ def _encode_factory(factory: Any, origins: Origins | None) -> dict[str, JSON]:
     return data
 
 
-def _tag(kind: type, origins: Origins | None) -> dict[str, JSON]:
+def _type_tag(cls: type, origins: Origins | None) -> dict[str, JSON]:
     if origins is None:
-        return {"$": kind.__name__}
-    origin = vars(kind).get("_origin", f"{kind.__module__}:{kind.__qualname__}")
-    return _name(kind.__name__, origin, origins)
+        return {"$": cls.__name__}
+    origin = vars(cls).get("_origin", f"{cls.__module__}:{cls.__qualname__}")
+    return _name_tag(cls.__name__, origin, origins)
 
 
-def _name(name: str, origin: str | None, origins: Origins | None) -> dict[str, JSON]:
+def _name_tag(name: str, origin: str | None, origins: Origins | None) -> dict[str, JSON]:
     if origins is None or origin is None or origins.setdefault(name, origin) == origin:
         return {"$": name}
     return {"$": name, "$origin": origin}
@@ -138,13 +138,13 @@ def _name(name: str, origin: str | None, origins: Origins | None) -> dict[str, J
 
 def global_name(value: Any) -> tuple[str, str] | None:
     """Return the module and the name of a class, function or constant. Otherwise, return None."""
-    kind = type(value)
-    shape = SHAPES[kind]
+    cls = type(value)
+    shape = SHAPES[cls]
     if shape.name == "record":
         return constant_name(value)
-    if kind is object:
+    if cls is object:
         return constant_name(value) or _sentinel_name(value)
-    if kind is ModuleType:
+    if cls is ModuleType:
         return value.__name__, value.__name__
     is_function = shape.name in ("function", "other") and not shape.parts(value)
     if isinstance(value, type) or is_function:
@@ -189,21 +189,25 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
         return data
     try:
         name = cast(str, data["$"])
-        named = {k: decode(v, vocabulary, origins) for k, v in data.items() if k[0] != "$"}
-        value = _decode_builtin(name, named)
+        members = {k: decode(v, vocabulary, origins) for k, v in data.items() if k[0] != "$"}
+        value = _decode_builtin(name, members)
         if value is not None:
             return value
-        key = named["name"] if name == "global" else name
+        key = members["name"] if name == "global" else name
         origin = cast("str | None", data.get("$origin")) or (origins or {}).get(key)
-        known: Any = vocabulary.get(origin or key, None)
-        known = vocabulary.get(key, ()) if known is None else known
-        candidates = (known,) if isinstance(known, type) else known
+        registered: Any = vocabulary.get(origin or key, None)
+        registered = vocabulary.get(key, ()) if registered is None else registered
+        candidates = (registered,) if isinstance(registered, type) else registered
         if name == "global":
-            return candidates[0] if candidates else placeholder_class(name, tuple(named))(**named)
-        fitting = next((kind for kind in candidates if _fits(kind, named)), None)
-        value = create(fitting or placeholder_class(name, tuple(named), origin), named)
+            return (
+                candidates[0] if candidates else placeholder_class(name, tuple(members))(**members)
+            )
+        matching = next((cls for cls in candidates if _matches_class(cls, members)), None)
+        value = create_instance(
+            matching or placeholder_class(name, tuple(members), origin), members
+        )
         constants: Any = vocabulary.get(str(data["$constant"]), ()) if "$constant" in data else ()
-        return next((one for one in constants if equal(one, value)), value)
+        return next((constant for constant in constants if equal(constant, value)), value)
     except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
         raise TraceError(
             f"Cannot decode {str(data)[:80]} ({error}). Either the class's fields have changed or "
@@ -211,26 +215,26 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
         ) from error
 
 
-def _decode_builtin(name: str, named: dict[str, Any]) -> Any:
+def _decode_builtin(name: str, members: dict[str, Any]) -> Any:
     """Return the container or the bytes that a record describes, or None for any other value."""
     value: Any = None
     if name == "list":
-        value = list(named["items"])
+        value = list(members["items"])
     elif name == "dict":
-        value = {_hashable(key): item for key, item in named["items"]}
+        value = {_hashable(key): item for key, item in members["items"]}
     elif name == "set":
-        value = (frozenset if named.get("frozenset") else set)(map(_hashable, named["items"]))
-    elif name == "bytes" and named.keys() == {"hex"}:
-        return bytes.fromhex(named["hex"])
-    elif name == "Counter" and type(named.get("items")) is dict:
-        return Counter(named["items"])
+        value = (frozenset if members.get("frozenset") else set)(map(_hashable, members["items"]))
+    elif name == "bytes" and members.keys() == {"hex"}:
+        return bytes.fromhex(members["hex"])
+    elif name == "Counter" and type(members.get("items")) is dict:
+        return Counter(members["items"])
     elif name == "deque":
-        return deque(named["items"], named["maxlen"])
+        return deque(members["items"], members["maxlen"])
     elif name == "defaultdict":
-        factory = named.get("factory")
-        default = factory if callable(factory) else partial(copy_value, named["missing"])
-        return defaultdict(default, named["items"])
-    return frozen(value) if value is not None and named.get("frozen") else value
+        factory = members.get("factory")
+        default = factory if callable(factory) else partial(copy_value, members["missing"])
+        return defaultdict(default, members["items"])
+    return frozen(value) if value is not None and members.get("frozen") else value
 
 
 def _hashable(key: Any) -> Any:
@@ -240,53 +244,57 @@ def _hashable(key: Any) -> Any:
     return tuple.__new__(type(key), map(_hashable, key)) if isinstance(key, tuple) else key
 
 
-def _fits(kind: Any, named: dict[str, Any]) -> bool:
+def _matches_class(cls: Any, members: dict[str, Any]) -> bool:
     """Whether `encode` could have written these fields for an instance of the class."""
-    if not isinstance(kind, type):
+    if not isinstance(cls, type):
         return False
-    if issubclass(kind, Enum):
-        return named.keys() == {"member"}
-    if is_named_tuple_or_enum(kind):
-        return named.keys() == set(cast(Any, kind)._fields)
-    if "_reduced" in named:  # never call anything but the class, or a function that creates objects
-        make = named["_reduced"][0]
+    if issubclass(cls, Enum):
+        return members.keys() == {"member"}
+    if is_named_tuple_or_enum(cls):
+        return members.keys() == set(cast(Any, cls)._fields)
+    if (
+        "_reduced" in members
+    ):  # never call anything but the class, or a function that creates objects
+        constructor = members["_reduced"][0]
         return (
-            make is kind
-            or make is from_contents
-            or getattr(make, "__module__", None) in ("copyreg", "re")
+            constructor is cls
+            or constructor is from_contents
+            or getattr(constructor, "__module__", None) in ("copyreg", "re")
         )
-    if SHAPES[kind].name not in ("frozen", "record"):
+    if SHAPES[cls].name not in ("frozen", "record"):
         return False
-    declared = {field.name for field in fields(kind)} if is_dataclass(kind) else set()
-    return declared == named.keys() if hasattr(kind, "_field_values") else declared <= named.keys()
+    declared = {field.name for field in fields(cls)} if is_dataclass(cls) else set()
+    return (
+        declared == members.keys() if hasattr(cls, "_field_values") else declared <= members.keys()
+    )
 
 
-def create(kind: Any, named: dict[str, Any]) -> Any:
+def create_instance(cls: Any, members: dict[str, Any]) -> Any:
     """Create an instance of a class from its recorded fields."""
-    if issubclass(kind, Enum):
-        return _member(kind, **named)
-    if is_named_tuple_or_enum(kind):
-        return tuple.__new__(kind, (named[name] for name in kind._fields))
-    if "_reduced" in named and "_origin" not in vars(kind):
-        return reconstruct(*named["_reduced"])
-    if not hasattr(kind, "_field_values"):
-        return set_attributes(object.__new__(kind), named.items())
-    message = object.__new__(kind)
-    if getattr(kind, "__post_init__", freeze_fields) is not freeze_fields:
+    if issubclass(cls, Enum):
+        return _enum_member(cls, **members)
+    if is_named_tuple_or_enum(cls):
+        return tuple.__new__(cls, (members[name] for name in cls._fields))
+    if "_reduced" in members and "_origin" not in vars(cls):
+        return reconstruct(*members["_reduced"])
+    if not hasattr(cls, "_field_values"):
+        return set_attributes(object.__new__(cls), members.items())
+    message = object.__new__(cls)
+    if getattr(cls, "__post_init__", freeze_fields) is not freeze_fields:
         with suppress(Exception):  # it may add attributes, but mustn't convert a field again
-            message.__init__(**copy_value(named))
-    freeze_fields(set_attributes(message, named.items()))
+            message.__init__(**copy_value(members))
+    freeze_fields(set_attributes(message, members.items()))
     return mark_objects(message)
 
 
-def _member(kind: type[Enum], member: str | int) -> Any:
+def _enum_member(cls: type[Enum], member: str | int) -> Any:
     """Look up an enum member by name. Flags can also be combined (`READ|WRITE`) or be 0."""
     if type(member) is int:
-        return kind(member)
-    if member in kind.__members__:
-        return kind[str(member)]
+        return cls(member)
+    if member in cls.__members__:
+        return cls[str(member)]
     return reduce(
-        or_, (kind(int(n, 0)) if n[0].isdigit() else kind[n] for n in str(member).split("|"))
+        or_, (cls(int(n, 0)) if n[0].isdigit() else cls[n] for n in str(member).split("|"))
     )
 
 

@@ -26,10 +26,10 @@ from clusterlab.core.values.shapes import (
 )
 
 
-def _refuse(self: Any, *_args: Any, **_options: Any) -> NoReturn:
-    kind = THAWED_TYPES[type(self)].__name__
+def _raise_read_only(self: Any, *_args: Any, **_options: Any) -> NoReturn:
+    cls = THAWED_TYPES[type(self)].__name__
     raise TypeError(
-        f"this {kind} is read-only, because it came from a message. Use `.copy()` to get a {kind} "
+        f"this {cls} is read-only, because it came from a message. Use `.copy()` to get a {cls} "
         "that you can change. If your node uses procedures, its fields are read-only there too, so "
         "change the field in an ordinary method"
     )
@@ -37,12 +37,12 @@ def _refuse(self: Any, *_args: Any, **_options: Any) -> NoReturn:
 
 def thawed(value: Any) -> Any:
     """Return an ordinary copy of a read-only container. Return any other value unchanged."""
-    kind = type(value)
-    if kind is FrozenList:
+    cls = type(value)
+    if cls is FrozenList:
         return list(map(thawed, value))
-    if kind is FrozenDict:
+    if cls is FrozenDict:
         return {key: thawed(item) for key, item in value.items()}
-    return set(value) if kind is FrozenSet else value
+    return set(value) if cls is FrozenSet else value
 
 
 def _thawed_deeply(value: Any, memo: dict[int, Any]) -> Any:
@@ -53,8 +53,8 @@ class FrozenList(list[Any]):
     """A hashable list that can't be changed. As with a tuple, `+=` creates a new value."""
 
     __slots__ = ()
-    append = clear = extend = insert = pop = remove = reverse = sort = _refuse
-    __setitem__ = __delitem__ = __imul__ = _refuse
+    append = clear = extend = insert = pop = remove = reverse = sort = _raise_read_only
+    __setitem__ = __delitem__ = __imul__ = _raise_read_only
     copy = __copy__ = thawed
     __deepcopy__ = _thawed_deeply
 
@@ -72,7 +72,7 @@ class FrozenDict(dict[Any, Any]):
     """A hashable dict that can't be changed. `|=` creates a new value."""
 
     __slots__ = ()
-    clear = pop = popitem = setdefault = update = __setitem__ = __delitem__ = _refuse
+    clear = pop = popitem = setdefault = update = __setitem__ = __delitem__ = _raise_read_only
     copy = __copy__ = thawed
     __deepcopy__ = _thawed_deeply
 
@@ -90,8 +90,8 @@ class FrozenSet(frozenset[Any]):
     """A frozenset that prints like a set, and becomes a set when it is assigned to a field."""
 
     __slots__ = ()
-    add = clear = discard = pop = remove = update = _refuse
-    difference_update = intersection_update = symmetric_difference_update = _refuse
+    add = clear = discard = pop = remove = update = _raise_read_only
+    difference_update = intersection_update = symmetric_difference_update = _raise_read_only
     copy = __copy__ = thawed
     __deepcopy__ = _thawed_deeply
 
@@ -121,12 +121,12 @@ def frozen(value: Any) -> Any:
     >>> entries, entries == [1, {"x": [2]}], entries in {entries}
     ([1, {'x': [2]}], True, True)
     """
-    kind = type(value)
-    if kind in ATOMIC_TYPES:
+    cls = type(value)
+    if cls in ATOMIC_TYPES:
         return value
-    if kind in FREEZERS:
-        return FREEZERS[kind](value)
-    is_wrapper = SHAPES[kind].name in ("tuple", "frozen")
+    if cls in FREEZERS:
+        return FREEZERS[cls](value)
+    is_wrapper = SHAPES[cls].name in ("tuple", "frozen")
     return rebuild(value, frozen) if is_wrapper and not is_immutable(value) else value
 
 
@@ -136,11 +136,11 @@ def value_to_assign(node: Any, name: str, value: Any) -> Any:
     Raises:
         BadValue: The object is not a value.
     """
-    kind = type(value)
-    if kind in THAWED_TYPES:
+    cls = type(value)
+    if cls in THAWED_TYPES:
         return thawed(value)
-    if SHAPES[kind].name != "other":
-        ASSIGNABLE_TYPES.add(kind)
+    if SHAPES[cls].name != "other":
+        ASSIGNABLE_TYPES.add(cls)
         return value
     try:
         parts(value)
@@ -202,11 +202,11 @@ def frozen_hashable(value: Any, context: str) -> Any:
     value = frozen(value)
     if is_hashable(value):
         return value
-    culprit = _unhashable_part(value)
-    name = type(culprit).__name__
-    if dataclasses.is_dataclass(culprit):
+    unhashable = _unhashable_part(value)
+    name = type(unhashable).__name__
+    if dataclasses.is_dataclass(unhashable):
         fix = f"Declare {name} with `@dataclass(frozen=True)`, or use it in an ordinary method"
-    elif isinstance(culprit, dict):
+    elif isinstance(unhashable, dict):
         fix = "Convert it with `dict(...)`"
     else:
         fix = "Convert it to a list, dict, set, tuple or bytes"
@@ -214,5 +214,5 @@ def frozen_hashable(value: Any, context: str) -> Any:
 
 
 def _unhashable_part(value: Any) -> Any:
-    inside = () if SHAPES[type(value)].is_mutable else parts(value)
-    return next((_unhashable_part(part) for part in inside if not is_hashable(part)), value)
+    contents = () if SHAPES[type(value)].is_mutable else parts(value)
+    return next((_unhashable_part(part) for part in contents if not is_hashable(part)), value)

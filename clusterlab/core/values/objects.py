@@ -23,7 +23,7 @@ _VIEWS: dict[type, Any] = {type(view({})): view for view in (dict.keys, dict.val
 _VIEWS[MappingProxyType] = MappingProxyType
 
 
-def unsupported(what: str) -> BadValue:
+def unsupported_value_error(what: str) -> BadValue:
     """Return the error for something that is not a value."""
     return BadValue(
         f"{what} can't be copied or saved, so a field or a message can't hold it. Keep only the "
@@ -31,16 +31,16 @@ def unsupported(what: str) -> BadValue:
     )
 
 
-def is_standard(kind: Any) -> bool:
+def is_stdlib_class(cls: Any) -> bool:
     """Whether a class belongs to the standard library."""
-    return str(kind.__module__).partition(".")[0].lstrip("_") in sys.stdlib_module_names
+    return str(cls.__module__).partition(".")[0].lstrip("_") in sys.stdlib_module_names
 
 
-def set_attributes(value: Any, named: Iterable[tuple[str, Any]]) -> Any:
+def set_attributes(value: Any, members: Iterable[tuple[str, Any]]) -> Any:
     """Set attributes without running any code of the class, and return the value."""
-    kind = type(value)
-    for name, part in named:
-        if type(getattr(kind, name, None)) is MemberDescriptorType:
+    cls = type(value)
+    for name, part in members:
+        if type(getattr(cls, name, None)) is MemberDescriptorType:
             object.__setattr__(value, name, part)
         else:
             value.__dict__[name] = part
@@ -48,20 +48,20 @@ def set_attributes(value: Any, named: Iterable[tuple[str, Any]]) -> Any:
 
 
 @cache
-def built_in_base(kind: Any) -> Any:
+def built_in_base(cls: Any) -> Any:
     """Return the container or exception class that a user's class extends, or None."""
-    own = [base for base in kind.__mro__ if not is_standard(base)]
+    user_bases = [base for base in cls.__mro__ if not is_stdlib_class(base)]
     hooks = ("__reduce__", "__reduce_ex__", "__getstate__")
-    if not own or any(name in vars(base) for base in own for name in hooks):
+    if not user_bases or any(name in vars(base) for base in user_bases for name in hooks):
         return None
-    if issubclass(kind, BaseException):
-        return next(base for base in kind.__mro__ if base.__module__ == "builtins")
-    return next((base for base in _BASES if issubclass(kind, base)), None)
+    if issubclass(cls, BaseException):
+        return next(base for base in cls.__mro__ if base.__module__ == "builtins")
+    return next((base for base in _BASES if issubclass(cls, base)), None)
 
 
-def differs_from_pickle(kind: Any) -> bool:
+def differs_from_pickle(cls: Any) -> bool:
     """Whether `reduced` has its own way to take a type apart."""
-    return kind is count or kind in _VIEWS or built_in_base(kind) is not None
+    return cls is count or cls in _VIEWS or built_in_base(cls) is not None
 
 
 def reduced(value: Any) -> tuple[Any, ...]:
@@ -72,35 +72,35 @@ def reduced(value: Any) -> tuple[Any, ...]:
     Raises:
         BadValue: The object can't be saved.
     """
-    kind: Any = type(value)
-    if kind is count:  # a common source of IDs, which Python 3.14 no longer pickles
+    cls: Any = type(value)
+    if cls is count:  # a common source of IDs, which Python 3.14 no longer pickles
         return count, tuple(map(literal_eval, repr(value)[6:-1].split(", "))), None, (), ()
-    if kind in _VIEWS:
-        return _VIEWS[kind], tuple(gc.get_referents(value)), None, (), ()
-    if base := built_in_base(kind):
-        named = {name: getattr(value, name) for name in _slots(kind) if hasattr(value, name)}
-        named |= getattr(value, "__dict__", {})
-        return from_contents, (kind, _contents(base, value), named), None, (), ()
+    if cls in _VIEWS:
+        return _VIEWS[cls], tuple(gc.get_referents(value)), None, (), ()
+    if base := built_in_base(cls):
+        members = {name: getattr(value, name) for name in _slots(cls) if hasattr(value, name)}
+        members |= getattr(value, "__dict__", {})
+        return from_contents, (cls, _contents(base, value), members), None, (), ()
     try:
-        reducer = copyreg.dispatch_table.get(kind)
+        reducer = copyreg.dispatch_table.get(cls)
         result: Any = reducer(value) if reducer else value.__reduce_ex__(4)
     except Exception as error:
-        article = "An" if kind.__name__[0] in "aeiouAEIOU" else "A"
-        raise unsupported(f"{article} {kind.__name__}") from error
+        article = "An" if cls.__name__[0] in "aeiouAEIOU" else "A"
+        raise unsupported_value_error(f"{article} {cls.__name__}") from error
     if isinstance(result, str):
         return ()
-    make, arguments, state, items, pairs = (*result, None, None, None)[:5]
-    return make, tuple(arguments), state, tuple(items or ()), tuple(pairs or ())
+    constructor, arguments, state, items, pairs = (*result, None, None, None)[:5]
+    return constructor, tuple(arguments), state, tuple(items or ()), tuple(pairs or ())
 
 
-def reconstruct(make: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
+def reconstruct(constructor: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
     """Create an object from the result of `reduced`."""
-    value = make(*arguments)
+    value = constructor(*arguments)
     if state is not None and hasattr(value, "__setstate__"):
         value.__setstate__(state)
     elif state is not None:
-        for named in state if isinstance(state, tuple) else (state,):  # a dict, or that and slots
-            set_attributes(value, (named or {}).items())
+        for members in state if isinstance(state, tuple) else (state,):  # a dict, or that and slots
+            set_attributes(value, (members or {}).items())
     for item in items:
         value.append(item)
     for key, item in pairs:
@@ -108,9 +108,9 @@ def reconstruct(make: Any, arguments: Any, state: Any, items: Any, pairs: Any) -
     return value
 
 
-def _slots(kind: type) -> list[str]:
+def _slots(cls: type) -> list[str]:
     members = (
-        item for base in kind.__mro__ if not is_standard(base) for item in vars(base).items()
+        item for base in cls.__mro__ if not is_stdlib_class(base) for item in vars(base).items()
     )
     return [name for name, member in members if type(member) is MemberDescriptorType]
 
@@ -128,10 +128,10 @@ def _contents(base: Any, value: Any) -> Any:
     return (items, value.maxlen) if base is deque else items
 
 
-def from_contents(kind: Any, contents: Any, named: dict[str, Any]) -> Any:
+def from_contents(cls: Any, contents: Any, members: dict[str, Any]) -> Any:
     """Create an instance of a subclass of a built-in type, without running the subclass's code."""
-    base = built_in_base(kind)
-    value = base.__new__(kind, contents) if base in _IMMUTABLE_BASES else base.__new__(kind)
+    base = built_in_base(cls)
+    value = base.__new__(cls, contents) if base in _IMMUTABLE_BASES else base.__new__(cls)
     if base is OrderedDict:
         for key, item in contents.items():
             OrderedDict.__setitem__(value, key, item)
@@ -139,4 +139,4 @@ def from_contents(kind: Any, contents: Any, named: dict[str, Any]) -> Any:
         base.__init__(value, contents)
     elif base not in _IMMUTABLE_BASES:
         base.__init__(value, *contents)
-    return set_attributes(value, named.items())
+    return set_attributes(value, members.items())

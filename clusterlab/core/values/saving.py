@@ -22,7 +22,7 @@ from clusterlab.core.values.shapes import (
 LOG_ITEMS = 64
 """A tuple that is longer than this and grows is assumed to be a log. See `diff`."""
 
-_new = tuple.__new__  # builds a NamedTuple faster than its own constructor does
+_new_tuple = tuple.__new__  # builds a NamedTuple faster than its own constructor does
 
 
 class Splice(NamedTuple):
@@ -80,7 +80,7 @@ def append_only_splice(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | N
         and all_immutable(items)
         and new[:length] == old
     ):
-        return _new(Splice, (length, items))
+        return _new_tuple(Splice, (length, items))
     return None
 
 

@@ -37,7 +37,7 @@ from types import (
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import BadValue
-from clusterlab.core.values.objects import is_standard, reconstruct, reduced, set_attributes
+from clusterlab.core.values.objects import is_stdlib_class, reconstruct, reduced, set_attributes
 
 SCALARS = (int, str, float, bool, type(None))
 MUTABLE_TYPES = (dict, list, set, Counter, defaultdict, deque)
@@ -113,36 +113,36 @@ def is_named_tuple_or_enum(kind: object) -> bool:
     )
 
 
-def library_name(kind: Any) -> str:
+def library_name(cls: Any) -> str:
     """Return the name under which a library offers a class, such as `pathlib.PosixPath`."""
-    return f"{str(kind.__module__).partition('.')[0].lstrip('_')}.{kind.__qualname__}"
+    return f"{str(cls.__module__).partition('.')[0].lstrip('_')}.{cls.__qualname__}"
 
 
-def _consists_of_attributes(kind: Any) -> bool:
+def _consists_of_attributes(cls: Any) -> bool:
     """Whether a class is written in Python, and leaves pickling to `object`."""
     is_python = all(
-        base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE for base in kind.__mro__[:-1]
+        base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE for base in cls.__mro__[:-1]
     )
     hooks = ("__reduce__", "__reduce_ex__", "__getstate__")
-    is_default = all(getattr(kind, name) is getattr(object, name) for name in hooks)
-    return is_python and (is_dataclass(kind) or (is_default and not is_standard(kind)))
+    is_default = all(getattr(cls, name) is getattr(object, name) for name in hooks)
+    return is_python and (is_dataclass(cls) or (is_default and not is_stdlib_class(cls)))
 
 
-def _shape_of(kind: Any) -> Shape:
-    if kind is object or issubclass(kind, _ATOMS) or library_name(kind) in LIBRARY_ATOMS:
-        ATOMIC_TYPES.add(kind)
+def _shape_of(cls: Any) -> Shape:
+    if cls is object or issubclass(cls, _ATOMS) or library_name(cls) in LIBRARY_ATOMS:
+        ATOMIC_TYPES.add(cls)
         return ATOM
-    if issubclass(kind, tuple):
+    if issubclass(cls, tuple):
         return SHAPES[tuple]
-    if issubclass(kind, frozenset):
+    if issubclass(cls, frozenset):
         return SHAPES[frozenset]
-    if hasattr(kind, "frozen_key") and not hasattr(kind, "_node_class"):  # not a component's proxy
+    if hasattr(cls, "frozen_key") and not hasattr(cls, "_node_class"):  # not a component's proxy
         return _NODE
-    if hasattr(kind, "_field_values"):
-        return Shape("frozen", False, kind._field_values, _with_fields)
-    if not _consists_of_attributes(kind):
+    if hasattr(cls, "_field_values"):
+        return Shape("frozen", False, cls._field_values, _with_fields)
+    if not _consists_of_attributes(cls):
         return _OTHER
-    options = getattr(kind, "__dataclass_params__", None)
+    options = getattr(cls, "__dataclass_params__", None)
     return _FROZEN if options and options.frozen else _RECORD
 
 
@@ -150,31 +150,37 @@ def _shape_of(kind: Any) -> Shape:
 
 
 @cache
-def _declared(kind: Any) -> tuple[str, ...]:
+def _declared_attributes(cls: Any) -> tuple[str, ...]:
     """Return the names of a class's dataclass fields and slots."""
-    has_fields = is_dataclass(kind) and not hasattr(kind, "frozen_key")
-    named = [field.name for field in fields(kind)] if has_fields else []
+    has_fields = is_dataclass(cls) and not hasattr(cls, "frozen_key")
+    field_names = [field.name for field in fields(cls)] if has_fields else []
     slots = (
         name
-        for base in reversed(kind.__mro__)
+        for base in reversed(cls.__mro__)
         for name, member in vars(base).items()
         if type(member) is MemberDescriptorType
     )
-    return tuple(dict.fromkeys((*named, *slots)))
+    return tuple(dict.fromkeys((*field_names, *slots)))
 
 
 def attributes(value: Any) -> dict[str, Any]:
     """Return the attributes of a record, a frozen dataclass or a message. Don't modify them."""
-    kind: Any = type(value)
-    shape = SHAPES[kind]
+    cls: Any = type(value)
+    shape = SHAPES[cls]
     if shape.rebuild is _with_fields:
         return dict(zip(value._field_names, value._field_values(value), strict=True))
-    declared, own = _declared(kind), getattr(value, "__dict__", {})
-    if tuple(own) == declared:
-        return own
+    declared, instance_attributes = _declared_attributes(cls), getattr(value, "__dict__", {})
+    if tuple(instance_attributes) == declared:
+        return instance_attributes
     if shape is _FROZEN:  # filling a cache doesn't change the value
-        own = {k: v for k, v in own.items() if type(getattr(kind, k, None)) is not cached_property}
-    return {name: getattr(value, name) for name in declared if hasattr(value, name)} | own
+        instance_attributes = {
+            k: v
+            for k, v in instance_attributes.items()
+            if type(getattr(cls, k, None)) is not cached_property
+        }
+    return {
+        name: getattr(value, name) for name in declared if hasattr(value, name)
+    } | instance_attributes
 
 
 def _with_attributes(value: Any, new: Iterable[Any]) -> Any:
@@ -206,17 +212,17 @@ def constant_name(value: Any) -> tuple[str, str] | None:
     dataclass or an object without `__eq__`. It has nothing mutable inside, and its class or its
     class's module gives it an uppercase name.
     """
-    kind: Any = type(value)
-    shape = SHAPES[kind]
-    found = _declared_constants[id(value)][1:] if id(value) in _declared_constants else None
-    has_identity = shape is _RECORD and kind.__eq__ is object.__eq__ and not is_dataclass(kind)
-    if found is None and (has_identity or shape is _FROZEN):
-        found = _uppercase_name(value)
-        if found and not all(map(_has_no_mutable_part, shape.parts(value))):
+    cls: Any = type(value)
+    shape = SHAPES[cls]
+    location = _declared_constants[id(value)][1:] if id(value) in _declared_constants else None
+    has_identity = shape is _RECORD and cls.__eq__ is object.__eq__ and not is_dataclass(cls)
+    if location is None and (has_identity or shape is _FROZEN):
+        location = _uppercase_name(value)
+        if location and not all(map(_has_no_mutable_part, shape.parts(value))):
             return None
-    if found and shape is _RECORD:
-        CHANGEABLE_CONSTANTS[found] = value
-    return found
+    if location and shape is _RECORD:
+        CHANGEABLE_CONSTANTS[location] = value
+    return location
 
 
 def _has_no_mutable_part(value: Any) -> bool:
@@ -224,17 +230,20 @@ def _has_no_mutable_part(value: Any) -> bool:
 
 
 def _uppercase_name(value: Any) -> tuple[str, str] | None:
-    kind = type(value)
-    if kind.__module__.startswith("clusterlab."):
+    cls = type(value)
+    if cls.__module__.startswith("clusterlab."):
         return None
-    scopes = vars(kind), getattr(sys.modules.get(kind.__module__), "__dict__", {})
+    scopes = vars(cls), getattr(sys.modules.get(cls.__module__), "__dict__", {})
     size = sum(map(len, scopes))
-    if _constant_names.get(kind, (None,))[0] != size:
+    if _constant_names.get(cls, (None,))[0] != size:
         names = ((scope, name) for scope in scopes for name in list(scope) if name.isupper())
-        _constant_names[kind] = size, [(at, name) for at, name in names if type(at[name]) is kind]
-    for scope, name in _constant_names[kind][1]:
+        _constant_names[cls] = (
+            size,
+            [(namespace, name) for namespace, name in names if type(namespace[name]) is cls],
+        )
+    for scope, name in _constant_names[cls][1]:
         if scope.get(name) is value:
-            return kind.__module__, name if scope is scopes[1] else f"{kind.__qualname__}.{name}"
+            return cls.__module__, name if scope is scopes[1] else f"{cls.__qualname__}.{name}"
     return None
 
 
@@ -262,7 +271,7 @@ def _with_items(value: Any, new: Iterable[Any]) -> Any:
 # --- functions ---
 
 
-def _captured(function: Any) -> Iterable[Any]:
+def _captured_values(function: Any) -> Iterable[Any]:
     """Return the variables and defaults of a nested function. Other functions are constants."""
     if "<locals>" not in function.__qualname__:
         return ()
@@ -279,7 +288,7 @@ def _with_captured(function: Any, new: Iterable[Any]) -> Any:
     return result
 
 
-def _contents(cell: CellType) -> Iterable[Any]:
+def _cell_contents(cell: CellType) -> Iterable[Any]:
     with suppress(ValueError):  # the variable isn't assigned yet
         return (cell.cell_contents,)
     return ()
@@ -306,8 +315,8 @@ def _with_reduced(value: Any, new: Iterable[Any]) -> Any:
 
 
 class _Shapes(dict[type, Shape]):
-    def __missing__(self, kind: type) -> Shape:
-        shape = self[kind] = _shape_of(kind)
+    def __missing__(self, cls: type) -> Shape:
+        shape = self[cls] = _shape_of(cls)
         return shape
 
 
@@ -336,8 +345,8 @@ SHAPES = _Shapes(
             lambda ordered: chain.from_iterable(ordered.items()),
             lambda _, new: OrderedDict(_with_items({}, new)),
         ),
-        FunctionType: Shape("function", False, _captured, _with_captured),
-        CellType: Shape("cell", True, _contents, lambda _, new: CellType(*new)),
+        FunctionType: Shape("function", False, _captured_values, _with_captured),
+        CellType: Shape("cell", True, _cell_contents, lambda _, new: CellType(*new)),
         MethodType: Shape(
             "function", False, lambda m: (m.__func__, m.__self__), lambda _, new: MethodType(*new)
         ),
@@ -346,9 +355,9 @@ SHAPES = _Shapes(
 """The shape of every type. A new type is classified when it is first looked up."""
 
 
-def register_container(kind: type, plain: type) -> None:
+def register_container(cls: type, plain: type) -> None:
     """Declare that a subclass of list, dict or set is to be treated as the ordinary type."""
-    PLAIN_TYPES[kind], SHAPES[kind] = plain, SHAPES[plain]
+    PLAIN_TYPES[cls], SHAPES[cls] = plain, SHAPES[plain]
 
 
 # --- immutability ---
@@ -359,7 +368,7 @@ KNOWN_IMMUTABLE: dict[int, Any] = {}
 Without it, every copy of a node would have to look inside every entry of its log.
 """
 _KNOWN_MAX = 20_000
-_logs: dict[int, Any] = {}  # the long tuples in the cache, which stay when it is emptied
+_cached_logs: dict[int, Any] = {}  # the long tuples in the cache, which stay when it is emptied
 _LOG_ITEMS, _LOGS_MAX = 64, 128
 
 
@@ -371,7 +380,7 @@ def is_immutable(value: Any) -> bool:
     """
     if type(value) in ATOMIC_TYPES or id(value) in KNOWN_IMMUTABLE:
         return True
-    if not _inspect(value):
+    if not _is_deeply_immutable(value):
         return False
     cache_immutable(value)
     return True
@@ -381,13 +390,13 @@ def all_immutable(values: Iterable[Any]) -> bool:
     """Whether every one of the values is immutable."""
     for value in values:  # this is three times as fast as `all` with a generator
         if type(value) not in ATOMIC_TYPES and id(value) not in KNOWN_IMMUTABLE:
-            if not _inspect(value):
+            if not _is_deeply_immutable(value):
                 return False
             cache_immutable(value)
     return True
 
 
-def _inspect(value: Any) -> bool:
+def _is_deeply_immutable(value: Any) -> bool:
     """Look inside a value. Of its parts, only the items of tuples are worth remembering."""
     if type(value) is tuple:
         if not all_immutable(value):
@@ -404,7 +413,7 @@ def _inspect(value: Any) -> bool:
         if (
             type(part) not in ATOMIC_TYPES
             and id(part) not in KNOWN_IMMUTABLE
-            and not _inspect(part)
+            and not _is_deeply_immutable(part)
         ):
             return False
     return True
@@ -416,7 +425,7 @@ def has_immutable_parts(message: Any) -> bool:
         if (
             type(part) not in ATOMIC_TYPES
             and id(part) not in KNOWN_IMMUTABLE
-            and not _inspect(part)
+            and not _is_deeply_immutable(part)
         ):
             return False
     return True
@@ -426,14 +435,14 @@ def cache_immutable(value: Any, replaces: Any = None) -> None:
     """Add a value to KNOWN_IMMUTABLE, and remove the earlier version of it, if there is one."""
     if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
         clear_immutable_cache()
-    if replaces is not None and _logs.pop(id(replaces), None):
+    if replaces is not None and _cached_logs.pop(id(replaces), None):
         KNOWN_IMMUTABLE.pop(id(replaces), None)
     KNOWN_IMMUTABLE[id(value)] = value
     if type(value) is tuple and len(value) > _LOG_ITEMS:
-        _logs[id(value)] = value
-        if len(_logs) > _LOGS_MAX:
-            oldest = [*_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads
-            _logs.pop(oldest, None)
+        _cached_logs[id(value)] = value
+        if len(_cached_logs) > _LOGS_MAX:
+            oldest = [*_cached_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads
+            _cached_logs.pop(oldest, None)
             KNOWN_IMMUTABLE.pop(oldest, None)
 
 
@@ -445,7 +454,7 @@ def cache_items(items: tuple[Any, ...]) -> None:
 def clear_immutable_cache() -> None:
     """Empty KNOWN_IMMUTABLE, except for the logs, which would take long to inspect again."""
     KNOWN_IMMUTABLE.clear()
-    KNOWN_IMMUTABLE.update(_logs)
+    KNOWN_IMMUTABLE.update(_cached_logs)
 
 
 def mutable_parts(value: Any) -> list[Any]:
@@ -466,20 +475,20 @@ def mutable_parts(value: Any) -> list[Any]:
 
 
 def find_shared(
-    root: Any, inside: Callable[[Any], Iterable[Any]] = mutable_parts
+    root: Any, parts_of: Callable[[Any], Iterable[Any]] = mutable_parts
 ) -> tuple[set[int], list[Any]]:
     """Find the mutable objects that `root` refers to more than once, directly or indirectly.
 
     Args:
         root: The value to search.
-        inside: Returns the parts of a value that should be searched.
+        parts_of: Returns the parts of a value that should be searched.
 
     Returns:
         The `id` of each such object, and all the objects that were searched.
     """
     seen, shared, pending = {id(root): root}, set(), [root]
     while pending:
-        for part in inside(pending.pop()):
+        for part in parts_of(pending.pop()):
             if id(part) in seen:
                 shared.add(id(part))
             else:

@@ -47,7 +47,7 @@ class Tracked:
     """The copy that `_touched` is relative to, or None if anything may have changed."""
     _expected: Any
     """An ordinary container of the same objects, to which `is_intact` applies the known changes."""
-    _credit: int
+    _check_budget: int
 
     def __init__(self, *contents: Any) -> None:
         super().__init__(*contents)
@@ -55,7 +55,7 @@ class Tracked:
 
     def mark_saved(self, saved: Any) -> None:
         """Record that the container now equals the copy `saved`."""
-        self._saved, self._touched, self._credit = saved, {}, 0
+        self._saved, self._touched, self._check_budget = saved, {}, 0
         self._expected = None if saved is None else self._untracked()
 
     def is_intact(self, *, always: bool) -> bool:
@@ -64,19 +64,19 @@ class Tracked:
         Args:
             always: Compare every item, even if the container has more than CHECKED_ITEMS.
         """
-        this: Any = self
+        container: Any = self
         # A patch can't address a key that might change.
         if not all_immutable(self._touched) or not self._apply_known_changes():
             return False
-        self._credit += AVERAGE_CHECKED_ITEMS
-        if len(this) != len(self._expected):
+        self._check_budget += AVERAGE_CHECKED_ITEMS
+        if len(container) != len(self._expected):
             return False
-        if not always and len(this) > max(CHECKED_ITEMS, self._credit):
+        if not always and len(container) > max(CHECKED_ITEMS, self._check_budget):
             return True
-        self._credit = 0
-        if isinstance(this, dict):
-            return all(map(is_, dict.values(this), self._expected.values()))
-        return bool(self._expected == this)
+        self._check_budget = 0
+        if isinstance(container, dict):
+            return all(map(is_, dict.values(container), self._expected.values()))
+        return bool(self._expected == container)
 
     def replace(self, key: Any, value: Any) -> None:
         """Replace an item with an equal one, without marking it as touched."""
@@ -143,8 +143,8 @@ class _TrackedMapping(Tracked, dict[Any, Any]):
         self._touched.setdefault(key, False)
         return key, value
 
-    def update(self, *items: Any, **named: Any) -> None:
-        for key, value in dict(*items, **named).items():
+    def update(self, *items: Any, **keyword_items: Any) -> None:
+        for key, value in dict(*items, **keyword_items).items():
             self[key] = value
 
     def clear(self) -> None:
@@ -246,13 +246,13 @@ class TrackedList(Tracked, list[Any]):
 
     def __setitem__(self, index: Any, value: Any) -> None:
         if type(index) is slice:
-            self._shift(self._first(index), list.__setitem__, index, value)
+            self._shift(self._first_position(index), list.__setitem__, index, value)
         else:
             list.__setitem__(self, index, value)
             self._touched[range(len(self))[index]] = False
 
     def __delitem__(self, index: Any) -> None:
-        self._shift(self._first(index), list.__delitem__, index)
+        self._shift(self._first_position(index), list.__delitem__, index)
 
     def __iter__(self) -> Iterator[Any]:
         for index, value in enumerate(list.__iter__(self)):
@@ -286,10 +286,10 @@ class TrackedList(Tracked, list[Any]):
         list.extend(self, list(items))  # if `items` is this list, that marks its items
 
     def insert(self, index: Any, value: Any) -> None:
-        self._shift(self._first(index), list.insert, index, value)
+        self._shift(self._first_position(index), list.insert, index, value)
 
     def pop(self, index: Any = -1) -> Any:
-        return self._shift(self._first(index), list.pop, index)
+        return self._shift(self._first_position(index), list.pop, index)
 
     def remove(self, value: Any) -> None:
         del self[self.index(value)]
@@ -306,7 +306,7 @@ class TrackedList(Tracked, list[Any]):
     def copy(self) -> Any:
         return self[:]
 
-    def _first(self, index: Any) -> int:
+    def _first_position(self, index: Any) -> int:
         """Return the lowest position that an index or a slice affects."""
         if type(index) is not slice:
             return slice(index, None).indices(len(self))[0]
@@ -393,7 +393,7 @@ class TrackedSet(Tracked, set[Any]):
 
 
 TRACKED: dict[type, Any] = {
-    kind.plain: kind for kind in (TrackedDict, TrackedDefaultDict, TrackedList, TrackedSet)
+    cls.plain: cls for cls in (TrackedDict, TrackedDefaultDict, TrackedList, TrackedSet)
 }
 for _plain, _tracked in TRACKED.items():
     register_container(_tracked, _plain)
@@ -402,5 +402,5 @@ FREEZERS.update({TRACKED[plain]: FREEZERS[plain] for plain in (dict, list, set)}
 
 def tracked_copy(value: Any) -> Any:
     """Return a tracked container with the same items as an ordinary one."""
-    kind = TRACKED[type(value)]
-    return kind(value.default_factory, value) if type(value) is defaultdict else kind(value)
+    cls = TRACKED[type(value)]
+    return cls(value.default_factory, value) if type(value) is defaultdict else cls(value)

@@ -61,20 +61,28 @@ Path = tuple[Any, ...]
 class Tracker:
     """Finds the changes to the durable fields of one running node."""
 
-    __slots__ = ("_budgets", "_compared", "_is_wary", "_search_cost", "_wasted", "node", "saved")
+    __slots__ = (
+        "_avoidable_cost",
+        "_compared",
+        "_patches_left",
+        "_search_cost",
+        "_was_bypassed",
+        "node",
+        "saved",
+    )
 
     def __init__(self, node: Any) -> None:
         self.node = node
         self.saved: dict[str, Any] = node.saved()
         """A private copy of each durable field, as it was last saved."""
         # For each field that has a large container, the number of patches until its next full save.
-        self._budgets: dict[str, int] = {}
+        self._patches_left: dict[str, int] = {}
         # The work that a search for references could have avoided, and the cost of a search.
-        self._wasted = self._search_cost = 0
+        self._avoidable_cost = self._search_cost = 0
         self._compared: dict[int, Tracked] = {}  # the containers whose touched items are known
-        self._is_wary = False  # whether the node has ever bypassed a container's methods
+        self._was_bypassed = False  # whether the node has ever bypassed a container's methods
         for name in node._durable:
-            self._adopt(name)
+            self._track_if_large(name)
         self._search_if_due()
 
     def changes(self) -> dict[str, Any]:
@@ -85,7 +93,7 @@ class Tracker:
         """
         changed: dict[str, Any] = {}
         fields = self.node.__dict__
-        large = tuple(self._budgets) if self._budgets else ()
+        large = tuple(self._patches_left) if self._patches_left else ()
         for name, saved in self.saved.items():
             value = fields[name]
             if value is saved or name in large:
@@ -100,17 +108,17 @@ class Tracker:
             else:
                 add_change(changed, name, saved, value)
                 if name in changed:
-                    self._remember(name, changed[name])
+                    self._update_saved_copy(name, changed[name])
         for name in large:
             if self._add_patch(changed, name):
-                self._remember(name, changed[name])
-        if self._wasted:
+                self._update_saved_copy(name, changed[name])
+        if self._avoidable_cost:
             self._search_if_due()
         if self._compared:
             self._compared.clear()
         return changed
 
-    def _remember(self, name: str, change: Any) -> None:
+    def _update_saved_copy(self, name: str, change: Any) -> None:
         """Update the private copy of a field that has been saved in full or as a Splice."""
         value = self.node.__dict__[name]
         if type(change) is not Splice:
@@ -121,14 +129,14 @@ class Tracker:
         else:
             self.saved[name] = self.saved[name][: change.keep] + change.items
         if self.saved[name] is not value:
-            self._adopt(name)
+            self._track_if_large(name)
 
-    def _adopt(self, name: str) -> None:
+    def _track_if_large(self, name: str) -> None:
         """If a field contains a large container, save its next changes as patches."""
-        if size := _largest(self.saved[name]):
+        if size := _largest_size(self.saved[name]):
             self.saved[name] = copy_value(self.saved[name])
-            self._budgets[name] = size
-            self._wasted += size * SEARCH_ITEMS
+            self._patches_left[name] = size
+            self._avoidable_cost += size * SEARCH_ITEMS
 
     def _add_patch(self, changed: dict[str, Any], name: str) -> bool:
         """Add the change to a large field. Return True if the field was saved in full instead."""
@@ -137,17 +145,17 @@ class Tracker:
         self._compare(value, self.saved[name], (), edits)
         if not edits:
             return False
-        self._budgets[name] -= 1
+        self._patches_left[name] -= 1
         is_replaced = not edits[0].path and edits[0].action == "set"
-        if is_replaced or self._budgets[name] <= 0:
+        if is_replaced or self._patches_left[name] <= 0:
             changed[name] = edits[0].value if is_replaced else copy_value(value)
-            del self._budgets[name]
+            del self._patches_left[name]
             return True
         changed[name] = patch = Patch(tuple(edits))
         apply_patch(self.saved[name], patch)
         for edit in edits:
             if edit.action == "set" and type(edit.value) not in ATOMIC_TYPES:
-                self._wasted += _largest(edit.value) * SEARCH_ITEMS
+                self._avoidable_cost += _largest_size(edit.value) * SEARCH_ITEMS
         return False
 
     # --- comparing ---
@@ -156,7 +164,11 @@ class Tracker:
         """Append the edits that turn `saved` into `value`."""
         if value is saved:
             return
-        if isinstance(value, Tracked) and value._saved is saved and self._trusts(value):
+        if (
+            isinstance(value, Tracked)
+            and value._saved is saved
+            and self._has_complete_record(value)
+        ):
             if isinstance(value, TrackedList):
                 self._compare_list(value, saved, path, edits)
             elif isinstance(value, TrackedSet):
@@ -169,13 +181,13 @@ class Tracker:
         elif not is_unchanged(value, saved):
             edits.append(Edit(path, "set", copy_value(value)))
         elif _is_large(value):
-            self._wasted += len(value)
+            self._avoidable_cost += len(value)
 
-    def _trusts(self, value: Tracked) -> bool:
+    def _has_complete_record(self, value: Tracked) -> bool:
         """Whether a container's record of touched items is complete."""
-        if not value.is_intact(always=self._is_wary):
+        if not value.is_intact(always=self._was_bypassed):
             value.mark_saved(None)
-            self._is_wary = True
+            self._was_bypassed = True
             return False
         self._compared[id(value)] = value
         return True
@@ -193,7 +205,7 @@ class Tracker:
                 self._compare(get_part(value, key), saved[key], (*path, key), edits)
         if _restores_last_keys(edits[first:], saved, len(path)):
             del edits[first:]
-        self._keep_watching(value, (key for key in touched if key in value))
+        self._keep_mutable_keys(value, (key for key in touched if key in value))
 
     def _compare_list(self, value: Any, saved: Any, path: Path, edits: list[Edit]) -> None:
         keep, length = value._keep, len(value)
@@ -204,26 +216,26 @@ class Tracker:
         if not is_unchanged(tail, saved[keep:]):
             edits.append(Edit(path, "splice", (keep, copy_value(tail))))
         value._keep = length
-        self._keep_watching(value, (*touched, *range(keep, length)))
+        self._keep_mutable_keys(value, (*touched, *range(keep, length)))
 
-    def _keep_watching(self, value: Any, keys: Iterable[Any]) -> None:
+    def _keep_mutable_keys(self, value: Any, keys: Iterable[Any]) -> None:
         value._touched = {key: False for key in keys if not is_immutable(get_part(value, key))}
-        self._wasted += len(value._touched) * SEARCH_ITEMS
+        self._avoidable_cost += len(value._touched) * SEARCH_ITEMS
 
     # --- searching for references ---
 
     def _search_if_due(self) -> None:
         """Search the node's fields, once the comparisons have cost as much as a search does."""
-        if not self._budgets or self._wasted < self._search_cost:
+        if not self._patches_left or self._avoidable_cost < self._search_cost:
             return
         try:
             shared, searched = find_shared(self.node, self._reachable)
         except BadValue:  # a volatile field can't be searched, so anything might be shared
-            self._wasted, self._search_cost = 0, 2 * self._wasted
+            self._avoidable_cost, self._search_cost = 0, 2 * self._avoidable_cost
             return
-        sizes = (len(one) for one in searched if type(one) in (dict, list, set))
-        self._wasted, self._search_cost = 0, sum(sizes) + len(searched) * SEARCH_ITEMS * 4
-        for name in self._budgets:
+        sizes = (len(item) for item in searched if type(item) in (dict, list, set))
+        self._avoidable_cost, self._search_cost = 0, sum(sizes) + len(searched) * SEARCH_ITEMS * 4
+        for name in self._patches_left:
             _track(self.node.__dict__, name, self.saved[name], shared)
 
     def _reachable(self, value: Any) -> Iterable[Any]:
@@ -256,15 +268,15 @@ def _restores_last_keys(edits: list[Edit], saved: Any, depth: int) -> bool:
 
 def _common_keys(value: Any, saved: Any) -> Iterable[Any] | None:
     """Return the keys of two small containers or records, if they have the same keys."""
-    kind = type(value)
-    if kind is not type(saved) or kind in ATOMIC_TYPES:
+    cls = type(value)
+    if cls is not type(saved) or cls in ATOMIC_TYPES:
         return None
-    if kind is list:
+    if cls is list:
         return range(len(value)) if len(value) == len(saved) <= LARGE_ITEMS else None
-    if kind is dict or kind is defaultdict:
+    if cls is dict or cls is defaultdict:
         is_small = len(value) <= LARGE_ITEMS and all_immutable(value)
         return value if is_small and is_unchanged([*value], [*saved]) else None
-    if SHAPES[kind].name != "record" or is_immutable(value) or is_immutable(saved):
+    if SHAPES[cls].name != "record" or is_immutable(value) or is_immutable(saved):
         return None
     names = [*attributes(value)]
     return names if names == [*attributes(saved)] else None
@@ -275,15 +287,15 @@ def _mutable_keys(value: Any) -> list[Any] | None:
 
     Return None if a patch can't address the value's parts, so that it is always saved in full.
     """
-    kind = PLAIN_TYPES.get(type(value), type(value)) if isinstance(value, Tracked) else type(value)
+    cls = PLAIN_TYPES.get(type(value), type(value)) if isinstance(value, Tracked) else type(value)
     keys: Any
-    if kind is list:
+    if cls is list:
         keys, items = range(len(value)), list.copy(value)
-    elif kind in TRACKED:
-        keys, items = value, [] if kind is set else [*dict.values(value)]
+    elif cls in TRACKED:
+        keys, items = value, [] if cls is set else [*dict.values(value)]
         if not ATOMIC_TYPES.issuperset(map(type, keys)) and not all_immutable(keys):
             return None
-    elif SHAPES[kind].name == "record" and not is_immutable(value):
+    elif SHAPES[cls].name == "record" and not is_immutable(value):
         keys = attributes(value)
         items = [*keys.values()]
     else:
@@ -297,12 +309,12 @@ def _is_large(value: Any) -> bool:
     return (type(value) in TRACKED or isinstance(value, Tracked)) and len(value) > LARGE_ITEMS
 
 
-def _largest(value: Any) -> int:
+def _largest_size(value: Any) -> int:
     """Return the size of the largest large container in a value, or 0 if there is none."""
     if _is_large(value):
         return len(value)
     keys = _mutable_keys(value)
-    return max(_largest(get_part(value, key)) for key in keys) if keys else 0
+    return max(_largest_size(get_part(value, key)) for key in keys) if keys else 0
 
 
 def _track(parent: Any, key: Any, saved: Any, shared: set[int]) -> bool:
@@ -324,7 +336,11 @@ def _track(parent: Any, key: Any, saved: Any, shared: set[int]) -> bool:
         return shared.isdisjoint(map(id, find_shared(value)[1]))
     if _is_large(value) and is_exclusive and not isinstance(value, Tracked):
         set_part(parent, key, value := tracked_copy(value))
-    watched = [one for one in keys if not _track(value, one, get_part(saved, one), shared)]
+    watched = [
+        item_key
+        for item_key in keys
+        if not _track(value, item_key, get_part(saved, item_key), shared)
+    ]
     if isinstance(value, Tracked):
         if value._saved is not saved:
             value.mark_saved(saved)

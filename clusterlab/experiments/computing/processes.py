@@ -50,9 +50,9 @@ class SequentialPool:
 
     def map(self, work: Callable[[Any], Any], pieces: Iterable[Any]) -> list[Any]:
         """Call `work` on each piece, and return the results in order."""
-        return self.told(work, pieces)
+        return self.map_with_trace(work, pieces)
 
-    def told(
+    def map_with_trace(
         self,
         work: Callable[[Any], Any],
         pieces: Iterable[Any],
@@ -264,7 +264,9 @@ class KilledProcess(Experiment):
         work = [(piece, points) for piece in range(1, self.pieces + 1)]
         trace, pool = Trace(engine=engine, seed=seed), create_pool(self.processes, engine, say)
         try:
-            inside = pool.told(points_inside, work, kill=self.kill, watch=self.watch, trace=trace)
+            inside = pool.map_with_trace(
+                points_inside, work, kill=self.kill, watch=self.watch, trace=trace
+            )
         finally:
             pool.stop()
         estimate = 4 * sum(inside) / (self.pieces * points)

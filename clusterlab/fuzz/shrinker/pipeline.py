@@ -172,7 +172,7 @@ class ShrunkSchedule(Result):
 
 def _save(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path]:
     target = folder / f"{name}.txt"
-    with explain_write_errors("the scenario", folder, better="a folder"):
+    with explain_write_errors("the scenario", folder, alternative="a folder"):
         folder.mkdir(parents=True, exist_ok=True)
         target.write_text(text, encoding="utf-8")
     return target, trace.save(folder / f"{name}.jsonl")

@@ -139,7 +139,7 @@ class Scene:
     def record_messages(self, ms: float) -> Trace:
         """Run for `ms` and return a trace of every message, with the injected faults hidden."""
         now = self._situation()
-        shown = dict(now.shown)
+        shown = dict(now.statuses)
         self._resume(now, record=True)
         first = len(self.cluster.trace)
         self.run(ms)

@@ -143,7 +143,7 @@ def grade_submission(
     sys.stdout.writelines(f"Warning: {note}\n" for note in notes)
     sys.stdout.flush()
     cache = folder / "results" / archives.VERDICTS
-    with explain_write_errors("the results", cache, better="a folder"):
+    with explain_write_errors("the results", cache, alternative="a folder"):
         cache.mkdir(parents=True, exist_ok=True)
     # The container reports the host's CPU count, but gets only a share of one or two CPUs, so the
     # checks run one at a time.

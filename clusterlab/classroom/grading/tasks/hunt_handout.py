@@ -52,7 +52,7 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
             for task, folder, hunt, _ in dealt
         )
         save_text("the key", key, entries)
-    with explain_write_errors("the hunts", target, better="a folder"):
+    with explain_write_errors("the hunts", target, alternative="a folder"):
         for task, folder, hunt, hunt_id in dealt:
             (target / folder).mkdir(parents=True, exist_ok=True)
             (target / folder / task.file_name).write_text(hunt.handout(hunt_id), "utf-8")
