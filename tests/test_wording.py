@@ -1,10 +1,10 @@
-"""The wording check finds nonstandard terms in every kind of file, and only in prose."""
+"""The wording check finds nonstandard terms in every kind of file, in prose and in names."""
 
 import json
 
 import pytest
 
-from tests.wording import problems
+from tests.wording import name_problems, problems
 
 SENTENCE = "Its patience runs out."
 
@@ -46,3 +46,46 @@ def test_a_nonstandard_term_is_reported_with_the_standard_one(tmp_path, name, te
 def test_code_and_standard_terms_are_accepted(tmp_path, name, text):
     (tmp_path / name).write_text(text)
     assert list(problems(tmp_path / name)) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("function.py", "def lose_patience(): ..."),
+        ("class.py", "class LosesPatience: ..."),
+        ("constant.py", "PATIENCE_MS = 1"),
+        ("argument.py", "def wait(*, patience_ms): ..."),
+        ("attribute.py", "node._patience = 1"),
+        ("loop.py", "[1 for patience in ()]"),
+        ("patience.py", "x = 1"),
+        ("constant.js", "const shortPatienceMs = 1;"),
+        ("attribute.js", "this.patience = 1;"),
+        ("code.ipynb", notebook("code", "patience = 1")),
+    ],
+)
+def test_a_nonstandard_name_is_reported_with_the_standard_term(tmp_path, name, text):
+    (tmp_path / name).write_text(text)
+    (problem,) = name_problems(tmp_path / name)
+    assert problem.startswith('"patience" in the name')
+    assert problem.endswith("write timeout")
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("alias.py", '@aliases(patience_ms="timeout_ms")\ndef wait(timeout_ms): ...'),
+        ("key.py", 'row = {"patience": node.patience}'),
+        ("parts_of_words.py", "secure = recommend = retry_storm = 1"),
+        ("string.js", 'const text = "let patience"; // const patience'),
+    ],
+)
+def test_aliases_keys_and_standard_names_are_accepted(tmp_path, name, text):
+    (tmp_path / name).write_text(text)
+    assert list(name_problems(tmp_path / name)) == []
+
+
+def test_a_kept_name_is_accepted_and_must_still_exist(tmp_path):
+    (path := tmp_path / "node.py").write_text("wish = 1")
+    assert list(name_problems(path, {"wish"})) == []
+    (problem,) = name_problems(path, {"wish", "told"})
+    assert problem.startswith("told is no longer defined")

@@ -1,7 +1,9 @@
-"""Find nonstandard terms in the project's prose, and name the standard term to use instead.
+"""Find nonstandard terms in the project's prose and names, and name the standard term to use.
 
 `make check` runs this on the whole repository. `python -m tests.wording PATH ...` checks only the
-given files or folders. Code is not prose: identifiers, `inline code` and code blocks are skipped.
+given files or folders. Code is not prose, so `inline code` and code blocks are skipped. Names are
+checked where they are defined, against a shorter list. An alias defines no name, so it may keep an
+old word.
 """
 
 import ast
@@ -12,7 +14,7 @@ import subprocess
 import sys
 import tokenize
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -45,6 +47,32 @@ _PATTERNS = {
     re.compile(rf"(?<![\w/.-])(?<!retry )(?:{pattern})(?![\w/=(-])", re.IGNORECASE): term
     for pattern, term in STANDARD_TERMS.items()
 }
+
+STANDARD_NAMES = {
+    "patience": "timeout",
+    "mend mends mended cure cures cured": "fix, heal",
+    "storm storms": "fuzz, faults",
+    "misfortune misfortunes befall": "fault, apply",
+    "mutiny mutinies mutinous": "leader isolation",
+    "mortal mortals": "crashable",
+    "death deaths": "crash, exit",
+    "accuse accused accuser": "suspect",
+    "breach breaches disappointments": "violation",
+    "misfit": "failing operation",
+    "deeds": "actions",
+    "judged": "checked",
+    "told said": "what the value is, such as output, message or reported",
+    "wish wishes": "request",
+    "door doors": "proxy",
+    "anew": "again, reset",
+    "vain": "hopeless, unnecessary",
+}
+"""The words that a name must not contain, and what to write instead."""
+
+_NAME_WORDS = {word: term for words, term in STANDARD_NAMES.items() for word in words.split()}
+KEPT_NAMES: dict[str, set[str]] = {}
+"""The names in each file that can't change, because traces store them or a release offered them."""
+
 SUFFIXES = {".py", ".js", ".toml", ".md", ".ipynb"}
 CHECKED = ("README.md", "docs", "clusterlab", "website", "solutions", "labs/README.md")
 EXEMPT: tuple[str, ...] = (
@@ -52,6 +80,8 @@ EXEMPT: tuple[str, ...] = (
     "clusterlab/_compat/traces.py",  # spells out the role names that old traces contain
 )
 """Paths that are not checked, each with its reason."""
+OLD_CODE = re.compile(r"clusterlab/_compat/|tests/releases/|tests/test_renamed.py")
+"""The files whose purpose is to define or use old names."""
 
 
 def prose_in(path: Path) -> Iterator[str]:
@@ -119,13 +149,73 @@ def problems(path: Path) -> Iterator[str]:
                 yield f'"{match[0]}" in "{context}": write {term}'
 
 
+def names_in(path: Path) -> Iterator[str]:
+    """Yield the name of a source file, and the names that a file defines."""
+    text = path.read_text(encoding="utf-8")
+    if path.suffix == ".py":
+        yield path.stem
+        yield from _python_names(text)
+    elif path.suffix == ".js":
+        yield path.stem
+        code = re.sub(r'(?m)(?:^|\s)// .*|"[^"\n]*"|`[^`]*`', "", text)
+        yield from re.findall(r"\b(?:class |const |function |let |this\.)(\w+)", code)
+    elif path.suffix == ".ipynb":
+        for cell in json.loads(text)["cells"]:
+            if cell["cell_type"] == "code":
+                yield from _python_names("".join(cell["source"]))
+
+
+def _python_names(source: str) -> Iterator[str]:
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case (
+                ast.FunctionDef(name)
+                | ast.AsyncFunctionDef(name)
+                | ast.ClassDef(name)
+                | ast.arg(name)
+                | ast.Name(name, ast.Store())
+                | ast.Attribute(_, name, ast.Store())
+            ):
+                yield name
+
+
+def nonstandard_words(name: str) -> list[str]:
+    """Return the nonstandard words in a name, which may be in snake case or camel case."""
+    words = " ".join(re.findall(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])", name)).lower()
+    words = re.sub(r"retry storms?", "", words)  # a standard term
+    # A test's name is a sentence, in which "told" and "said" are ordinary verbs.
+    verbs = ("told", "said") if name.startswith("test_") else ()
+    return [word for word in words.split() if word in _NAME_WORDS and word not in verbs]
+
+
+def name_problems(path: Path, kept: Collection[str] = ()) -> Iterator[str]:
+    """Yield a message for each nonstandard name in a file, and for each unused entry in `kept`."""
+    names = set(names_in(path))
+    for name in sorted(names.difference(kept)):
+        for word in nonstandard_words(name):
+            yield f'"{word}" in the name {name}: write {_NAME_WORDS[word]}'
+    for name in sorted(set(kept) - names):
+        yield f"{name} is no longer defined here: remove it from KEPT_NAMES"
+
+
+def _files(paths: Sequence[str]) -> list[str]:
+    command = ["git", "ls-files", "-co", "--exclude-standard", "--", *paths]
+    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    names = listed.stdout.splitlines()
+    return [name for name in names if Path(name).suffix in SUFFIXES and (ROOT / name).exists()]
+
+
 def main(paths: list[str]) -> int:
     """Print the problems in these paths, and return 1 if there are any."""
-    command = ["git", "ls-files", "-co", "--exclude-standard", "--", *(paths or CHECKED)]
-    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    names = [name for name in listed.stdout.splitlines() if paths or not name.startswith(EXEMPT)]
-    files = [name for name in names if Path(name).suffix in SUFFIXES and (ROOT / name).exists()]
-    found = [f"{name}: {problem}" for name in files for problem in problems(ROOT / name)]
+    prose = [name for name in _files(paths or CHECKED) if paths or not name.startswith(EXEMPT)]
+    files = prose if paths else [*prose, *_files(["tests"])]
+    found = [f"{name}: {problem}" for name in prose for problem in problems(ROOT / name)]
+    found += [
+        f"{name}: {problem}"
+        for name in files
+        if not OLD_CODE.match(name)
+        for problem in name_problems(ROOT / name, KEPT_NAMES.get(name, ()))
+    ]
     print(*found, f"Wording: {len(found)} problems in {len(files)} files.", sep="\n")
     return 1 if found or not files else 0
 
