@@ -98,7 +98,7 @@ def test_notebooks_are_committed_without_outputs_and_each_cell_has_its_own_id():
 def test_a_lab_takes_no_longer_than_an_hour():
     for path in (ROOT / "labs").glob("*/*.ipynb"):
         cells = ["".join(cell["source"]) for cell in json.loads(path.read_text())["cells"]]
-        # A question stands in a cell of its own, and is answered with a click.
+        # Each question has its own cell, and is answered with a click.
         asks = ("predict(", "observe(")
         count = sum(not cell.startswith(asks) for cell in cells)
         assert count <= 40, f"{path.name} has {count} cells without its questions"

@@ -73,7 +73,7 @@ def test_each_clients_calls_are_paired_separately_in_order() -> None:
 def test_a_call_without_a_return_is_unknown_and_not_failed() -> None:
     history = History.of(
         trace_of(
-            (1, "c1", "invoke", Put("x", 1)),  # its client died
+            (1, "c1", "invoke", Put("x", 1)),  # its client crashed
             (9, "c1", "invoke", Put("x", 2)),
             (10, "c1", "return", "ok"),
         )

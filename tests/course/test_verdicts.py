@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 
 def verdict_of(name, answer):
-    """Judge a subclass of the answer, because judging changes the class."""
+    """Check a subclass of the answer, because checking changes the class."""
     try:
         copy = type(answer.__name__, (answer,), {})
         return evaluate(exercises()[name], copy, lambda text: None, search_s=0)

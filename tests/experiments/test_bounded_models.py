@@ -88,7 +88,7 @@ def test_a_passing_model_is_enlarged_until_time_runs_out():
 
 
 def test_a_violation_in_a_larger_model_fails_the_check():
-    """With one timer each nobody is elected twice; with two, a vote that was forgotten shows."""
+    """With one timer each, no term has two leaders. With two, a forgotten vote causes one."""
     once = BoundedModel(
         "One election, and a crash",
         ForgetsItsVote,

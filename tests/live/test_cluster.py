@@ -1,4 +1,4 @@
-"""The live cluster on Ray: every verb does for real what it says."""
+"""The live cluster on Ray: every fault has its real effect on the processes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The host: one process's nodes, their effects and their deaths, without Ray."""
+"""The host: one process's nodes, their effects and their crashes, without Ray."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Journals survive the death of their writer, and become one trace ordered by cause."""
+"""Journals survive a crash of their writer, and become one trace ordered by cause."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_frames_are_reassembled_however_the_bytes_arrive(tmp_path: Path) -> None
         frames = r.FrameReader(WIRE)
         pieces = [data[i : i + size] for i in range(0, len(data), size)]
         assert [x for piece in pieces for x in frames.feed(piece)] == [(1,), (2, Ping(3)), (4,)]
-    for end in range(len(data) - 10, len(data)):  # as a death cuts it off
+    for end in range(len(data) - 10, len(data)):  # as a crash truncates it
         assert r.FrameReader(WIRE).feed(data[:end]) == [(1,), (2, Ping(3))]
 
 
@@ -147,7 +147,7 @@ def test_messages_in_flight_to_a_crashed_process_are_lost() -> None:
     drops = trace.of("drop")
     assert [(e.node, e.data["msg"], e.data["why"]) for e in drops] == [
         ("b", Ping(2), "dead"),
-        ("b", Ping(3), "dead"),  # sent by one who had not heard of the death
+        ("b", Ping(3), "dead"),  # sent by a node that hadn't noticed the crash
     ]
     assert [e.kind for e in trace.of(node="b")][:3] == ["deliver", "note", "kill"]
     assert all(trace[e.cause or 0].kind == "send" for e in drops)

@@ -1,4 +1,4 @@
-"""Connecting to Ray: what is ours we end, what is borrowed we leave; failures have mends."""
+"""Connecting to Ray: we stop only a Ray that we started, and failures suggest fixes."""
 
 from __future__ import annotations
 
@@ -119,7 +119,7 @@ def quiet(_: str) -> None:
 
 
 def joined(address: str | None = None) -> tuple[Session, User, list[str]]:
-    """A session that somebody has joined, its user, and what was said."""
+    """A session that has been joined, its user, and its progress messages."""
     session, user, said = Session(), User(), list[str]()
     session.join(user, address, said.append)
     return session, user, said
@@ -237,7 +237,7 @@ def test_ray_requires_a_token_that_only_its_owner_can_read(
     token.chmod(0o644)
     load_ray()
     assert (token.read_text(), token.stat().st_mode & 0o777) == ("the learner's", 0o600)
-    monkeypatch.setenv("HOME", "/dev/null")  # a home that cannot be written stops nobody
+    monkeypatch.setenv("HOME", "/dev/null")  # an unwritable home folder is not an error
     load_ray()
     assert len(os.environ["RAY_AUTH_TOKEN"]) == 64
 
@@ -368,7 +368,7 @@ def test_a_start_that_times_out_is_abandoned_and_cleaned_up_later(
 
 
 def test_an_interrupted_start_is_ended_before_anything_else_happens(fake: FakeRay) -> None:
-    """Ray goes on making files for a while: what is removed before it is through comes back."""
+    """Ray keeps creating files for a while, so files that are removed too early come back."""
     begun, go_on, made = threading.Event(), threading.Event(), list[Path]()
 
     def init(_temp_dir: str, **options: Any) -> None:
@@ -558,7 +558,7 @@ def test_a_failure_in_advance_is_recorded_and_not_repeated(fake: FakeRay, capfd:
 
 @pytest.fixture
 def unnamed(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
-    """A new session for clusters whose engine nobody has named. Its Ray fails to start."""
+    """A new session for clusters whose engine wasn't specified. Its Ray fails to start."""
     session = Session()
     fake._init = fails(RuntimeError("The raylet timed out. See its log."))
     monkeypatch.delenv("CLUSTERLAB_ENGINE", raising=False)

@@ -1,7 +1,7 @@
 """Test single nodes step by step: hand a node an event, and look at its effects.
 
-The classes under test stand here under one name each, so that `test_buggy_servers.py` can put a
-wrong one in its place and see the tests fail.
+Each class under test has one name here, so that `test_buggy_servers.py` can replace it with a buggy
+one and see the tests fail.
 """
 
 from __future__ import annotations
@@ -138,7 +138,7 @@ def log(*terms: int) -> tuple[Entry, ...]:
 def server(
     size: int = 3, *, raft: type[Raft] | None = None, options: Any = None, **fields: Any
 ) -> Bench:
-    """The server n1 of so many; `options` configure its class, and `fields` are its state."""
+    """The server n1 of a cluster. `options` configure its class, and `fields` are its state."""
     return Bench((raft or RAFT).group(size, **(options or {}))[0], **fields)
 
 
@@ -159,7 +159,7 @@ def elect(bench: Bench, *voters: NodeId) -> Bench:
 
 
 def leader(size: int = 3, **given: Any) -> Bench:
-    """A leader that was just elected; nobody has acknowledged its no-op."""
+    """A leader that was just elected; no follower has acknowledged its no-op."""
     return elect(candidate(size, **given), *(f"n{i}" for i in range(2, size // 2 + 2)))
 
 

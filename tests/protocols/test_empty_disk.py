@@ -66,7 +66,7 @@ def with_writes(name: str) -> tuple[Simulation, str]:
 
 
 def lose_disk(sim: Simulation, server: str) -> None:
-    """Restart a server with an empty disk, before others notice its death."""
+    """Restart a server with an empty disk, before others notice the crash."""
     sim.kill(server)
     sim.run(20)
     sim.restart(server, disk="lose")
@@ -74,7 +74,7 @@ def lose_disk(sim: Simulation, server: str) -> None:
 
 @pytest.mark.parametrize("name", SERVERS)
 def test_a_server_with_an_empty_disk_catches_up_and_counts_toward_the_quorum(name: str) -> None:
-    """Its leader goes on all the time; then another dies, and the rest go on."""
+    """The leader keeps running. Then another server crashes, and the rest continue."""
     sim, first = with_writes(name)
     others = [one for one in sim.servers if one[0] == "n" and one != first and held(sim, one)]
     victim = others.pop()
@@ -89,7 +89,7 @@ def test_a_server_with_an_empty_disk_catches_up_and_counts_toward_the_quorum(nam
 
 
 WITHOUT_A_WORD_OF_OTHERS = {"primary-backup", "asynchronous", "convergent"}
-"""Protocols whose servers serve before another has told them what they had."""
+"""Protocols whose servers serve requests before they have recovered their data from a peer."""
 
 
 @pytest.mark.parametrize("name", [name for name in SERVERS if name not in WITHOUT_A_WORD_OF_OTHERS])
@@ -107,7 +107,7 @@ def test_a_replica_that_lost_its_write_counter_does_not_reuse_old_versions(
 ) -> None:
     """Vectors tell by these counts which of two versions has seen the other.
 
-    It may write before anybody has told it what it had, so it cannot learn its count from others.
+    It may write before it has recovered its data, so it can't learn its count from the others.
     """
     sim = Simulation(SERVERS[name](), client=Client.for_servers, seed=1)
     sim.add_client(Client("c", servers=("n1",)))

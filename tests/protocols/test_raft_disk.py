@@ -25,7 +25,7 @@ from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, piece
 from clusterlab.protocols.raft.transfer import TimeoutNow
 from tests.protocols.bench import Bench, append, entry, leader, put, server
 
-# --- a server goes on while its disk writes, and counts what is written ---
+# --- a server keeps running while its disk writes, and counts only completed writes ---
 
 THREE = tuple(entry(1, number) for number in (1, 2, 3))
 ONE = THREE[:1]

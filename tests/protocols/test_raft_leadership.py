@@ -59,7 +59,7 @@ def test_a_candidate_requests_pre_votes_before_it_increments_its_term() -> None:
 
 
 def test_a_rejected_pre_candidate_keeps_its_term_and_retries() -> None:
-    """A server that is cut off keeps its term, however long the cut lasts."""
+    """A partitioned server keeps its term, however long the partition lasts."""
     bench = server(raft=PreVote, current_term=2, log=log(1, 2))
     late = PreVoteReply(1, 2, True)  # the answer to another question
     for _ in range(10):
@@ -138,7 +138,7 @@ def test_a_server_with_a_recent_leader_ignores_vote_requests() -> None:
 
 @pytest.mark.parametrize("seed", range(2))
 def test_prevote_and_check_quorum_replace_a_leader_that_receives_nothing(seed: int) -> None:
-    """Its heartbeats arrive, so nobody would vote for another: it has to go by itself (R13)."""
+    """Its heartbeats arrive, so no server would vote for another. It has to step down (R13)."""
     sim = Simulation(ProductionRaft.group(3), seed=seed)
     sim.run_until(lambda: sim.leader() == "n1" or sim.now_ms > 400)
     for name in ("n2", "n3"):

@@ -49,7 +49,7 @@ def server(
 
 
 def elected(voters: tuple[str, ...] = THREE, **options: Any) -> Bench:
-    """The leader n1, whose no-op nobody has acknowledged."""
+    """The leader n1, whose no-op no follower has acknowledged."""
     bench = server(voters=voters, **options).fire(ElectionTimeout())
     return elect(bench, *voters[1 : len(voters) // 2 + 1])
 
@@ -126,7 +126,7 @@ def test_a_change_waits_for_the_previous_change() -> None:
 
 
 def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
-    """The mend of 2015: "a leader may not append a new configuration entry until it has committed
+    """The fix of 2015: "a leader may not append a new configuration entry until it has committed
     an entry from its current term". [raft-dev, "bug in single-server membership changes", July
     2015]
     """

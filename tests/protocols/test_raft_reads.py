@@ -85,8 +85,8 @@ def test_reads_that_arrive_during_a_round_share_the_next_round() -> None:
 
 
 def test_a_deposed_leader_serves_no_reads() -> None:
-    """Somebody else may have committed more. Rounds are numbered, and the number goes on when a
-    server leads again: answers of an earlier leadership do not count.
+    """Another leader may have committed more. Round numbers keep increasing when a server leads
+    again, so replies from an earlier term don't count.
     """
     bench = read(established()).receive("n2", HeartbeatReply(2, 1))
     assert (bench.node.role, bench.sent(Reply)) == ("follower", [])

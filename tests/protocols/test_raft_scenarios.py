@@ -44,7 +44,7 @@ class Lab(Simulation):
         return [(dst, m.prev_log_index + 1) for dst, m in appends if m.entries]
 
     def from_now_on(self) -> None:
-        """Count anew, from the next heartbeats on."""
+        """Restart the count at the next heartbeats."""
         self.run(2 * HEARTBEAT_MS)
         self.mark = len(self.trace)
 

@@ -244,7 +244,7 @@ def test_choices_are_inferred_from_later_outputs() -> None:
     assert not found.disagreements, str(found)
     assert found.steps["d1"] > 20
     sums = [note.data["data"] for note in sim.trace.notes("sum")]
-    # Three options each, from 1 on: the sum is told one tick later.
+    # Three options each, from 1 on: the sum is reported one tick later.
     assert [a + b + 2 for _, (a, b) in sorted(found.choices.items())[:-1]] == sums[1:]
     seq = sim.trace.notes("sum")[-1].seq
     wrong = replay(changed(sim.trace, seq, data=7), [Dice("d1")])
