@@ -29,7 +29,11 @@ CUTS: list[tuple[list[Fault], str, str]] = [
     ([], "", ""),
     ([Kill("a"), Pause("a")], "", ""),
     ([Partition((("a", "b"), ("c", "d")))], "partition", "ac ad bc bd ca cb da db"),
-    ([Partition((("a",), ("b",)))], "partition", "ab ba"),  # a node in no group can reach all others
+    (
+        [Partition((("a",), ("b",)))],
+        "partition",
+        "ab ba",
+    ),  # a node in no group can reach all others
     (
         [Partition((("a",), ("b", "c", "d"))), Partition((("a", "b", "c"), ("d",)))],
         "partition",
