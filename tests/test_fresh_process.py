@@ -74,7 +74,7 @@ for name in ("raft", "paxos"):
 from clusterlab.check.explore import explore
 from clusterlab.check.properties import always
 from tests.check.test_determinism import *
-from tests.check.toys import Bump, relays
+from tests.check.example_nodes import Bump, relays
 low = always("Low", lambda world: all(node.best < 3 for node in world.nodes))
 bounds = {"network": "multiset", "timers": 2, "invoke": [("a", Bump())]}
 found = explore(relays(), **bounds)

@@ -958,6 +958,7 @@ RENAMED = {
         "quick_hygiene": "quick_determinism_check",
         "Finding": "DeterminismProblem",
     },
+    "check.explore": {"PARTED_MAX": "PARTITIONED_NODES_MAX"},
     "check.global_state": {
         "World": "GlobalState",
         "world_of": "global_state_of",

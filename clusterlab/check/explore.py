@@ -90,7 +90,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Node, NodeId
 
 STATES_MAX = 5_000_000
-PARTED_MAX = 8
+PARTITIONED_NODES_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
 
@@ -278,7 +278,7 @@ def _explore(
 
 
 def _unmet_preconditions(properties: Iterable[Property], steps: StepTable) -> set[str]:
-    """Return descriptions of the needs that no state or note in the search satisfied."""
+    """Return descriptions of the preconditions that no state or note in the search satisfied."""
     return {
         precondition.description
         for precondition in preconditions_of(properties)
@@ -346,13 +346,13 @@ def _partitions(nodes: int) -> tuple[frozenset[int], ...]:
 
     A partition is represented by the side that doesn't contain the first node.
     """
-    if nodes > PARTED_MAX:
+    if nodes > PARTITIONED_NODES_MAX:
         raise ScenarioError(
             f"{nodes} nodes can be partitioned in {2 ** (nodes - 1) - 1:,} ways, which is too "
-            f"many to explore. Remove `partitions`, or use at most {PARTED_MAX} nodes."
+            f"many to explore. Remove `partitions`, or use at most {PARTITIONED_NODES_MAX} nodes."
         )
-    ways = (combinations(range(1, nodes), size) for size in range(1, nodes))
-    return tuple(frozenset(side) for sides in ways for side in sides)
+    sides_by_size = (combinations(range(1, nodes), size) for size in range(1, nodes))
+    return tuple(frozenset(side) for sides in sides_by_size for side in sides)
 
 
 def _client_requests(step_table: StepTable, invoke: Iterable[Invocation]) -> list[tuple[int, int]]:

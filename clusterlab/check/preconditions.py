@@ -1,7 +1,7 @@
 """Preconditions that a run must meet for a property's check to be meaningful.
 
 "At most one leader per term" is trivially true if no leader is ever elected. A property therefore
-lists its needs, and a search or fuzz run that doesn't meet them is reported as vacuous.
+lists its preconditions, and a search or fuzz run that doesn't meet them is reported as vacuous.
 """
 
 from collections.abc import Callable
@@ -16,7 +16,7 @@ from clusterlab.core.node_support.components import classes_in
 
 @dataclass(frozen=True)
 class Precondition:
-    """Something that a property looks for. A single node state or note can meet the need."""
+    """Something that a property looks for. One node state or one note is enough to meet it."""
 
     description: str
     """A description that completes the sentence "It looks for ..."."""
@@ -24,15 +24,15 @@ class Precondition:
     """Whether a step can change the result of `is_met_by_node`."""
 
     def is_possible(self, node: Node) -> bool:  # noqa: ARG002 - for subclasses
-        """Whether this node could meet the need in some run."""
+        """Whether this node could meet the precondition in some run."""
         return True
 
     def is_met_by_node(self, node: Node) -> bool:  # noqa: ARG002 - for subclasses
-        """Whether this state of a node meets the need."""
+        """Whether this state of a node meets the precondition."""
         return False
 
     def is_met_by_note(self, name: str, data: Any) -> bool:  # noqa: ARG002 - for subclasses
-        """Whether this note meets the need."""
+        """Whether this note meets the precondition."""
         return False
 
 

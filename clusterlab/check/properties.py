@@ -137,8 +137,8 @@ def always(
             then contains only messages of these classes. A predicate that inspects messages without
             declaring them has to run in every state, which is much slower.
         preconditions: Conditions that at least one run must meet for the check to be meaningful,
-            such as `preconditions.A_LEADER`. Fields that no node has are detected automatically, so
-            you don't have to list them.
+            such as `HAS_LEADER` in `preconditions.py`. Fields that no node has are detected
+            automatically, so you don't have to list them.
 
     Returns:
         A `Property` to list in a `Model`.

@@ -20,7 +20,7 @@ CLASSES_SHOWN = 4
 
 
 def preconditions_of(properties: Iterable[Property]) -> set[Precondition]:
-    """Return all the needs of these properties."""
+    """Return all the preconditions of these properties."""
     return {precondition for prop in properties for precondition in prop.preconditions}
 
 
@@ -41,7 +41,7 @@ def require_all_applicable(
     Args:
         properties: The properties that were checked.
         nodes: All nodes, including clients.
-        unmet: The descriptions of the needs that no run has met.
+        unmet: The descriptions of the preconditions that no run has met.
     """
     names_by_missing = defaultdict(list)
     for prop in properties:
@@ -67,7 +67,7 @@ def require_all_applicable(
 
 
 def describe_vacuous(properties: Iterable[Property], unmet: Collection[str]) -> list[str]:
-    """Return one message per unmet need, naming the properties that have that need."""
+    """Return one message per unmet precondition, naming the properties that have it."""
     names_by_precondition = defaultdict(list)
     for prop in properties:
         for precondition in prop.preconditions:
@@ -136,7 +136,7 @@ class _Probe:
         self.is_active = True
 
     def results(self) -> Iterator[Any]:
-        """Call the predicate on the world. For a step property, call it on each node instead."""
+        """Call the predicate on the global state or, for a step property, on each node."""
         views = {node.id: _ProbedNode(node, self) for node in self.nodes}
         if self.prop.kind == "step":
             yield from (self.prop.predicate(view, view) for view in views.values())

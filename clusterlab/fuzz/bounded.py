@@ -121,10 +121,10 @@ def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:
     return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
 
 
-def _confirm(model: Model, bounds: Bounds, found: Report) -> None:
+def _confirm(model: Model, bounds: Bounds, report: Report) -> None:
     """Repeat a counterexample with all clients present, since their absence may have caused it."""
-    again = _explore(model, replace(bounds, clients=None, after=found.path, depth_max=0), 1)
-    if again.verdict != "violated":
+    repeated = _explore(model, replace(bounds, clients=None, after=report.path, depth_max=0), 1)
+    if repeated.verdict != "violated":
         raise ScenarioError("The servers or the properties need all of the clients.")
 
 

@@ -54,7 +54,7 @@ def deep_search(
         check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
-        A `FuzzReport`, whose `ok` says whether the check passed. It says how thorough the search was.
+        A `FuzzReport`, which also says how thorough the search was.
 
     Raises:
         ScenarioError: If both `runs` and `seconds` are given, if either isn't positive, or in any

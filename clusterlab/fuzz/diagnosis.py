@@ -102,10 +102,10 @@ def diagnose_counterexample(
     explanation, wrong_return = shrunk.explanation, None
     if shrunk.property == LINEARIZABLE and spec is not None:
         verdict = check_linearizability(History.of(shrunk.trace), spec)
-        if (misfit := verdict.failing_operation) is not None:
-            wrong_return = misfit.return_seq
+        if (failing := verdict.failing_operation) is not None:
+            wrong_return = failing.return_seq
             explanation = (
-                f"{misfit.client} received {misfit.value!r} for {misfit.call!r}, but after the "
+                f"{failing.client} received {failing.value!r} for {failing.call!r}, but after the "
                 f"other operations, the result should be {verdict.expected_result!r}"
             )
     limit = ", until the limit was reached" if shrunk.reached_limit else ""

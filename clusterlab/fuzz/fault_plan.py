@@ -61,22 +61,22 @@ def plan_faults(
         victims = random.sample(crashable, lost_disks)
         schedule += draw_lost_disks(random, victims, until_ms=until_ms)
         # A server that has lost its disk can't recognize a duplicate request, so send none.
-        schedule = [(at, _without_duplicates(fault)) for at, fault in schedule]
+        schedule = [(at_ms, _without_duplicates(fault)) for at_ms, fault in schedule]
     if faults.reliable:
         schedule = [
-            (at, _without_duplicates(fault, loss=0.0, block=False)) for at, fault in schedule
+            (at_ms, _without_duplicates(fault, loss=0.0, block=False)) for at_ms, fault in schedule
         ]
     if lost_disks or faults.reliable or not allows(*DELAY_FAULTS):
         swarm = replace(swarm, delay_interval_ms=0.0)
     if faults.crashable is not None:
         schedule = [
-            (at, fault)
-            for at, fault in schedule
+            (at_ms, fault)
+            for at_ms, fault in schedule
             if not isinstance(fault, Kill | Restart) or fault.node in crashable
         ]
     if len(servers) > 2 and allows(*LEADER_FAULTS) and not (lost_disks or swarm.delay_interval_ms):
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
-    schedule = [(at, fault) for at, fault in schedule if allows(type(fault))]
+    schedule = [(at_ms, fault) for at_ms, fault in schedule if allows(type(fault))]
     return swarm, sorted(schedule, key=lambda entry: entry[0])
 
 
@@ -99,14 +99,14 @@ def _with_bounded_clocks(
     """Replace arbitrary clock skew with skew that respects the model's assumptions."""
     until_ms = faults.fault_phase_ms
     if faults.clock_ratio is not None:
-        schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
+        schedule = [(at_ms, fault) for at_ms, fault in schedule if not isinstance(fault, Skew)]
         schedule += draw_clock_drift(Random(f"clocks {seed}"), servers, faults.clock_ratio)
         if faults.clock_ratio > 1:
             schedule += draw_partial_partitions(
                 Random(f"half cuts {seed}"), servers, until_ms=until_ms
             )
     if faults.clock_error_ms is not None:
-        schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
+        schedule = [(at_ms, fault) for at_ms, fault in schedule if not isinstance(fault, Skew)]
         random = Random(f"clocks {seed}")
         schedule += draw_clock_errors(random, servers, faults.clock_error_ms, until_ms=until_ms)
     return schedule

@@ -66,7 +66,7 @@ def fork(
     """
     event = trace[at] if isinstance(at, int) else at
     past = trace.events[: _fork_point(trace, event)]
-    sim = resume_simulation(_situation(trace, past, list(nodes), event), seed=seed, network=network)
+    sim = resume_simulation(_snapshot(trace, past, list(nodes), event), seed=seed, network=network)
     if isinstance(change, Fault):
         sim.apply(change)
     elif change in ("lose", "deliver"):
@@ -85,10 +85,12 @@ def _fork_point(trace: Trace, event: AnyEvent) -> int:
     """Return how many events to keep before the fork, without splitting a step."""
     if event.kind == "start" and event.cause is not None:
         return event.cause  # the restart that this start belongs to
-    begin = _step_of(trace, event)
-    if begin is None:
+    step_start = _step_of(trace, event)
+    if step_start is None:
         return event.seq
-    return 1 + max(later.seq for later in trace.events[begin:] if _step_of(trace, later) == begin)
+    return 1 + max(
+        other.seq for other in trace.events[step_start:] if _step_of(trace, other) == step_start
+    )
 
 
 def _step_of(trace: Trace, event: AnyEvent) -> int | None:
@@ -105,12 +107,12 @@ def _was_in_flight(cause: AnyEvent) -> bool:
     return cause.kind in ("send", "duplicate") and cause.data.get("delay_ms") is not None
 
 
-def _situation(
+def _snapshot(
     trace: Trace, past: list[AnyEvent], nodes: list[Node], event: AnyEvent
 ) -> ClusterSnapshot:
     recorded = Trace(**trace.meta)
     recorded.events = past
-    started = list(dict.fromkeys(one.node for one in past if one.kind == "start" and one.node))
+    started = list(dict.fromkeys(item.node for item in past if item.kind == "start" and item.node))
     clients = [name for name in trace.meta.get("clients", ()) if name in started]
     servers = trace.meta.get("servers") or [name for name in started if name not in clients]
     servers = [n for n in servers if n in started or n not in trace.meta.get("joined", ())]
@@ -129,9 +131,13 @@ def _situation(
     by_hand = bool(trace.meta.get("by_hand"))
     reader = _TraceReader(past)
     now_ms = max(reader.now_ms, event.at_ms)
-    timers = [reader.timers[name, one] for name, some in replayed.timers.items() for one in some]
+    timers = [
+        reader.timers[name, item] for name, pending in replayed.timers.items() for item in pending
+    ]
     if by_hand:
-        timers = [one._replace(due_ms=now_ms + reader.timer_delays_ms[one.cause]) for one in timers]
+        timers = [
+            item._replace(due_ms=now_ms + reader.timer_delays_ms[item.cause]) for item in timers
+        ]
     return ClusterSnapshot(
         now_ms=now_ms,
         servers=[replayed.nodes[name] for name in servers],
@@ -139,11 +145,11 @@ def _situation(
         disks=replayed.disks,
         dead=frozenset(reader.dead),
         paused=frozenset(reader.paused),
-        in_flight=list(reader.flights.values()),
-        timers=sorted(timers, key=lambda one: (one.due_ms, one.cause)),
+        in_flight=list(reader.in_flight.values()),
+        timers=sorted(timers, key=lambda item: (item.due_ms, item.cause)),
         clocks=reader.clocks,
         faults=reader.faults,
-        statuses=reader.shown,
+        statuses=reader.statuses,
         events=past,
         meta={"forked_at": event.seq} | ({"by_hand": True} if by_hand else {}),
         initial_nodes=[node.copy() for node in nodes],
@@ -157,13 +163,13 @@ class _TraceReader:
         self.now_ms = 0.0
         self.dead: set[NodeId] = set()
         self.paused: set[NodeId] = set()
-        self.flights: dict[int, InFlight] = {}
+        self.in_flight: dict[int, InFlight] = {}
         self.timers: dict[tuple[NodeId, Timer], PendingTimer] = {}
         self.timer_delays_ms: dict[int, float] = {}
         """Maps the sequence number of each `set_timer` event to the timer's delay in ms."""
         self.clocks: dict[NodeId, Clock] = {}
         self.faults: list[Fault] = []
-        self.shown: dict[NodeId, Any] = {}
+        self.statuses: dict[NodeId, Any] = {}
         for event in past:
             self.now_ms = max(self.now_ms, event.at_ms)
             self._read(event, event.node or "")
@@ -171,21 +177,23 @@ class _TraceReader:
     def _read(self, event: AnyEvent, node: NodeId) -> None:
         if event.kind in ("send", "duplicate") and event.data["dst"] != WORLD:
             if (delay_ms := event.data.get("delay_ms")) is not None:
-                due = event.at_ms + delay_ms
+                due_ms = event.at_ms + delay_ms
                 in_order = not event.data.get("reordered", False)
-                flight = InFlight(
-                    node, event.data["dst"], event.data["msg"], due, event.seq, in_order
+                message = InFlight(
+                    node, event.data["dst"], event.data["msg"], due_ms, event.seq, in_order
                 )
-                self.flights[event.seq] = flight
+                self.in_flight[event.seq] = message
         elif event.kind in ("deliver", "drop"):
-            self.flights.pop(event.cause if event.cause is not None else -1, None)
+            self.in_flight.pop(event.cause if event.cause is not None else -1, None)
         elif event.kind == "set_timer":
-            due = event.at_ms + event.data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
+            due_ms = (
+                event.at_ms + event.data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
+            )
             self.timer_delays_ms[event.seq] = event.data["after_ms"]
             timer = as_current(event.data["timer"])
-            self.timers[node, timer] = PendingTimer(node, timer, due, event.seq)
+            self.timers[node, timer] = PendingTimer(node, timer, due_ms, event.seq)
         elif event.kind == "state":
-            self.shown[node] = dict(event.data)
+            self.statuses[node] = dict(event.data)
         elif event.kind in ("kill", "error"):
             self.dead.add(node)
             self.paused.discard(node)

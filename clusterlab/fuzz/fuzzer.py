@@ -253,7 +253,7 @@ def run_seeds(
 
 def _determinism_problems(model: Model) -> list[str]:
     try:
-        found = check_determinism(
+        problems = check_determinism(
             runner_for(model).nodes(0),
             operations=model.invoke,
             steps_max=DETERMINISM_STEPS,
@@ -261,7 +261,7 @@ def _determinism_problems(model: Model) -> list[str]:
         )
     except NodeError:
         return []  # the runs themselves report a handler that raises
-    return [str(finding) for finding in found]
+    return [str(problem) for problem in problems]
 
 
 @aliases(trials="models", learn="record_result")
@@ -293,10 +293,10 @@ class CoverageSeeds:
     def __iter__(self) -> Iterator[int]:
         count, run_number = len(self._runners), 0
         # Round up to a multiple of `count`, so that the models still rotate in order.
-        begin = -(-self._first // count) * count
+        first_block = -(-self._first // count) * count
         while time.monotonic() < self._end or run_number < self._seeds_min:
             position = run_number % count
-            block = begin + (run_number // count) * count * CANDIDATES_PER_RUN + position
+            block = first_block + (run_number // count) * count * CANDIDATES_PER_RUN + position
             seeds = range(block, block + count * CANDIDATES_PER_RUN, count)
             yield max(seeds, key=self._score)
             run_number += 1

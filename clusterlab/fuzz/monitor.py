@@ -159,7 +159,7 @@ class _NodeViews:
 
 
 class _MonitoredProperty:
-    """A property, its view of the world, and a flag that marks the property for reevaluation."""
+    """A property, its view of the global state, and whether it must be evaluated again."""
 
     def __init__(self, prop: Property, state: GlobalState) -> None:
         self.prop = prop
@@ -273,19 +273,19 @@ class PropertyMonitor:
 
     @aliases(birth="is_start")
     def check_after_step(self, host: Host, *, is_start: bool = False) -> None:
-        """Check the properties after a node's step or crash. Raise BrokenError on a violation."""
+        """Check the properties after a node's step or crash. May raise ViolationError."""
         node_views = self._nodes[host.id]
         has_crashed = node_views.up and not host.alive
         if has_crashed:
             node_views.switch_node(restart(host.node, host.disk), up=False)
         elif host.alive:
             node_views.up = True
-        format_changes = node_views.changes() if self._reads_fields else {}
+        changed = node_views.changes() if self._reads_fields else {}
         if has_crashed or is_start:
             up_nodes = self._up_nodes()
             for monitored in self._monitored:
                 monitored.is_stale, monitored.state.up = True, up_nodes
-        for name in format_changes:
+        for name in changed:
             for monitored in self._readers[name]:
                 monitored.is_stale = True
         for precondition in self._state_preconditions:
@@ -297,11 +297,11 @@ class PropertyMonitor:
         if self._with_ghosts:
             self._update_ghosts()
         if host.id in self._replicas and (
-            format_changes or has_crashed or is_start or not self._reads_fields
+            changed or has_crashed or is_start or not self._reads_fields
         ):
             self._update_replica_ghosts(node_views)
         violations = self._check_state()
-        if format_changes or has_crashed or is_start:
+        if changed or has_crashed or is_start:
             violations = (
                 self._check_step(node_views, is_crash_or_start=has_crashed or is_start) + violations
             )
@@ -330,7 +330,7 @@ class PropertyMonitor:
         ]
 
     def unmet_preconditions(self) -> frozenset[str]:
-        """Describe each need that a property declares and that this run has not met."""
+        """Describe each precondition that a property declares and that this run has not met."""
         events = self._sim.trace.events
         return frozenset(
             precondition.description

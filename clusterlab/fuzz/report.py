@@ -286,7 +286,7 @@ class FuzzReport(Result):
         return "\n".join(lines)
 
     def _speedup_line(self) -> str:
-        kinds = Counter(position.split()[0] for position in self.seeds_by_worker)
+        kinds = Counter(worker.split()[0] for worker in self.seeds_by_worker)
         workers = " and ".join(pluralize(number, kind) for kind, number in kinds.items())
         summary = f"{workers} used {self.cpu_s:.1f} s of CPU time in {self.seconds:.1f} s"
         if self.cpu_s < self.seconds:

@@ -82,7 +82,7 @@ class SeedResult(Result):
     worker: str = ""
     """The worker or machine that ran the seed, such as "machine 3fa1". Empty for this process."""
     unmet_preconditions: frozenset[str] = field(default=frozenset(), kw_only=True)
-    """Descriptions of the properties' needs that this run didn't meet."""
+    """Descriptions of the properties' preconditions that this run didn't meet."""
     elections: int = field(default=0, kw_only=True)
     """How many times a server became the leader, according to the roles that the servers report."""
     abstract_states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
@@ -254,7 +254,7 @@ class _Run:
         elif self.schedule is None:
             swarm, self.schedule = self.runner.fault_schedule(self.seed, sim.servers, sim.clients)
             if swarm.delay_interval_ms:
-                kinds = [shown_by for _, shown_by in self.model.features]
+                kinds = [message_class for _, message_class in self.model.features]
                 random = Random(f"late {self.seed}")
                 self.injector = DelayedMessages(
                     random, sim, swarm.delay_interval_ms, kinds, may_block=self.runner.allows(Link)
@@ -283,9 +283,12 @@ class _Run:
         random = Random(f"operations {self.root}")
         last = random.uniform(0, self.faults.fault_phase_ms)  # so some runs get a burst
         calls = [(random.uniform(0, last), pair) for pair in self.model.invoke]
-        todo: list[tuple[float, Fault | tuple[NodeId, Message]]] = [*calls, *(self.schedule or ())]
+        actions: list[tuple[float, Fault | tuple[NodeId, Message]]] = [
+            *calls,
+            *(self.schedule or ()),
+        ]
         self.injected = []
-        for at_ms, action in sorted(todo, key=lambda item: item[0]):
+        for at_ms, action in sorted(actions, key=lambda item: item[0]):
             self._advance(sim, at_ms)
             if isinstance(action, Fault):
                 if isinstance(self.injector, LeaderIsolation) and self.injector.conflicts_with(
@@ -337,17 +340,17 @@ class _Run:
         assert self.monitor is not None
         random = Random(f"peace {self.root}")
         crashable = self.runner.crashable_nodes(self.seed, sim.servers)
-        dead = random.sample(
+        left_down = random.sample(
             crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
         )
         checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
-        for node in list(dead):
+        for node in list(left_down):
             if checks_liveness and self.runner.may_crash(sim.servers, sim, node):
                 sim.kill(node)
             else:
-                dead.remove(node)
-        self._heal(sim, except_for=dead)
-        begin = sim.now_ms
+                left_down.remove(node)
+        self._heal(sim, except_for=left_down)
+        start_ms = sim.now_ms
         for name, operation in self.model.invoke:
             sim.submit(name, operation)
         if not checks_liveness:
@@ -359,14 +362,14 @@ class _Run:
         self.monitor.start_liveness_checks()
         while (
             pending := self.monitor.pending_liveness()
-        ) or sim.now_ms < begin + RECOVERY_PHASE_MS:
-            passed = sim.now_ms - begin
-            if any(passed >= (prop.within_ms or 0.0) for prop in pending):
-                return self.monitor.liveness_violations(begin)
+        ) or sim.now_ms < start_ms + RECOVERY_PHASE_MS:
+            elapsed_ms = sim.now_ms - start_ms
+            if any(elapsed_ms >= (prop.within_ms or 0.0) for prop in pending):
+                return self.monitor.liveness_violations(start_ms)
             sim.run(SLICE_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
-            if any(sim.health(node) == "dead" for node in sim.servers if node not in dead):
-                self._heal(sim, except_for=dead)
+            if any(sim.health(node) == "dead" for node in sim.servers if node not in left_down):
+                self._heal(sim, except_for=left_down)
         return self.monitor.stability_violations()
 
     def _heal(self, sim: MonitoredSimulation, except_for: Sequence[NodeId]) -> None:
@@ -405,7 +408,7 @@ class _Run:
     def _faults_and_features(self, trace: Trace) -> tuple[str, ...]:
         faults = {fault_name(e.kind, e.data) for e in trace.events if e.kind in FAULT_KINDS}
         arrived = {type(e.data["msg"]).__name__ for e in trace.events if e.kind == "deliver"}
-        features = {name for name, shown_by in self.model.features if shown_by in arrived}
+        features = {name for name, message_class in self.model.features if message_class in arrived}
         reached = self.monitor.reached if self.monitor is not None else {}
         features |= {name for name in self.runner.feature_names if name in reached}
         return tuple(sorted({*(name for name in faults if name), *features}))

@@ -280,10 +280,10 @@ class _ScenarioPlayer:
 
     def _find_timer(self, node: NodeId, text: str) -> Message:
         pending = self.sim.timers_of(node)
-        wanted = (text if "(" in text else f"{text}(").lower()
+        prefix = (text if "(" in text else f"{text}(").lower()
         for timer in pending:
             for name in class_names(type(timer)):
-                if repr(timer).replace(type(timer).__name__, name, 1).lower().startswith(wanted):
+                if repr(timer).replace(type(timer).__name__, name, 1).lower().startswith(prefix):
                     return timer
         names = ", ".join(map(repr, pending)) or "none"
         raise ValueError(f"{node} has no such timer; its pending timers are: {names}")

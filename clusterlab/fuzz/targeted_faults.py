@@ -368,15 +368,15 @@ class DelayedMessages:
 
     def _hold_next(self, kind: str, now: float, epoch: int) -> Iterator[Fault]:
         """If a message of this class is in flight, hold back either the message or a duplicate."""
-        letters = [
+        candidates = [
             message
             for message in self._sim.pending()[0]
             if message.seq is not None and type(message.msg).__name__ == kind
         ]
-        if not letters:
+        if not candidates:
             return
         self._awaited_kinds.remove(kind)
-        message = self._random.choice(letters)
+        message = self._random.choice(candidates)
         assert message.seq is not None
         seq = message.seq
         is_request = message.src in self._sim.clients

@@ -1,4 +1,4 @@
-"""Measures how hard a fuzz run tried, so that you can judge what a passing result is worth."""
+"""Totals over all seeds, which show how much stress a passing fuzz run applied."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

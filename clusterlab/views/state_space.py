@@ -221,7 +221,7 @@ def _tooltip(number: int, state: GraphState, first: GraphState) -> str:
     for node, fields in state.fields.items():
         before = first.fields[node]
         changes = [f"{k}={brief(v)}" for k, v in fields.items() if before.get(k, ...) != v]
-        dead = "crashed" if node in state.dead else ""
+        dead = "crashed" if node in state.crashed else ""
         if changes or dead:
             lines.append(f"{node}: {', '.join(filter(None, [dead, *changes]))}")
     lines += [f"in flight: {message}" for message in state.messages]

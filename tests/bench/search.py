@@ -6,7 +6,7 @@ from clusterlab.check.explore import explore
 from clusterlab.protocols.paxos import Propose, paxos_cluster
 from tests.bench.machine import BenchPlan, timed
 from tests.bench.results import Section
-from tests.check.naive import Naive
+from tests.check.reference_checker import ReferenceChecker
 
 PROPOSALS = (("p1", Propose("x")), ("p2", Propose("y")))
 
@@ -20,7 +20,9 @@ def measure(plan: BenchPlan) -> Section:
     states = 0
     for number in range(1, rounds + 1):
         plan.on_progress(f"search beside a naive one, round {number} of {rounds}")
-        naive, naive_s = timed(lambda: Naive(paxos_cluster(2, 2, learners), "multiset", **settings))
+        naive, naive_s = timed(
+            lambda: ReferenceChecker(paxos_cluster(2, 2, learners), "multiset", **settings)
+        )
         for rates, checked in ((ours_per_s, True), (bare_per_s, False)):
             options: dict[str, Any] = {
                 **settings,
@@ -36,7 +38,8 @@ def measure(plan: BenchPlan) -> Section:
     section.add("with the determinism check", "transitions/s", ours_per_s, name, naive_per_s)
     section.add("the search alone", "transitions/s", bare_per_s, name, naive_per_s)
     section.notes.append(
-        "The naive search (tests/check/naive.py) counts the same states and transitions. It does "
-        "not look whether the nodes are fit to be checked, as `explore` does."
+        "The naive search (tests/check/reference_checker.py) counts the same states and "
+        "transitions. It does not look whether the nodes are fit to be checked, as `explore` "
+        "does."
     )
     return section

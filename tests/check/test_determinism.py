@@ -61,7 +61,7 @@ class Seen:
     votes: dict[str, int] = field(default_factory=dict)
 
 
-class Orderly(Node):
+class SortsFirst(Node):
     friends: set[str] = volatile({"x", "y", "z"})
     votes: dict[str, int] = volatile({"x": 1, "y": 1})
     best: str = volatile("")
@@ -77,9 +77,9 @@ class Orderly(Node):
 
 
 def test_dependence_on_set_order_is_reported() -> None:
-    (found,) = check_determinism(SetOrder, POKE)
-    assert (found.cause, found.node, found.handler) == ("set order", "SetOrder", "on_poke")
-    assert str(found) == (
+    (problems,) = check_determinism(SetOrder, POKE)
+    assert (problems.cause, problems.node, problems.handler) == ("set order", "SetOrder", "on_poke")
+    assert str(problems) == (
         "SetOrder.on_poke depends on the iteration order of a set, which can differ between "
         "processes: one order produces Send(dst='x', msg=Poke()), and another produces "
         "Send(dst='z', msg=Poke()). Iterate over sorted(...) instead."
@@ -97,7 +97,7 @@ class Voter(Node):
         self.send("judge", Vote(self.colour))
 
 
-class FirstCounts(Node):
+class FirstVoteWins(Node):
     """A node that depends on the order of a dict: the first of three votes decides."""
 
     votes: dict[str, str] = volatile({})
@@ -111,15 +111,15 @@ class FirstCounts(Node):
 
 def test_a_search_reports_dependence_on_dict_order() -> None:
     """It sees one winner for each last vote, and there may be any."""
-    voters = [Voter(f"v{n}", colour=colour) for n, colour in enumerate(("red", "green", "blue"))]
-    report = explore([FirstCounts("judge"), *voters])
+    voters = [Voter(f"v{n}", colour=color) for n, color in enumerate(("red", "green", "blue"))]
+    report = explore([FirstVoteWins("judge"), *voters])
     assert not report.ok
-    (told,) = report.determinism_problems
-    assert told.startswith("FirstCounts.on_vote depends on the insertion order of a dict")
+    (messages,) = report.determinism_problems
+    assert messages.startswith("FirstVoteWins.on_vote depends on the insertion order of a dict")
 
 
 def test_a_node_that_sorts_and_follows_the_node_contract_is_clean() -> None:
-    assert check_determinism(Orderly, POKE * 3) == check_determinism(Fair, POKE) == []
+    assert check_determinism(SortsFirst, POKE * 3) == check_determinism(UsesNodeApi, POKE) == []
 
 
 # ---- clocks, chance, hashes ----------------------------------------------------------------------
@@ -135,7 +135,7 @@ def roll() -> int:
     return random.randint(1, 1)
 
 
-class Fair(Node):
+class UsesNodeApi(Node):
     def on_poke(self, src: NodeId, m: Poke) -> None:
         self.note("now", (self.now_ms, self.choose([1, 2]), Random(7).random()))
 
@@ -152,7 +152,7 @@ class Global(Node):
         count += 1
 
 
-class Classy(Node):
+class ChangesClassAttribute(Node):
     total = 0
 
     def on_poke(self, src: NodeId, m: Poke) -> None:
@@ -166,19 +166,19 @@ class Box:
         self.content = 0
 
 
-class Changer(Node):
+class MutatesMessage(Node):
     def on_carry(self, src: NodeId, m: Carry) -> None:
         object.__setattr__(m, "what", 2)
 
 
-class Keeper(Node):
+class StoresMessageValue(Node):
     log: tuple[Any, ...] = durable(())
 
     def on_poke(self, src: NodeId, m: Poke) -> None:
         self.log = (*self.log, [])
 
 
-class Twin(Node):
+class AliasesTwoFields(Node):
     a: list[int] = durable([])
     b: list[int] = durable([])
 
@@ -187,9 +187,9 @@ class Twin(Node):
 
 
 def test_modifying_a_message_is_reported() -> None:
-    (found, *_) = check_determinism(Changer, [("n1", Deliver("n2", Carry(1)))])
-    assert (found.cause, found.handler) == ("sharing", "on_carry")
-    assert "modifies the message that it received" in found.message
+    (problems, *_) = check_determinism(MutatesMessage, [("n1", Deliver("n2", Carry(1)))])
+    assert (problems.cause, problems.handler) == ("sharing", "on_carry")
+    assert "modifies the message that it received" in problems.message
 
 
 class Memory(Node):
@@ -201,14 +201,14 @@ class Memory(Node):
 
 
 def test_a_nondeterministic_step_is_reported() -> None:
-    found = check_determinism([Memory("n1", shared=Box())], POKE)
-    assert [f.cause for f in found] == ["outside"]
+    problems = check_determinism([Memory("n1", shared=Box())], POKE)
+    assert [f.cause for f in problems] == ["outside"]
 
 
 # ---- restarts, state -----------------------------------------------------------------------------
 
 
-class Lives(Node):
+class CountsRestarts(Node):
     lives: int = durable(0)
 
     def on_start(self) -> None:
@@ -216,13 +216,13 @@ class Lives(Node):
 
 
 def test_a_restart_that_is_not_idempotent_is_reported() -> None:
-    (found,) = check_determinism(Lives)
-    assert (found.cause, found.handler) == ("restart", "on_start")
-    assert "different values in self.lives" in found.message
-    assert check_determinism(Lives, ignore=["restart"]) == []
+    (problems,) = check_determinism(CountsRestarts)
+    assert (problems.cause, problems.handler) == ("restart", "on_start")
+    assert "different values in self.lives" in problems.message
+    assert check_determinism(CountsRestarts, ignore=["restart"]) == []
 
 
-class Unkeepable(Node):
+class StoresUnhashable(Node):
     kept: Any = volatile(None)
 
     def on_poke(self, src: NodeId, m: Poke) -> None:
@@ -238,7 +238,7 @@ def pokes(body: Any, **fields: Any) -> type[Node]:
     return type("Poked", (Node,), members)
 
 
-WRONG: list[tuple[type[Node], str, str]] = [
+NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
     (SetPop, "set order", "depends on the iteration order of a set"),
     (pokes(lambda self, src, m: self.send(next(iter(self.peers)), m), peers=frozenset("xy")),
      "set order", "depends on the iteration order of a set"),
@@ -261,26 +261,30 @@ WRONG: list[tuple[type[Node], str, str]] = [
     (Global, "globals", "changes the global count, which all nodes share"),
     (pokes(lambda self, src, m: seen.append(src)),
      "globals", "changes the global seen, which all nodes share"),
-    (Classy, "globals", "changes the class attribute total, which all nodes share"),
-    (Twin, "sharing", "stores the same list in both self.a and self.b"),
+    (ChangesClassAttribute, "globals", "changes the class attribute total, which all nodes share"),
+    (AliasesTwoFields, "sharing", "stores the same list in both self.a and self.b"),
     (pokes(lambda self, src, m: self.send(src, Carry(n for n in ()))), "state", "can't be copied"),
-    (Unkeepable, "state", "can't be hashed"),
+    (StoresUnhashable, "state", "can't be hashed"),
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("kind", "cause", "words"), WRONG, ids=lambda one: str(one)[:40])
+@pytest.mark.parametrize(
+    ("kind", "cause", "expected"), NONDETERMINISTIC, ids=lambda problem: str(problem)[:40]
+)
 def test_each_problem_is_reported_with_its_handler(
-    kind: type[Node], cause: str, words: str
+    kind: type[Node], cause: str, expected: str
 ) -> None:
-    (found,) = [found for found in check_determinism(kind, POKE) if found.cause == cause]
-    assert found.message.startswith(f"{kind.__name__}.on_poke")
-    assert words in found.message
+    (problems,) = [
+        problems for problems in check_determinism(kind, POKE) if problems.cause == cause
+    ]
+    assert problems.message.startswith(f"{kind.__name__}.on_poke")
+    assert expected in problems.message
 
 
 @pytest.mark.parametrize(
     "kind",
     [
-        Keeper,
+        StoresMessageValue,
         pokes(lambda self, src, m: self.send("elsewhere", Carry(Box()))),
         pokes(lambda self, src, m: self.note("seen", self.seen), **NAMES),
         pokes(lambda self, src, m: self.note("log", self.log), log=durable([1])),
@@ -305,7 +309,7 @@ class Starter(Node):
 
 
 @dataclass
-class Limited:
+class WithClassVariable:
     """A record whose class has a list for all."""
 
     limits: ClassVar[list[int]] = [1]
@@ -314,31 +318,33 @@ class Limited:
 
 def test_class_variables_are_not_part_of_a_value() -> None:
     fields: dict[str, Any] = {
-        "kept": volatile([Limited(1), Limited(2)]),
-        "made": Limited,
+        "kept": volatile([WithClassVariable(1), WithClassVariable(2)]),
+        "made": WithClassVariable,
         "names": volatile({"x"}),
     }
-    several = pokes(lambda self, src, m: self.kept.append(Limited(len(self.names))), **fields)
-    assert check_determinism(several, POKE) == []
+    nodes = pokes(
+        lambda self, src, m: self.kept.append(WithClassVariable(len(self.names))), **fields
+    )
+    assert check_determinism(nodes, POKE) == []
 
 
 def test_a_search_reports_determinism_problems() -> None:
     report = explore([Starter("a"), Starter("b")])
     assert report.verdict == "holds"
     assert not report.ok
-    (sentence,) = report.determinism_problems
-    assert f"Determinism problem: {sentence}" in str(report)
-    assert sentence.startswith("Starter.on_start depends on the iteration order of a set")
+    (message,) = report.determinism_problems
+    assert f"Determinism problem: {message}" in str(report)
+    assert message.startswith("Starter.on_start depends on the iteration order of a set")
     assert explore([Starter("a"), Starter("b")], check_determinism=False).ok
 
 
 def test_the_quick_check_covers_each_handler_but_not_restarts() -> None:
     assert quick_determinism_check(Raft.group(5)) == ()
     assert quick_determinism_check([*paxos_cluster()], [("p1", Propose("x"))]) == ()
-    assert quick_determinism_check([Lives("n1")]) == ()
+    assert quick_determinism_check([CountsRestarts("n1")]) == ()
     assert quick_determinism_check([Raising("n1"), Poker("n2", friend="n1")]) == ()
-    (sentence,) = quick_determinism_check([Clock("n1"), Poker("n2", friend="n1")])
-    assert "Clock.on_poke reads the wall clock" in sentence
+    (message,) = quick_determinism_check([Clock("n1"), Poker("n2", friend="n1")])
+    assert "Clock.on_poke reads the wall clock" in message
 
 
 class Poker(Node):
@@ -352,9 +358,9 @@ def test_invalid_arguments_get_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match="needs configuration"):
         check_determinism(Raft)
     with pytest.raises(UnknownName, match=r"no cause 'clocks'.*Did you mean clock"):
-        check_determinism(Orderly, ignore=["clocks"])
+        check_determinism(SortsFirst, ignore=["clocks"])
     with pytest.raises(UnknownName, match="no node 'n7'"):
-        check_determinism(Orderly, [("n7", Start())])
+        check_determinism(SortsFirst, [("n7", Start())])
 
 
 class Raising(Node):

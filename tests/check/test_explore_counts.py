@@ -11,8 +11,8 @@ from clusterlab.check.search.rows import weights_for
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Write
 from clusterlab.protocols.paxos import Propose, paxos_cluster
-from tests.check.naive import Naive
-from tests.check.toys import Bump, relays
+from tests.check.example_nodes import Bump, relays
+from tests.check.reference_checker import ReferenceChecker
 
 X, Y = ("p1", Propose("x")), ("p2", Propose("y"))
 BUMP = (("a", Bump()),)
@@ -44,7 +44,7 @@ def test_state_count_matches_a_naive_search(
     report = explore(nodes(), network=network, **options)  # type: ignore[arg-type]
     assert report.verdict == "holds", str(report)
     restarts = {"either": ("keep", "lose")}.get(options.get("restarts", "keep"), ("keep",))
-    naive = Naive(nodes(), network, **{**options, "restarts": restarts})
+    naive = ReferenceChecker(nodes(), network, **{**options, "restarts": restarts})
     assert report.states == naive.states == states
     if "crashes" not in options:  # equivalent deaths are one move here, but several there
         assert report.transitions == naive.transitions

@@ -11,7 +11,7 @@ from clusterlab.check.properties import Ghost, always, always_step, eventually
 from clusterlab.check.search.breadth_first import Search
 from clusterlab.check.search.report import Progress
 from clusterlab.core.errors import ScenarioError
-from tests.check.toys import Bump, Reader, Relay, relays
+from tests.check.example_nodes import Bump, Reader, Relay, relays
 
 OK = always("Fine", lambda w: True)
 
@@ -100,22 +100,22 @@ def test_an_error_in_a_property_includes_the_path_to_the_state() -> None:
         r"\n   1\. b fires Nudge\(\)\n   2\. b -> a Token\(hops=0\) \(choosing option 2\)",
         caught.value.__notes__[0],
     )
-    at_once = always("AtOnce", lambda w: 1 // w["a"].best > 0)
+    immediate = always("AtOnce", lambda w: 1 // w["a"].best > 0)
     with pytest.raises(ScenarioError) as caught:
-        explore(relays(), properties=at_once, timers=1)
+        explore(relays(), properties=immediate, timers=1)
     assert caught.value.__notes__[0].endswith("in the initial state.")
 
 
 def test_a_property_may_not_read_undeclared_fields() -> None:
-    sly = always("Sly", lambda w: w["a"].tries == 0, reads=("best",))
+    undeclared = always("Sly", lambda w: w["a"].tries == 0, reads=("best",))
     fails(
         "Sly reads a.tries, but its `reads` lists only: best",
-        lambda: explore(relays(), properties=sly),
+        lambda: explore(relays(), properties=undeclared),
     )
-    letters = always("Sly", lambda w: not w.messages, reads=("best",))
+    in_flight = always("Sly", lambda w: not w.messages, reads=("best",))
     fails(
         "inspects messages, but declares only fields",
-        lambda: explore(relays(), properties=letters),
+        lambda: explore(relays(), properties=in_flight),
     )
 
 
@@ -163,10 +163,10 @@ def test_an_explanation_shows_what_was_read() -> None:
     low = always("Low", lambda w: all(node.best < 2 for node in w.nodes))
     report = explore(relays(), properties=low, timers=1)
     assert report.explanation in ("a.best = 2", "a.best = 0, b.best = 2")
-    said = always("Low", lambda w: w["a"].best < 2 or f"a is at {w['a'].best}")
-    assert explore(relays(), properties=said, timers=1).explanation == "a is at 2"
-    told = always("Low", lambda w: w["a"].best < 2, explain=lambda w: f"a has {w['a'].best}")
-    assert explore(relays(), properties=told, timers=1).explanation == "a has 2"
+    returns_text = always("Low", lambda w: w["a"].best < 2 or f"a is at {w['a'].best}")
+    assert explore(relays(), properties=returns_text, timers=1).explanation == "a is at 2"
+    explained = always("Low", lambda w: w["a"].best < 2, explain=lambda w: f"a has {w['a'].best}")
+    assert explore(relays(), properties=explained, timers=1).explanation == "a has 2"
 
 
 @pytest.mark.slow
@@ -184,14 +184,19 @@ def test_declaring_messages_does_not_change_the_result() -> None:
     ]
     assert found[0].verdict == "violated"
     assert len({report.path for report in found}) == 1
-    blind = always("Calm", calm, reads=(), messages=("Other",))
-    assert explore(relays(), properties=blind, timers=1, network="multiset").verdict == "holds"
+    undeclared_messages = always("Calm", calm, reads=(), messages=("Other",))
+    assert (
+        explore(relays(), properties=undeclared_messages, timers=1, network="multiset").verdict
+        == "holds"
+    )
 
 
 def test_a_ghost_records_notes_and_client_operations() -> None:
     ghost = Ghost((), lambda past, node, name, data: (*past, (node, name, data))[-3:])
-    asked = always("Asked", lambda w: "return" not in [name for _, name, _ in w.ghost], ghost=ghost)
-    report = explore(relays(), properties=asked, invoke=[("a", Bump())], timers=0)
+    never_returns = always(
+        "Asked", lambda w: "return" not in [name for _, name, _ in w.ghost], ghost=ghost
+    )
+    report = explore(relays(), properties=never_returns, invoke=[("a", Bump())], timers=0)
     assert (
         report.explanation == "state.ghost = (('a', 'invoke', Bump()), ('a', 'return', ('ok', 0)))"
     )
@@ -217,10 +222,10 @@ def test_a_long_search_reports_progress_by_default(
     monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
     explore(relays(), timers=1, progress=True)
     assert "transitions, depth" in capsys.readouterr().err
-    told: list[Progress] = []
-    report = explore(relays(), timers=1, progress=told.append)
-    assert [p.depth for p in told] == sorted(p.depth for p in told) != []
-    assert told[-1].states <= report.states
+    updates: list[Progress] = []
+    report = explore(relays(), timers=1, progress=updates.append)
+    assert [p.depth for p in updates] == sorted(p.depth for p in updates) != []
+    assert updates[-1].states <= report.states
     monkeypatch.setattr("clusterlab.check.search.report.DEFAULT_PROGRESS_INTERVAL_S", 0.0)
     explore(relays(), timers=1, progress=False)
     assert not capsys.readouterr().err

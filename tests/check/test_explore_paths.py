@@ -15,7 +15,15 @@ from clusterlab.course.planted_bugs.paxos import IgnoresItsPromise
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote, VotesForAll
 from clusterlab.protocols.paxos import Propose
 from clusterlab.sim import Simulation
-from tests.check.toys import Breaks, Bump, Player, Reader, Token, duel, relays
+from tests.check.example_nodes import (
+    Bump,
+    Player,
+    RaisesOnSecondToken,
+    Reader,
+    Token,
+    dueling_proposers,
+    relays,
+)
 
 X, Y = ("p1", Propose("x")), ("p2", Propose("y"))
 ELECTIONS: dict[str, Any] = {"timers": {"ElectionTimeout": 2, "HeartbeatDue": 0}}
@@ -46,7 +54,7 @@ def notes(trace: Trace, name: str) -> list[tuple[str | None, Any]]:
     return [(event.node, event.data["data"]) for event in trace.notes(name)]
 
 
-def is_as_an_engine_writes(trace: Trace) -> None:
+def assert_well_formed_trace(trace: Trace) -> None:
     assert [e.kind for e in Trace.parse(trace.lines())] == [e.kind for e in trace]
     assert trace.meta["servers"] == ["n1", "n2", "n3"]
     for event in trace:
@@ -71,7 +79,7 @@ def test_two_leaders_of_one_term() -> None:
     sim = replay(report, VotesForAll.group(3))
     assert notes(sim.trace, "leader") == notes(report.trace, "leader") != []
     assert len({leader for leader, _ in notes(sim.trace, "leader")}) == 2
-    is_as_an_engine_writes(report.trace)
+    assert_well_formed_trace(report.trace)
     assert report.trace.notes("leader")[-1].at_ms == 20.0 * 6
 
 
@@ -87,7 +95,7 @@ def test_a_forgotten_vote_is_caught_before_the_second_leader() -> None:
 
 @pytest.mark.slow
 def test_an_acceptor_that_ignores_its_promise() -> None:
-    nodes = duel(IgnoresItsPromise)
+    nodes = dueling_proposers(IgnoresItsPromise)
     report = explore(
         nodes, properties=paxos.CHOSEN_AGREEMENT, network="multiset", invoke=[X, Y], timers=0
     )
@@ -114,7 +122,7 @@ def test_a_mid_step_crash_reports_its_completed_effects() -> None:
 
 
 def test_an_exception_in_a_handler_is_a_violation_with_a_path() -> None:
-    report = explore([Breaks("a", peer="b"), Breaks("b", peer="a")])
+    report = explore([RaisesOnSecondToken("a", peer="b"), RaisesOnSecondToken("b", peer="a")])
     assert (report.verdict, report.property) == ("violated", HANDLERS_SUCCEED)
     assert "AssertionError (a second token)" in report.explanation
     assert [str(move) for move in report.path] == ["b -> a Token(hops=0)"] * 2
@@ -130,7 +138,7 @@ def test_an_exception_in_on_start_is_a_violation() -> None:
 
 
 def test_a_message_to_an_unknown_node_is_a_violation() -> None:
-    report = explore([Breaks("a", peer="z")])
+    report = explore([RaisesOnSecondToken("a", peer="z")])
     assert "there is no such node" in report.explanation
 
 
@@ -156,18 +164,18 @@ def test_a_goal_is_reached_by_a_shortest_path() -> None:
     assert report.ok
     best = [move.msg.hops for move in report.path if isinstance(move.msg, Token)]
     assert best == sorted(best)
-    none = explore(relays(), goal=lambda w: w["a"].best > 6, timers=1, network="fifo")
-    assert none.verdict == "unreachable"
-    assert not none.ok
+    unreachable = explore(relays(), goal=lambda w: w["a"].best > 6, timers=1, network="fifo")
+    assert unreachable.verdict == "unreachable"
+    assert not unreachable.ok
 
 
 def test_a_prefix_uses_no_budget() -> None:
     first = explore(relays(), goal=lambda w: w["b"].tries == 2, timers=2, network="fifo")
     assert len(first.path) == 2
-    then = explore(
+    continued = explore(
         relays(), after=first, timers=1, network="fifo", goal=lambda w: w["a"].tries == 1
     )
-    assert [str(move) for move in then.path] == [
+    assert [str(move) for move in continued.path] == [
         *("b fires Nudge()", "b fires Nudge()", "a fires Nudge()"),
     ]
     assert explore(relays(), after=["a dies"], network="fifo", timers=0).states == 2
@@ -192,9 +200,9 @@ def test_a_bounded_clock_ticks_as_a_move() -> None:
     late = always("Early", lambda w: w["r"].read_at < 100)
     report = explore([Reader("r")], properties=late, invoke=[("r", Bump())], ticks=3, tick_ms=50)
     assert [move.kind for move in report.path] == ["tick", "tick", "invoke"]
-    fine = explore([Reader("r")], properties=late, invoke=[("r", Bump())], ticks=1, tick_ms=50)
-    assert fine.verdict == "holds"
-    assert fine.states == 5
+    in_time = explore([Reader("r")], properties=late, invoke=[("r", Bump())], ticks=1, tick_ms=50)
+    assert in_time.verdict == "holds"
+    assert in_time.states == 5
 
 
 def test_moves_have_readable_descriptions() -> None:

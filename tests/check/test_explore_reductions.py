@@ -15,27 +15,27 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import VotesForAll
 from clusterlab.protocols.paxos import Acceptor, Propose, paxos_cluster
-from tests.check.naive import Naive
-from tests.check.toys import Ball, Player, duel
+from tests.check.example_nodes import Ball, Player, dueling_proposers
+from tests.check.reference_checker import ReferenceChecker
 
 X, Y = ("p1", Propose("x")), ("p2", Propose("y"))
 PAXOS: dict[str, Any] = {"network": "multiset", "invoke": [X, Y], "timers": 0}
 ACCEPTORS, SERVERS = ("a1", "a2", "a3"), ("n1", "n2", "n3")
 
 
-def drawn(seed: int) -> Any:
+def random_rules(seed: int) -> Any:
     """Random rules for a game of `Player` nodes."""
     draw = random.Random(seed)
 
     def rule() -> tuple[int, str, int]:
-        whom = draw.choice(["src", "src", "others", "others", "self", "nobody"])
-        return draw.choice([0, 0, 1, 1, 2]), whom, draw.choice([1, 1, 2])
+        receiver = draw.choice(["src", "src", "others", "others", "self", "nobody"])
+        return draw.choice([0, 0, 1, 1, 2]), receiver, draw.choice([1, 1, 2])
 
     return tuple(tuple(rule() for _ in range(3)) for _ in range(3))
 
 
-RULES = st.integers(0, 2**32).map(drawn)
-WORLDS = st.sampled_from(
+RULES = st.integers(0, 2**32).map(random_rules)
+BOUNDS = st.sampled_from(
     [
         ("set", {"timers": 2}),
         ("multiset", {"timers": 2}),
@@ -48,13 +48,13 @@ WORLDS = st.sampled_from(
         ("fifo", {"timers": 1, "crashes": 1}),
     ]
 )
-few = settings(suppress_health_check=[HealthCheck.too_slow], derandomize=True)
+hypothesis_settings = settings(suppress_health_check=[HealthCheck.too_slow], derandomize=True)
 
 
-def team(names: str, rules: Any, begins: str) -> list[Player]:
+def players(names: str, rules: Any, starters: str) -> list[Player]:
     everyone = tuple(names)
     return [
-        Player(name, everyone=everyone, rules=one, begins=name in begins)
+        Player(name, everyone=everyone, rules=one, begins=name in starters)
         for name, one in zip(names, rules, strict=True)
     ]
 
@@ -65,7 +65,7 @@ def same_verdict(full: Report, reduced: Report) -> None:
     assert reduced.states <= full.states
 
 
-def is_real(report: Report, nodes: list[Any], properties: Any, **options: Any) -> None:
+def assert_reproducible(report: Report, nodes: list[Any], properties: Any, **options: Any) -> None:
     """Check that the path of a report can be carried out, and ends with the same violation."""
     again = explore(nodes, properties=properties, after=report, **options)
     assert (again.path, again.property) == (report.path, report.property)
@@ -76,15 +76,15 @@ def is_real(report: Report, nodes: list[Any], properties: Any, **options: Any) -
 
 
 @pytest.mark.slow
-@few
-@given(st.tuples(RULES, RULES), WORLDS, st.sampled_from(["a", "ab"]))
+@hypothesis_settings
+@given(st.tuples(RULES, RULES), BOUNDS, st.sampled_from(["a", "ab"]))
 def test_partial_order_reduction_preserves_the_verdict(
     rules: Any, options: Any, watched: str
 ) -> None:
     network, budgets = options
-    nodes = team("ab", rules, "ab")
+    nodes = players("ab", rules, "ab")
     low = always("Low", lambda w: any(w[name].mood < 2 for name in watched), reads=("mood",))
-    naive = Naive(
+    naive = ReferenceChecker(
         nodes, network, wrong=lambda s: all(s.nodes[n].mood == 2 for n in watched), **budgets
     )
     assert explore(nodes, network=network, **budgets).states == naive.states
@@ -94,18 +94,18 @@ def test_partial_order_reduction_preserves_the_verdict(
     reduced = explore(nodes, properties=low, network=network, partial_order=True, **budgets)
     same_verdict(full, reduced)
     if reduced.path:
-        is_real(reduced, nodes, low, network=network, **budgets)
+        assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
 @pytest.mark.slow
 def test_ignored_messages_and_silent_nodes_are_postponed() -> None:
     options = {**PAXOS, "invoke": [X], "properties": paxos.AGREEMENT}
     full = explore(paxos_cluster(1, 3, 0), **options)
-    late = explore(paxos_cluster(1, 3, 0), partial_order=True, **options)
-    assert (full.states, late.states) == (318, 204)
+    postponed = explore(paxos_cluster(1, 3, 0), partial_order=True, **options)
+    assert (full.states, postponed.states) == (318, 204)
     unread = explore(paxos_cluster(1, 3, 1), partial_order=True, **{**options, "properties": []})
     assert unread.states < 204, "two learners count votes, and nobody reads what they learn"
-    assert "partial-order reduction postponed" in str(late)
+    assert "partial-order reduction postponed" in str(postponed)
 
 
 def test_a_failing_handler_is_found_in_an_otherwise_invisible_move() -> None:
@@ -124,7 +124,7 @@ def test_a_failing_handler_is_found_in_an_otherwise_invisible_move() -> None:
 def test_visible_moves_are_never_postponed() -> None:
     # No node receives it, but the property reads it.
     rules = (((1, "others", 1), (1, "nobody", 1), (1, "nobody", 1)),) * 3
-    nodes = team("ab", (rules, rules), "a")
+    nodes = players("ab", (rules, rules), "a")
     heard = always("Deaf", lambda w: w["b"].mood == 0, reads=("mood",))
     assert len(explore(nodes, properties=heard, network="multiset", partial_order=True).path) == 2
     blind = always("Blind", lambda w: True, reads=())
@@ -133,7 +133,7 @@ def test_visible_moves_are_never_postponed() -> None:
 
 
 def test_inspected_messages_must_be_declared() -> None:
-    nodes = team("ab", ((((0, "others", 1),) * 3,) * 3,) * 2, "a")
+    nodes = players("ab", ((((0, "others", 1),) * 3,) * 3,) * 2, "a")
     mail = always("Mail", lambda w: len(w.messages) < 9)
     with pytest.raises(ScenarioError, match="without declaring them, so partial_order"):
         explore(nodes, properties=mail, network="multiset", timers=1, partial_order=True)
@@ -150,19 +150,19 @@ def test_inspected_messages_must_be_declared() -> None:
 
 
 @pytest.mark.slow
-@few
-@given(RULES, WORLDS, st.booleans(), st.integers(1, 3), st.booleans())
+@hypothesis_settings
+@given(RULES, BOUNDS, st.booleans(), st.integers(1, 3), st.booleans())
 def test_symmetry_reduction_preserves_the_verdict(
-    rules: Any, options: Any, asked: bool, many: int, also_order: bool
+    rules: Any, options: Any, has_operation: bool, many: int, with_partial_order: bool
 ) -> None:
     network, budgets = options
     if "crashes" in budgets and network != "set":
         budgets = {"timers": 1}  # a death within a broadcast tells nodes apart there: see below
-    nodes = team("abc", (rules,) * 3, "" if asked else "abc")
-    if asked:  # then even the initial states of the nodes differ
+    nodes = players("abc", (rules,) * 3, "" if has_operation else "abc")
+    if has_operation:  # then even the initial states of the nodes differ
         budgets = {**budgets, "invoke": [("a", Ball(0))]}
     low = always("Low", lambda w: sum(n.mood == 2 for n in w.nodes) < many, reads=("mood",))
-    reductions: dict[str, Any] = {"symmetry": tuple("abc"), "partial_order": also_order}
+    reductions: dict[str, Any] = {"symmetry": tuple("abc"), "partial_order": with_partial_order}
     full, reduced = (
         explore(nodes, properties=low, network=network, states_max=4_000, **budgets, **more)
         for more in ({}, reductions)
@@ -173,20 +173,22 @@ def test_symmetry_reduction_preserves_the_verdict(
     assert 0 <= len(reduced.path) - len(full.path) <= budgets.get("crashes", 0)
     assert reduced.states <= full.states
     if reduced.path:
-        is_real(reduced, nodes, low, network=network, **budgets)
+        assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
 @pytest.mark.slow
 def test_reductions_shrink_the_paxos_state_space() -> None:
-    nodes = [Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in duel()]
+    nodes = [
+        Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in dueling_proposers()
+    ]
     options = {**PAXOS, "properties": paxos.CHOSEN_AGREEMENT}
-    alike = explore(nodes, symmetry=ACCEPTORS, **options)
-    late = explore(nodes, partial_order=True, **options)
+    symmetric = explore(nodes, symmetry=ACCEPTORS, **options)
+    postponed = explore(nodes, partial_order=True, **options)
     both = explore(nodes, symmetry=ACCEPTORS, partial_order=True, **options)
-    assert (late.verdict, late.states) == ("holds", 21_544)
-    assert (alike.verdict, alike.states, alike.transitions) == ("holds", 14_207, 61_141)
+    assert (postponed.verdict, postponed.states) == ("holds", 21_544)
+    assert (symmetric.verdict, symmetric.states, symmetric.transitions) == ("holds", 14_207, 61_141)
     assert (both.verdict, both.states) == ("holds", 3_869)
-    assert "count as one (a1, a2, a3)" in str(alike)
+    assert "count as one (a1, a2, a3)" in str(symmetric)
 
 
 @pytest.mark.slow
@@ -198,7 +200,7 @@ def test_two_leaders_are_found_under_symmetry() -> None:
     )
     assert report.property == "ElectionSafety"
     assert len(report.path) == 6
-    is_real(report, nodes, raft.ELECTION_SAFETY, **options)
+    assert_reproducible(report, nodes, raft.ELECTION_SAFETY, **options)
 
 
 @pytest.mark.slow
@@ -221,7 +223,7 @@ def test_the_correct_raft_holds_with_fewer_states() -> None:
 # --- what tells nodes apart is named -------------------------------------------------------------
 
 
-class Favourite(Node):
+class OrderDependent(Node):
     """A node whose state depends on the order in which messages arrive."""
 
     everyone: tuple[NodeId, ...]
@@ -237,17 +239,17 @@ class Favourite(Node):
         self.best = src
 
 
-class ComparesNames(Favourite):
+class ComparesNames(OrderDependent):
     def on_ball(self, src: NodeId, m: Ball) -> None:
         self.best = max(self.best, src)
 
 
-class HidesNames(Favourite):
+class HidesNames(OrderDependent):
     def on_ball(self, src: NodeId, m: Ball) -> None:
         self.worst = f"from {src}"
 
 
-def pair(kind: type[Favourite], **more: Any) -> list[Favourite]:
+def pair(kind: type[OrderDependent], **more: Any) -> list[OrderDependent]:
     return [kind(name, everyone=("a", "b"), **more) for name in ("a", "b")]
 
 
@@ -259,26 +261,26 @@ def refuses(match: str, nodes: list[Any], **options: Any) -> None:
 
 
 def test_an_asymmetric_handler_is_reported() -> None:
-    assert explore(pair(Favourite), symmetry=("a", "b"), network="multiset").ok
+    assert explore(pair(OrderDependent), symmetry=("a", "b"), network="multiset").ok
     refuses("on_ball of ComparesNames distinguishes a from b", pair(ComparesNames))
     refuses("on_ball of HidesNames distinguishes a from b", pair(HidesNames))
-    ranked = [Favourite(name, everyone=("a", "b"), rank=i) for i, name in enumerate("ab")]
-    refuses("on_start of Favourite .* configured differently", ranked)
+    ranked = [OrderDependent(name, everyone=("a", "b"), rank=i) for i, name in enumerate("ab")]
+    refuses("on_start of OrderDependent .* configured differently", ranked)
 
 
 def test_an_asymmetric_property_or_ghost_is_reported() -> None:
-    proud = always("Proud", lambda w: w["a"].best != "b" or w["b"].best == "a")
-    refuses("Proud is not symmetric", pair(Favourite), properties=proud)
+    asymmetric = always("Proud", lambda w: w["a"].best != "b" or w["b"].best == "a")
+    refuses("Proud is not symmetric", pair(OrderDependent), properties=asymmetric)
     step = always_step("Step", lambda before, after: after.id == "a" or after.best != "b")
-    refuses("distinguishes a from b", pair(Favourite), properties=step)
+    refuses("distinguishes a from b", pair(OrderDependent), properties=step)
     first = Ghost("", lambda past, node, name, data: min(past or node, node))
     seen = sometimes("Seen", lambda w: w.ghost == "a", ghost=first)
-    refuses("ghost variable of Seen distinguishes a from b", pair(Favourite), properties=seen)
-    refuses("`prune` is not symmetric", pair(Favourite), prune=lambda w: w["a"].best == "a")
+    refuses("ghost variable of Seen distinguishes a from b", pair(OrderDependent), properties=seen)
+    refuses("`prune` is not symmetric", pair(OrderDependent), prune=lambda w: w["a"].best == "a")
 
 
 def test_a_crash_during_a_broadcast_breaks_symmetry_without_message_loss() -> None:
-    nodes = team("abc", ((((0, "others", 1),) * 3,) * 3,) * 3, "abc")
+    nodes = players("abc", ((((0, "others", 1),) * 3,) * 3,) * 3, "abc")
     options: dict[str, Any] = {"symmetry": tuple("abc"), "crashes": 1, "timers": 1}
     refuses("mid-step crash.*network='set'", nodes, network="multiset", **options)
     assert explore(nodes, network="set", **options).ok
@@ -287,14 +289,14 @@ def test_a_crash_during_a_broadcast_breaks_symmetry_without_message_loss() -> No
 
 
 def test_invalid_symmetry_groups_are_rejected() -> None:
-    nodes = pair(Favourite)
+    nodes = pair(OrderDependent)
     refuses("no node 'z'", nodes, symmetry=("a", "z"))
     refuses("lists a twice", nodes, symmetry=[("a", "b"), ("a",)])
     refuses("Pass a tuple of node names", nodes, symmetry="ab")
     refuses("includes only some of a, b", nodes, crashes=1, crashing=["a"])
-    other = [Favourite("a", everyone=()), ComparesNames("b", everyone=())]
+    other = [OrderDependent("a", everyone=()), ComparesNames("b", everyone=())]
     refuses("different classes", other)
-    many = [Favourite(f"n{i}", everyone=()) for i in range(7)]
+    many = [OrderDependent(f"n{i}", everyone=()) for i in range(7)]
     refuses("more than 720 permutations", many, symmetry=[n.id for n in many])
 
 

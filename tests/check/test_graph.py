@@ -25,7 +25,7 @@ class Push(Message):
     pass
 
 
-class Fuse(Node):
+class FailsOnSecondPush(Node):
     """A node that fails at the second push."""
 
     pushed: int = durable(0)
@@ -72,7 +72,7 @@ def test_with_symmetry_the_path_goes_along_edges_too() -> None:
 
 
 def test_a_violating_step_ends_the_path() -> None:
-    report = explore([Fuse("f")], keep_graph=True)
+    report = explore([FailsOnSecondPush("f")], keep_graph=True)
     assert report.verdict == "violated"
     assert report.graph is not None
     assert len(report.graph.path) == len(report.path)

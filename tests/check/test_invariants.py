@@ -26,24 +26,24 @@ B1, B2 = Ballot(1, "p1"), Ballot(2, "p2")
 OLD, NEW = Entry(1), Entry(2)
 
 
-def servers(*fields: dict[str, Any], letters: tuple[Envelope, ...] = ()) -> GlobalState:
+def servers(*fields: dict[str, Any], messages: tuple[Envelope, ...] = ()) -> GlobalState:
     """The state of a Raft cluster with these fields at its servers, and messages on their way."""
     nodes = Raft.group(len(fields))
     for node, values in zip(nodes, fields, strict=True):
         for name, value in values.items():
             setattr(node, name, value)
     views = {node.id: NodeView(node) for node in nodes}
-    return GlobalState(views, frozenset(views), lambda: letters)
+    return GlobalState(views, frozenset(views), lambda: messages)
 
 
-def paxos_world(letters: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -> GlobalState:
+def paxos_state(messages: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -> GlobalState:
     """The state of two proposers and three acceptors with these fields."""
     nodes: dict[str, Node] = {node.id: node for node in paxos_cluster(2, 3, 0)}
     for name, values in fields.items():
         for field, value in values.items():
             setattr(nodes[name], field, value)
     views = {name: NodeView(node) for name, node in nodes.items()}
-    return GlobalState(views, frozenset(nodes), lambda: letters, frozenset({"x", "y"}))
+    return GlobalState(views, frozenset(nodes), lambda: messages, frozenset({"x", "y"}))
 
 
 NOTHING: dict[str, Any] = {}
@@ -54,7 +54,7 @@ RAFT: list[tuple[Property, GlobalState, str]] = [
      "n1 and n2 are primary at the same time"),
     (raft.ELECTION_SAFETY_INV, servers({"role": "leader", "current_term": 2}, {"log": (OLD, NEW)}),
      "n2 has an entry from term 2 at index 2, but n1, the leader"),
-    (raft.MESSAGE_TERMS, servers({}, letters=(Envelope("n1", "n1", RequestVote(1, 0, 0)),)),
+    (raft.MESSAGE_TERMS, servers({}, messages=(Envelope("n1", "n1", RequestVote(1, 0, 0)),)),
      "its own term is only 0"),
     (raft.LOG_MATCHING, servers({"log": (OLD, NEW)}, {"log": (NEW, NEW)}),
      "from term 2 at index 2, but their logs"),
@@ -82,33 +82,33 @@ RAFT: list[tuple[Property, GlobalState, str]] = [
 ACCEPTED_X = {"promised": B1, "accepted": Proposal(B1, "x")}
 PAXOS: list[tuple[Property, GlobalState, str]] = [
     (paxos.AGREEMENT,
-     paxos_world(p1={"chosen": Proposal(B1, "x")}, p2={"chosen": Proposal(B2, "y")}),
+     paxos_state(p1={"chosen": Proposal(B1, "x")}, p2={"chosen": Proposal(B2, "y")}),
      "p1 learned 'x', but p2 learned 'y'"),
-    (paxos.VALIDITY, paxos_world(p1={"chosen": Proposal(B1, "z")}), "'z', which was never"),
-    (paxos.PROMISED_COVERS_ACCEPTED, paxos_world(a1={"accepted": Proposal(B1, "x")}),
+    (paxos.VALIDITY, paxos_state(p1={"chosen": Proposal(B1, "z")}), "'z', which was never"),
+    (paxos.PROMISED_COVERS_ACCEPTED, paxos_state(a1={"accepted": Proposal(B1, "x")}),
      "higher than its promised ballot"),
     (paxos.CHOSEN_AGREEMENT,
-     paxos_world(
+     paxos_state(
          (Envelope("a1", "p1", Accepted(B2, "y")), Envelope("a3", "p1", Accepted(B2, "y"))),
          a1=ACCEPTED_X,
          a2=ACCEPTED_X,
      ), "'x' in ballot 1.p1, 'y' in ballot 2.p2"),
     (paxos.CHOSEN_AGREEMENT,
-     paxos_world(
+     paxos_state(
          (Envelope("a1", "p1", Accepted(B1, "y")), Envelope("a3", "p1", Accepted(B1, "y"))),
          a1=ACCEPTED_X,
          a2=ACCEPTED_X,
      ), "'x' in ballot 1.p1, 'y' in ballot 1.p1"),
     (paxos.LEARNED_WAS_CHOSEN,
-     paxos_world(
+     paxos_state(
          (Envelope("a2", "p1", Accepted(B2, "x")),),
          a1=ACCEPTED_X,
          p1={"chosen": Proposal(B1, "x")},
      ), "p1 learned 'x', but no majority accepted it"),
     (paxos.ONE_VALUE_PER_BALLOT,
-     paxos_world((Envelope("p1", "a1", Accept(B1, "y")),), a1=ACCEPTED_X),
+     paxos_state((Envelope("p1", "a1", Accept(B1, "y")),), a1=ACCEPTED_X),
      "has two values: 'x' and 'y'"),
-    (paxos.P2C, paxos_world((Envelope("p2", "a1", Accept(B2, "y")),), a1=ACCEPTED_X, a2=ACCEPTED_X),
+    (paxos.P2C, paxos_state((Envelope("p2", "a1", Accept(B2, "y")),), a1=ACCEPTED_X, a2=ACCEPTED_X),
      "'y' was proposed in ballot 2.p2, but in every majority"),
 ]  # fmt: skip
 
@@ -119,14 +119,14 @@ PAXOS: list[tuple[Property, GlobalState, str]] = [
 def test_a_violating_state_is_explained(
     broken: Property, state: GlobalState, sentence: str
 ) -> None:
-    answer = broken.predicate(state)
-    assert isinstance(answer, str)
-    assert sentence in answer
+    result = broken.predicate(state)
+    assert isinstance(result, str)
+    assert sentence in result
 
 
-@pytest.mark.parametrize("one", [p for p in paxos.ALL if p.kind == "always"], ids=str)
-def test_the_first_state_of_paxos_is_fine(one: Property) -> None:
-    assert one.predicate(paxos_world()) is True
+@pytest.mark.parametrize("prop", [p for p in paxos.ALL if p.kind == "always"], ids=str)
+def test_the_initial_paxos_state_is_valid(prop: Property) -> None:
+    assert prop.predicate(paxos_state()) is True
 
 
 def node(of: Callable[[], Node], **fields: Any) -> NodeView:
@@ -169,9 +169,9 @@ STEPS: list[tuple[Property, NodeView, NodeView, str]] = [
 def test_a_violating_step_is_explained(
     broken: Property, before: NodeView, after: NodeView, sentence: str
 ) -> None:
-    answer = broken.predicate(before, after)
-    assert isinstance(answer, str)
-    assert sentence in answer
+    result = broken.predicate(before, after)
+    assert isinstance(result, str)
+    assert sentence in result
     assert broken.predicate(before, before) is True
     other = NodeView(Learner("l1", acceptors=()))
     assert broken.predicate(other, other) is True, "it is about other nodes"
@@ -199,15 +199,15 @@ NOTED: list[tuple[Property, list[tuple[str, str, Any]], str]] = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("one", "notes", "told"), NOTED)
-def test_a_violating_note_is_explained(one: Property, notes: list[Any], told: str) -> None:
-    world = servers({"role": "leader"})
-    assert one.ghost is not None
-    world.ghost = one.ghost.initial
+@pytest.mark.parametrize(("prop", "notes", "expected"), NOTED)
+def test_a_violating_note_is_explained(prop: Property, notes: list[Any], expected: str) -> None:
+    state = servers({"role": "leader"})
+    assert prop.ghost is not None
+    state.ghost = prop.ghost.initial
     for note in notes:
-        assert one.predicate(world) is True
-        world.ghost = one.ghost.fold(world.ghost, *note)
-    assert one.predicate(world) == told
+        assert prop.predicate(state) is True
+        state.ghost = prop.ghost.fold(state.ghost, *note)
+    assert prop.predicate(state) == expected
 
 
 @pytest.mark.slow
@@ -225,9 +225,9 @@ def test_correct_raft_satisfies_all_invariants() -> None:
 def test_a_proposed_value_is_valid() -> None:
     ghost = paxos.VALIDITY.ghost
     assert ghost is not None
-    asked = ghost.fold(ghost.initial, "p1", "invoke", Propose("x"))
-    assert asked == {"x"}
-    assert ghost.fold(asked, "p1", "return", ("ok", "z")) == {"x"}
+    proposed = ghost.fold(ghost.initial, "p1", "invoke", Propose("x"))
+    assert proposed == {"x"}
+    assert ghost.fold(proposed, "p1", "return", ("ok", "z")) == {"x"}
 
 
 def test_volatile_fields_of_crashed_nodes_are_not_checked() -> None:
@@ -236,5 +236,5 @@ def test_volatile_fields_of_crashed_nodes_are_not_checked() -> None:
     server.log, server.last_applied = (OLD,), 1
     views = {server.id: NodeView(server)}
     for up, fine in ((frozenset[str](), True), (frozenset({server.id}), False)):
-        world = GlobalState(views, up, lambda: (), None)
-        assert (raft.INDICES_IN_ORDER.predicate(world) is True) is fine
+        state = GlobalState(views, up, lambda: (), None)
+        assert (raft.INDICES_IN_ORDER.predicate(state) is True) is fine

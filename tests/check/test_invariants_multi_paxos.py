@@ -31,7 +31,7 @@ def replicas(*fields: dict[str, Any], **options: Any) -> GlobalState:
     return global_state_of({node.id: node for node in nodes})
 
 
-BROKEN: list[tuple[Property, GlobalState, str]] = [
+INVALID: list[tuple[Property, GlobalState, str]] = [
     (promises.AGREEMENT, replicas(DONE, {**DONE, "log": (Proposal(B2, Y),)}, {}),
      "disagree on slot 1"),
     (promises.AGREEMENT, replicas(DONE, {"learned": {1: Y}}, {}), "disagree on slot 1"),
@@ -49,7 +49,7 @@ BROKEN: list[tuple[Property, GlobalState, str]] = [
     (promises.EXECUTED_IN_ORDER, replicas({**DONE, "machine": {"x": "y"}}),
      "but it has {'x': 'y'}"),
 ]  # fmt: skip
-KEPT: list[tuple[Property, GlobalState]] = [
+VALID: list[tuple[Property, GlobalState]] = [
     *((one, replicas(DONE, DONE, {})) for one in promises.SAFETY if one.kind == "always"),
     # A server also holds the slots that its snapshot covers.
     (promises.CHOSEN_IS_KEPT, replicas(DONE, {"snapshot": Snapshot(3, pack({}), pack({}))}, {})),
@@ -60,19 +60,19 @@ KEPT: list[tuple[Property, GlobalState]] = [
 ]
 
 
-@pytest.mark.parametrize(("one", "state", "told"), BROKEN)
+@pytest.mark.parametrize(("prop", "state", "expected"), INVALID)
 def test_a_violation_is_explained_with_its_values(
-    one: Property, state: GlobalState, told: str
+    prop: Property, state: GlobalState, expected: str
 ) -> None:
-    answer = one.predicate(state)
+    answer = prop.predicate(state)
 
     assert isinstance(answer, str)
-    assert told in answer
+    assert expected in answer
 
 
-@pytest.mark.parametrize(("one", "state"), KEPT)
-def test_valid_states_satisfy_the_invariants(one: Property, state: GlobalState) -> None:
-    assert one.predicate(state) is True
+@pytest.mark.parametrize(("prop", "state"), VALID)
+def test_valid_states_satisfy_the_invariants(prop: Property, state: GlobalState) -> None:
+    assert prop.predicate(state) is True
 
 
 def test_every_phase_1_quorum_must_have_a_chosen_value() -> None:
@@ -88,7 +88,7 @@ def views(before: dict[str, Any], after: dict[str, Any]) -> list[NodeView]:
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "told"),
+    ("before", "after", "expected"),
     [
         ({"promised": B2}, {"promised": B1}, "decreased from 2.n2 to 1.n1"),
         ({"log": ONE}, {}, "has forgotten that it accepted"),
@@ -96,10 +96,10 @@ def views(before: dict[str, Any], after: dict[str, Any]) -> list[NodeView]:
         ({"snapshot": Snapshot(5, None, None)}, {}, "moved back to slot 0"),
     ],
 )
-def test_an_acceptor_never_goes_back(
-    before: dict[str, Any], after: dict[str, Any], told: str
+def test_an_acceptors_ballots_never_decrease(
+    before: dict[str, Any], after: dict[str, Any], expected: str
 ) -> None:
-    assert told in str(promises.ACCEPTOR_MONOTONIC.predicate(*views(before, after)))
+    assert expected in str(promises.ACCEPTOR_MONOTONIC.predicate(*views(before, after)))
     covered = {"snapshot": Snapshot(1, pack({}), pack({}))}
     assert promises.ACCEPTOR_MONOTONIC.predicate(*views({"log": ONE}, covered)) is True
     executed = promises.EXECUTED_MONOTONIC.predicate(*views({"executed": 2}, {"executed": 1}))

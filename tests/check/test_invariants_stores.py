@@ -32,11 +32,11 @@ from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.protocols.membership.swim import MemberUpdate, Ping
 
 
-def broken_by(one: Property, nodes: list[Node], words: str, **options: Any) -> Report:
-    """Search for a violation of `one`, and check that it is found and explained with `words`."""
-    report = explore(nodes, properties=one, **options)
-    assert report.property == one.name, str(report)
-    assert words in report.explanation, report.explanation
+def violated_by(prop: Property, nodes: list[Node], expected: str, **options: Any) -> Report:
+    """Search for a violation of `prop`, and check that its explanation contains `expected`."""
+    report = explore(nodes, properties=prop, **options)
+    assert report.property == prop.name, str(report)
+    assert expected in report.explanation, report.explanation
     return report
 
 
@@ -45,8 +45,8 @@ def broken_by(one: Property, nodes: list[Node], words: str, **options: Any) -> R
 
 def store(**options: Any) -> list[Node]:
     """Two replicas, and a client of each that never gives up."""
-    patient = {"retry_ms": 10**6, "give_up_ms": 10**6}
-    clients = [Client(f"c{n}", servers=(f"n{n}",), **patient) for n in (1, 2)]
+    no_retries = {"retry_ms": 10**6, "give_up_ms": 10**6}
+    clients = [Client(f"c{n}", servers=(f"n{n}",), **no_retries) for n in (1, 2)]
     return [*AtomicStore.group(2, **options), *clients]
 
 
@@ -55,20 +55,20 @@ WRITE_AND_READ = {"invoke": [("c1", Put("x", 1)), ("c2", Get("x"))], **SMALL}
 
 
 def test_quorums_that_do_not_overlap() -> None:
-    few = store(r=1, w=1, write_back=False)
-    broken_by(quorums.QUORUMS_INTERSECT, few, "may not overlap")
-    words = "lost: the store has no value"
-    broken_by(quorums.ACKED_IN_EVERY_READ_QUORUM, few, words, **WRITE_AND_READ)
-    broken_by(quorums.REGULARITY, few, "None", **WRITE_AND_READ)
+    small_quorums = store(r=1, w=1, write_back=False)
+    violated_by(quorums.QUORUMS_INTERSECT, small_quorums, "may not overlap")
+    expected = "lost: the store has no value"
+    violated_by(quorums.ACKED_IN_EVERY_READ_QUORUM, small_quorums, expected, **WRITE_AND_READ)
+    violated_by(quorums.REGULARITY, small_quorums, "None", **WRITE_AND_READ)
     assert explore(store(r=2, w=1), properties=quorums.SAFETY, **WRITE_AND_READ).ok
 
 
 def test_a_later_read_that_returns_an_older_value() -> None:
-    told = (("c1", "invoke", Put("x", 1)), *(2 * (("c2", "invoke", Get("x")),)))
-    told = (*told[:2], ("c2", "return", ("ok", 1)), told[2], ("c2", "return", ("ok", None)))
-    world = GlobalState({}, frozenset(), tuple, told)
-    assert quorums.REGULARITY.predicate(world) is True
-    assert quorums.ATOMICITY.predicate(world) is not True
+    notes = (("c1", "invoke", Put("x", 1)), *(2 * (("c2", "invoke", Get("x")),)))
+    notes = (*notes[:2], ("c2", "return", ("ok", 1)), notes[2], ("c2", "return", ("ok", None)))
+    state = GlobalState({}, frozenset(), tuple, notes)
+    assert quorums.REGULARITY.predicate(state) is True
+    assert quorums.ATOMICITY.predicate(state) is not True
 
 
 def test_replicas_that_differ_in_the_end() -> None:
@@ -80,21 +80,21 @@ def test_replicas_that_differ_in_the_end() -> None:
     )
     for node, client in (("n1", "c1"), ("n2", "c2")):
         nodes[node].store_versions("y", (Version(client, (1, client, 1), (("n1", 1),)),))
-    words = "'c1' and 'c2' of 'y' have the same version vector"
-    assert words in str(quorums.VECTORS_DIFFER.predicate(global_state_of(nodes)))
+    expected = "'c1' and 'c2' of 'y' have the same version vector"
+    assert expected in str(quorums.VECTORS_DIFFER.predicate(global_state_of(nodes)))
 
 
 # ---- CRDTs ---------------------------------------------------------------------------------------
 
 
-class Doubles(Counter):
+class AddsOnMerge(Counter):
     """A counter that adds counts when it merges, where it must take the maximum."""
 
     def merge(self, ups: dict[NodeId, int], downs: dict[NodeId, int]) -> None:
         self.ups = {name: ups[name] + self.ups[name] for name in self.members}
 
 
-class KeepsMine(Counter):
+class IgnoresOtherCounts(Counter):
     """A counter that ignores the counts of others once it has its own."""
 
     def merge(self, ups: dict[NodeId, int], downs: dict[NodeId, int]) -> None:
@@ -107,18 +107,18 @@ class Averages(Counter):
 
 
 @pytest.mark.parametrize(
-    ("kind", "one", "words"),
+    ("kind", "prop", "expected"),
     [
-        (Doubles, crdt.MERGE_IDEMPOTENT, "with itself gives"),
-        (KeepsMine, crdt.MERGE_COMMUTATIVE, "in the opposite order"),
+        (AddsOnMerge, crdt.MERGE_IDEMPOTENT, "with itself gives"),
+        (IgnoresOtherCounts, crdt.MERGE_COMMUTATIVE, "in the opposite order"),
         (Averages, crdt.MERGE_ASSOCIATIVE, "first two are merged first"),
-        (Doubles, crdt.INFLATES, "not greater in the merge order"),
-        (KeepsMine, crdt.STRONG_CONVERGENCE, "have seen the same updates"),
+        (AddsOnMerge, crdt.INFLATES, "not greater in the merge order"),
+        (IgnoresOtherCounts, crdt.STRONG_CONVERGENCE, "have seen the same updates"),
     ],
 )
-def test_a_type_that_conflicts(kind: type[Counter], one: Property, words: str) -> None:
+def test_a_faulty_merge_violates_a_law(kind: type[Counter], prop: Property, expected: str) -> None:
     adds = [("n1", Add(1)), ("n2", Add(4))]
-    broken_by(one, [*kind.group(3)], words, invoke=adds, **SMALL)
+    violated_by(prop, [*kind.group(3)], expected, invoke=adds, **SMALL)
 
 
 @pytest.mark.parametrize("kind", [Counter, ObservedRemoveSet, VectorSet])
@@ -144,7 +144,7 @@ def test_replicas_that_never_converge() -> None:
 # ---- members that watch each other ---------------------------------------------------------------
 
 
-class Gullible(Swim):
+class AcceptsStaleUpdates(Swim):
     """A SWIM member that believes any news, even outdated ones."""
 
     def handle_update(self, update: MemberUpdate) -> None:
@@ -156,7 +156,7 @@ def of_n2(incarnation: int, state: str) -> Ping:
 
 
 @pytest.mark.parametrize(
-    ("one", "first", "then", "words"),
+    ("prop", "first", "second", "expected"),
     [
         (
             membership.INCARNATION_MONOTONIC,
@@ -175,12 +175,12 @@ def of_n2(incarnation: int, state: str) -> Ping:
         ),
     ],
 )
-def test_stale_membership_updates(one: Property, first: Ping, then: Ping, words: str) -> None:
-    for kind, answer in ((Swim, True), (Gullible, words)):
+def test_stale_membership_updates(prop: Property, first: Ping, second: Ping, expected: str) -> None:
+    for kind, answer in ((Swim, True), (AcceptsStaleUpdates, expected)):
         begun = step(kind.group(3)[0], Start()).node
         before = step(begun, Deliver("n3", first)).node
-        after = step(before, Deliver("n3", then)).node
-        assert one.predicate(NodeView(before), NodeView(after)) == answer
+        after = step(before, Deliver("n3", second)).node
+        assert prop.predicate(NodeView(before), NodeView(after)) == answer
 
 
 @pytest.mark.parametrize("kind", [Swim, HeartbeatDetector])
@@ -192,8 +192,8 @@ def test_detector_accuracy_and_completeness(kind: type[Swim | HeartbeatDetector]
     assert membership.COMPLETENESS.predicate(alone) == "n1 has not detected that n2 crashed"
     if kind is Swim:
         nodes["n1"].known["n2"] = MemberUpdate("n2", 3, "dead")
-        words = "n1 has incarnation 3 for n2, but n2 has only reached incarnation 0"
-        assert membership.ONLY_OWNER_RAISES_INCARNATION.predicate(both) == words
+        expected = "n1 has incarnation 3 for n2, but n2 has only reached incarnation 0"
+        assert membership.ONLY_OWNER_RAISES_INCARNATION.predicate(both) == expected
     else:
         nodes["n1"].suspected = {"n2"}
     assert membership.ACCURACY.predicate(both) == "n1 suspects n2, which is up (a false positive)"

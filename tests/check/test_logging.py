@@ -117,10 +117,10 @@ def test_logging_changes_no_result(log_file):
 
 @pytest.mark.usefixtures("log_file")
 def test_reading_the_clock_for_a_log_message_is_reported_with_its_line():
-    (finding,) = check_determinism(pair(LogsTheTime))
+    (problem,) = check_determinism(pair(LogsTheTime))
     line = LogsTheTime.debug.__code__.co_firstlineno + 1
-    assert "reads the wall clock with time.time()" in str(finding)
-    assert f'in debug, line {line}: `LOG.debug("the time' in str(finding)
+    assert "reads the wall clock with time.time()" in str(problem)
+    assert f'in debug, line {line}: `LOG.debug("the time' in str(problem)
 
 
 def test_a_logger_in_a_field_gets_advice_that_works():

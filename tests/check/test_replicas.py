@@ -137,7 +137,7 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
     assert report.property == "OneLeaderPerEpoch"
 
 
-def test_correct_raft_raises_no_alarm():
+def test_correct_raft_has_no_false_positives():
     trial = replace(targets.TARGETS["raft"].trials(Exposed)[0], fault_phase_ms=1000)
     assert not fuzz_model(trial, range(3), check_determinism=False).violations
 

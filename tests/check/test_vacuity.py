@@ -17,32 +17,32 @@ from clusterlab.fuzz.fuzzer import fuzz, fuzz_model
 from clusterlab.fuzz.trial import Trial
 
 
-class Ambition(Timer):
+class ElectionDue(Timer):
     pass
 
 
-class Usurper(Node):
+class SelfElected(Node):
     """Every node makes itself the leader of term 1, using names that no built-in property knows."""
 
     term: int = durable(0)
     mode: str = volatile("follower")
 
     def on_start(self):
-        self.set_timer(Ambition(), 10)
+        self.set_timer(ElectionDue(), 10)
 
-    def on_ambition(self, t):
+    def on_election_due(self, t):
         self.term, self.mode = 1, "leader"
 
 
-def usurpers(kind=Usurper):
+def self_elected_nodes(kind=SelfElected):
     return [kind("a"), kind("b")]
 
 
-def search(properties, nodes=usurpers):
+def search(properties, nodes=self_elected_nodes):
     return explore(nodes(), properties=properties)
 
 
-def fuzz_once(properties, nodes=usurpers):
+def fuzz_once(properties, nodes=self_elected_nodes):
     return fuzz(nodes, seeds=range(1), properties=properties, fault_phase_ms=0)
 
 
@@ -65,16 +65,20 @@ def test_no_built_in_property_passes_for_a_class_with_other_names(name):
 def test_the_error_names_what_was_looked_for_and_what_the_class_has(check):
     with pytest.raises(ScenarioError) as error:
         check(raft.SAFETY)
-    for text in ("self.note('leader', term)", "`current_term`, `log`", "Usurper are: term, mode"):
+    for text in (
+        "self.note('leader', term)",
+        "`current_term`, `log`",
+        "SelfElected are: term, mode",
+    ):
         assert text in str(error.value)
 
 
 @CHECKERS
 def test_one_inapplicable_property_is_refused_among_others_that_apply(check):
-    fine = always("Fine", lambda state: all(node.term <= 1 for node in state.nodes))
-    assert check(fine).ok
+    applicable = always("Fine", lambda state: all(node.term <= 1 for node in state.nodes))
+    assert check(applicable).ok
     with pytest.raises(ScenarioError, match=r"^LogMatching never applied"):
-        check((fine, raft.LOG_MATCHING))
+        check((applicable, raft.LOG_MATCHING))
 
 
 @CHECKERS
@@ -98,11 +102,14 @@ def test_a_property_of_your_own_with_a_misspelled_field_is_refused(check, own):
 
 @CHECKERS
 def test_a_class_that_adds_the_note_is_checked(check):
-    class Announcing(Usurper):
-        def on_ambition(self, t):
+    class Announcing(SelfElected):
+        def on_election_due(self, t):
             self.note("leader", 1)
 
-    assert check(raft.ELECTION_SAFETY, partial(usurpers, Announcing)).property == "ElectionSafety"
+    assert (
+        check(raft.ELECTION_SAFETY, partial(self_elected_nodes, Announcing)).property
+        == "ElectionSafety"
+    )
 
 
 @CHECKERS
@@ -111,15 +118,15 @@ def test_a_role_that_never_equals_leader_is_vacuous(check):
         FOLLOWER = "follower"
         LEADER = "leader"
 
-    class Enumerated(Usurper):
+    class Enumerated(SelfElected):
         current_term: int = durable(1)
         log: tuple = durable(())
         role: Role = volatile(Role.FOLLOWER)
 
-        def on_ambition(self, t):
+        def on_election_due(self, t):
             self.role = Role.LEADER
 
-    report = check(raft.MORE_THAN_ONE_LEADER, partial(usurpers, Enumerated))
+    report = check(raft.MORE_THAN_ONE_LEADER, partial(self_elected_nodes, Enumerated))
     assert not report.ok
     assert "no run had a node whose `role` is 'leader'" in str(report)
 
@@ -132,7 +139,7 @@ def test_a_search_without_any_election_is_vacuous():
 
 def test_a_search_that_hits_a_limit_still_refuses_an_inapplicable_property():
     with pytest.raises(ScenarioError, match="never applied"):
-        explore(usurpers(), properties="ElectionSafety", depth_max=1)
+        explore(self_elected_nodes(), properties="ElectionSafety", depth_max=1)
 
 
 def test_linearizability_of_an_empty_history_is_vacuous():
@@ -145,9 +152,11 @@ def test_liveness_properties_need_their_fields_too(one):
         fuzz_once(one)
 
 
-@pytest.mark.parametrize("clients", [None, [Usurper("idle")]])
+@pytest.mark.parametrize("clients", [None, [SelfElected("idle")]])
 def test_a_spec_that_checked_no_operation_does_not_hold(clients):
-    report = fuzz_model(Trial(usurpers, clients, spec=KeyValue(), fault_phase_ms=0), range(2))
+    report = fuzz_model(
+        Trial(self_elected_nodes, clients, spec=KeyValue(), fault_phase_ms=0), range(2)
+    )
     assert not report.ok
     assert str(report).startswith("VACUOUS: nothing was violated, but the spec KeyValue checked no")
 

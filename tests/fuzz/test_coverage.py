@@ -39,13 +39,13 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     def counted(seeds: list[int]) -> Counter[tuple[str, str]]:
         return Counter(pair for seed in seeds for pair in pairs_of(planned(seed)))
 
-    steered = CoverageSeeds(TRIALS, 0, 60.0)
+    coverage_seeds = CoverageSeeds(TRIALS, 0, 60.0)
     chosen = []
-    for seed in steered:
+    for seed in coverage_seeds:
         chosen.append(seed)
         run = TRIALS[seed % len(TRIALS)].run(seed)
         run.faults_and_features = tuple(planned(seed))
-        steered.record_result(run)
+        coverage_seeds.record_result(run)
         if len(chosen) == 24:
             break
     assert [seed % len(TRIALS) for seed in chosen] == [0, 1] * 12
@@ -68,7 +68,7 @@ def test_the_minimum_number_of_seeds_overrides_the_time_limit():
     assert list(CoverageSeeds(TRIALS, 0, 0.0)) == []
 
 
-class Shy(Swim):
+class RareBranch(Swim):
     """A SWIM member with a bug that needs a thousand members."""
 
     def on_period_due(self, t: PeriodDue) -> None:
@@ -78,7 +78,7 @@ class Shy(Swim):
 
 
 def test_lines_that_never_ran_are_reported() -> None:
-    report = fuzz(partial(Shy.group, 3), seeds=[9], fault_phase_ms=500)
-    unreached = getsourcelines(Shy.on_period_due)[1] + 2
+    report = fuzz(partial(RareBranch.group, 3), seeds=[9], fault_phase_ms=500)
+    unreached = getsourcelines(RareBranch.on_period_due)[1] + 2
     assert f"fuzz/test_coverage.py {unreached}" in report.unexecuted_lines
     assert "Lines never executed" in str(report)

@@ -16,16 +16,16 @@ from clusterlab.sim import Simulation
 from tests.live.hosts import Add, Keeper, World, add
 from tests.replay.test_replay import BAD_NETWORK, RUN
 
-STORM, NODES = RUN
+FAULTY_RUN, NODES = RUN
 AFTER_STARTS = 18
 
 
-@pytest.mark.parametrize("at", range(AFTER_STARTS, len(STORM), len(STORM) // 6))
+@pytest.mark.parametrize("at", range(AFTER_STARTS, len(FAULTY_RUN), len(FAULTY_RUN) // 6))
 def test_a_fork_at_any_event_is_a_valid_run(at: int) -> None:
-    sim = fork(STORM, NODES, at, network=BAD_NETWORK, seed=at)
+    sim = fork(FAULTY_RUN, NODES, at, network=BAD_NETWORK, seed=at)
     past = len(sim.trace)
     assert past >= at - 1, "whole steps, and a restart with its start"
-    assert sim.trace.events[:past] == STORM.events[:past]
+    assert sim.trace.events[:past] == FAULTY_RUN.events[:past]
     sim.heal()
     for node in sim.servers:
         sim.resume(node)
@@ -92,14 +92,14 @@ def test_already_scheduled_events_happen_as_recorded() -> None:
     for at in range(begin, len(sim.trace), 7):
         forked = fork(sim.trace, players, at, network=network, seed=at)
         forked.run(until_ms=sim.now_ms)
-        assert told(forked.trace) == told(sim.trace)
-    resumed = fork(sim.trace, players, during, lambda it: it.resume("b"), network=network)
+        assert comparable_events(forked.trace) == comparable_events(sim.trace)
+    resumed = fork(sim.trace, players, during, lambda cluster: cluster.resume("b"), network=network)
     resumed.run(until_ms=sim.now_ms)
-    assert told(resumed.trace) == told(sim.trace)
+    assert comparable_events(resumed.trace) == comparable_events(sim.trace)
     assert sim.state("b")["hits"] > 10
 
 
-def told(trace: Trace) -> list[tuple[Any, ...]]:
+def comparable_events(trace: Trace) -> list[tuple[Any, ...]]:
     """The events of a trace, with times rounded."""
     return [(e.seq, round(e.at_ms, 2), e.node, e.kind, rounded(e.data), e.cause) for e in trace]
 
@@ -120,8 +120,8 @@ def lost_vote() -> Simulation:
 def test_delivering_a_lost_message_elects_a_leader() -> None:
     sim = lost_vote()
     lost = sim.trace.of("drop")[0]
-    as_it_was = fork(sim.trace, Raft.group(3), lost)
-    assert as_it_was.state("n2")["voted_for"] is None
+    unchanged = fork(sim.trace, Raft.group(3), lost)
+    assert unchanged.state("n2")["voted_for"] is None
 
     other = fork(sim.trace, Raft.group(3), lost, "deliver")
     assert other.state("n2")["voted_for"] == "n1"
@@ -159,7 +159,7 @@ def test_the_change_can_be_a_fault_or_a_function() -> None:
     end = sim.trace.events[-1]
     other = fork(sim.trace, nodes, end, Kill(leader), seed=3)
     assert other.run_until_leader() != leader
-    writes = fork(sim.trace, nodes, end, lambda it: it.submit("c1", Put("x", 2)))
+    writes = fork(sim.trace, nodes, end, lambda cluster: cluster.submit("c1", Put("x", 2)))
     writes.run(200)
     assert [op.call for op in writes.history.ok()] == [Put("x", 1), Put("x", 2)]
 

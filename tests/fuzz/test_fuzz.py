@@ -33,7 +33,7 @@ class Beat(Message):
     number: int
 
 
-class Heart(Node):
+class Heartbeater(Node):
     """Sends beats to a friend; counts its own on disk, and those of the friend in memory."""
 
     friend: NodeId
@@ -54,8 +54,8 @@ class Heart(Node):
         self.heard = m.number
 
 
-def hearts() -> list[Node]:
-    return [Heart("a", friend="b"), Heart("b", friend="a")]
+def heartbeaters() -> list[Node]:
+    return [Heartbeater("a", friend="b"), Heartbeater("b", friend="a")]
 
 
 @pytest.mark.slow
@@ -67,16 +67,16 @@ def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
     assert report.operations["ok"] > 5 * seeds
     for kind in ("kill", "restart", "pause", "resume", "partition", "isolate", "link", "skew"):
         assert report.fault_counts[kind], kind
-    for fate in ("lost", "partition", "isolated", "blocked", "dead", "duplicated", "reordered"):
-        assert report.fault_counts[f"message {fate}"], fate
+    for health in ("lost", "partition", "isolated", "blocked", "dead", "duplicated", "reordered"):
+        assert report.fault_counts[f"message {health}"], health
 
 
 def test_a_handler_that_raises_is_a_violation_with_its_seed():
-    class Fragile(Heart):
+    class Fragile(Heartbeater):
         def on_beat(self, src, m):
             raise RuntimeError("disk full")
 
-    report = fuzz(lambda: [Fragile("a", friend="b"), Heart("b", friend="a")], seeds=(7,))
+    report = fuzz(lambda: [Fragile("a", friend="b"), Heartbeater("b", friend="a")], seeds=(7,))
     assert report.property == "every handler succeeds"
     assert report.seed == 7
     assert "raised RuntimeError (disk full) while handling Beat(number=" in report.explanation
@@ -112,7 +112,7 @@ def test_parallel_workers_give_the_same_report_as_one_process():
     assert multiprocessing.active_children() == []
 
 
-DIES = """
+PARENT_THAT_EXITS = """
 import itertools, os, signal
 from clusterlab.fuzz.parallel import by_processes
 from clusterlab.fuzz.targets import SUBJECTS
@@ -124,21 +124,25 @@ for _ in by_processes(SUBJECTS["bully"].trials(), itertools.count(), 2):
 @pytest.mark.slow
 def test_workers_exit_with_their_parent():
     died = subprocess.run(
-        [sys.executable, "-c", DIES], check=False, capture_output=True, timeout=60
+        [sys.executable, "-c", PARENT_THAT_EXITS], check=False, capture_output=True, timeout=60
     )
     assert died.returncode == -signal.SIGKILL, died.stderr.decode()
     # Both pipes are closed by now, so nobody is left who could write.
 
 
 def test_locally_defined_code_can_be_sent_to_workers():
-    class Odd(Heart):
+    class LocalClass(Heartbeater):
         """A class that cannot be imported, since it is made in a function."""
 
-    few = always("Few", lambda state: all(node.beats < 5 for node in state.nodes))
-    trial = Trial(lambda: [Odd("a", friend="b"), Odd("b", friend="a")], properties=(few,))
+    bounded = always("Few", lambda state: all(node.beats < 5 for node in state.nodes))
+    trial = Trial(
+        lambda: [LocalClass("a", friend="b"), LocalClass("b", friend="a")], properties=(bounded,)
+    )
     (there,) = deserialize(serialize([trial]))
     assert there.run(1).violations == trial.run(1).violations != []
-    (there,) = deserialize(serialize([Trial(hearts, properties=(raft_invariants.LEADER_ELECTED,))]))
+    (there,) = deserialize(
+        serialize([Trial(heartbeaters, properties=(raft_invariants.LEADER_ELECTED,))])
+    )
     assert there.properties[0] is raft_invariants.LEADER_ELECTED, "by its name in the module"
     generator = (n for n in ())
     with pytest.raises(ScenarioError, match="can't be sent to another process"):
@@ -147,7 +151,7 @@ def test_locally_defined_code_can_be_sent_to_workers():
 
 def test_an_error_in_a_worker_propagates():
     with pytest.raises(ScenarioError, match="no node 'z'"):
-        fuzz(hearts, seeds=range(9), invoke=[("z", Beat(1))], workers=2)
+        fuzz(heartbeaters, seeds=range(9), invoke=[("z", Beat(1))], workers=2)
     assert multiprocessing.active_children() == []
 
 
@@ -171,7 +175,7 @@ def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
 
 def test_until_violation_stops_at_the_first_failing_seed():
     never = always("Never", lambda world: False)
-    report = fuzz(hearts, seeds=range(5, 50), properties=never, until_violation=True)
+    report = fuzz(heartbeaters, seeds=range(5, 50), properties=never, until_violation=True)
     assert (report.seeds, report.failed_seeds) == (1, [5])
 
 
@@ -187,7 +191,11 @@ def test_a_property_sees_only_the_durable_state_of_a_crashed_node():
 
     schedule = [(90, Kill("a")), (200, Restart("a"))]
     run_seed(
-        hearts, seed=1, properties=always("Looks", look), schedule=schedule, fault_phase_ms=300
+        heartbeaters,
+        seed=1,
+        properties=always("Looks", look),
+        schedule=schedule,
+        fault_phase_ms=300,
     )
     assert (["a", "b"], 4, 3) in seen
     assert (["b"], 4, 0) in seen  # dead: the disk remembers, the memory is gone
@@ -195,32 +203,38 @@ def test_a_property_sees_only_the_durable_state_of_a_crashed_node():
 
 
 def test_a_property_is_reevaluated_when_its_fields_change():
-    asked = Counter()
+    evaluations = Counter()
 
     def count(state):
-        asked["beats"] += 1
+        evaluations["beats"] += 1
         return all(node.beats >= 0 for node in state.nodes)
 
     run = run_seed(
-        hearts, seed=1, properties=always("Counts", count, reads=("beats",)), schedule=[]
+        heartbeaters, seed=1, properties=always("Counts", count, reads=("beats",)), schedule=[]
     )
     beats = len(run.trace.notes("beat"))
-    assert asked["beats"] == beats + 1  # one more for the call at the beginning
+    assert evaluations["beats"] == beats + 1  # one more for the call at the beginning
 
 
 def test_reading_an_undeclared_field_is_an_error():
     peeking = always("Peeks", lambda state: state["a"].heard >= 0, reads=("beats",))
     with pytest.raises(ScenarioError, match=r"reads a\.heard.*Add 'heard' to `reads`"):
-        run_seed(hearts, seed=1, properties=peeking)
+        run_seed(heartbeaters, seed=1, properties=peeking)
 
 
-MOST = Ghost(0, lambda ghost, node, name, data: max(ghost, data) if name == "beat" else ghost)
+HIGHEST_BEAT = Ghost(
+    0, lambda ghost, node, name, data: max(ghost, data) if name == "beat" else ghost
+)
 
 
 @pytest.mark.parametrize(
-    ("broken", "told", "at_ms"),
+    ("broken", "beats_noted", "at_ms"),
     [
-        (always("Noted", lambda state: state.ghost < 6, ghost=MOST), "world.ghost = 6", 120),
+        (
+            always("Noted", lambda state: state.ghost < 6, ghost=HIGHEST_BEAT),
+            "world.ghost = 6",
+            120,
+        ),
         (
             always_step("Step", lambda old, new: (old.beats, new.beats) != (2, 3)),
             "a: beats 2 -> 3",
@@ -234,33 +248,33 @@ MOST = Ghost(0, lambda ghost, node, name, data: max(ghost, data) if name == "bea
     ],
     ids=str,
 )
-def test_properties_can_inspect_notes_steps_and_messages(broken, told, at_ms):
-    (violation,) = run_seed(hearts, seed=1, properties=broken, schedule=[]).violations
-    assert violation == (broken.name, told, at_ms)
+def test_properties_can_inspect_notes_steps_and_messages(broken, beats_noted, at_ms):
+    (violation,) = run_seed(heartbeaters, seed=1, properties=broken, schedule=[]).violations
+    assert violation == (broken.name, beats_noted, at_ms)
 
 
 @pytest.mark.parametrize("across", [True, False])
 def test_a_crash_counts_as_a_step_with_across_crashes(across):
     kept = always_step("Kept", lambda old, new: new.heard >= old.heard, across_crashes=across)
-    run = run_seed(hearts, seed=1, properties=kept, schedule=[(100, Kill("a"))])
+    run = run_seed(heartbeaters, seed=1, properties=kept, schedule=[(100, Kill("a"))])
     assert run.ok is not across
 
 
 def test_a_mid_step_crash_keeps_the_saved_state():
-    def told(effects):
+    def beats_noted(effects):
         schedule = [(50, Kill("a", effects)), (90, Restart("a"))]
-        run = run_seed(hearts, seed=1, schedule=schedule)
+        run = run_seed(heartbeaters, seed=1, schedule=schedule)
         return [note.data["data"] for note in run.trace.notes("beat") if note.node == "a"][:4]
 
     # Its third beat falls into the step in which it dies: saved, noted, not sent.
-    assert told(0) == [1, 2, 3, 4]
-    assert told(1) == [1, 2, 4, 5]
-    assert told(2) == [1, 2, 3, 4]
+    assert beats_noted(0) == [1, 2, 3, 4]
+    assert beats_noted(1) == [1, 2, 4, 5]
+    assert beats_noted(2) == [1, 2, 3, 4]
 
 
 def test_an_unmet_liveness_property_is_a_violation_after_the_faults_stop():
-    hope = eventually("Rich", lambda state: state["a"].beats > 10_000, within_ms=700)
-    run = run_seed(hearts, seed=1, properties=hope, fault_phase_ms=500)
+    liveness = eventually("Rich", lambda state: state["a"].beats > 10_000, within_ms=700)
+    run = run_seed(heartbeaters, seed=1, properties=liveness, fault_phase_ms=500)
     (violation,) = run.violations
     assert violation.property == "Rich"
     assert violation.at_ms >= 1_200
@@ -268,11 +282,11 @@ def test_an_unmet_liveness_property_is_a_violation_after_the_faults_stop():
 
 
 def test_recovery_heals_partitions_and_restarts_or_resumes_nodes():
-    hope = eventually(
+    liveness = eventually(
         "AllHear", lambda state: len(state.up) == 2 and all(n.heard > 20 for n in state.nodes)
     )
     schedule = [(10, Partition((("a",), ("b",)))), (100, Kill("a")), (200, Kill("b", 0))]
-    run = run_seed(hearts, seed=1, properties=hope, schedule=schedule, fault_phase_ms=300)
+    run = run_seed(heartbeaters, seed=1, properties=liveness, schedule=schedule, fault_phase_ms=300)
     assert run.ok, run.violations
     assert 300 < run.reached["AllHear"] < 2_000
 
@@ -286,9 +300,11 @@ def test_spare_servers_stay_down_in_some_seeds():
 
 
 def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
-    rich = sometimes("rich", lambda state: state["a"].beats > 10_000)
+    unreachable = sometimes("rich", lambda state: state["a"].beats > 10_000)
     beaten = sometimes("beaten", lambda state: state["a"].beats > 3, reads=("beats",))
-    report = fuzz(hearts, seeds=range(3), properties=[rich, beaten], fault_phase_ms=200)
+    report = fuzz(
+        heartbeaters, seeds=range(3), properties=[unreachable, beaten], fault_phase_ms=200
+    )
     assert not report.ok
     assert report.unreached == ("rich",)
     assert report.reached == {"beaten": 3}
@@ -298,16 +314,21 @@ def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
 
 
 def test_determinism_problems_are_in_the_report():
-    class Hasty(Heart):
+    class IteratesOverSet(Heartbeater):
         friends: set[str] = volatile({"b", "c", "d"})
 
         def on_tick(self, t):
             super().on_tick(t)
             self.note("first", next(iter(self.friends)))
 
-    report = fuzz(lambda: [Hasty("a", friend="b"), Heart("b", friend="a")], seeds=(1,))
+    report = fuzz(
+        lambda: [IteratesOverSet("a", friend="b"), Heartbeater("b", friend="a")], seeds=(1,)
+    )
     assert not report.ok
-    assert "Hasty.on_tick depends on the iteration order of a set" in report.determinism_problems[0]
+    assert (
+        "IteratesOverSet.on_tick depends on the iteration order of a set"
+        in report.determinism_problems[0]
+    )
 
 
 @pytest.mark.parametrize(
@@ -317,19 +338,25 @@ def test_determinism_problems_are_in_the_report():
         ({"seeds": (1,), "workers": 0}, "at least 1 worker"),
         ({"seeds": (1,), "fault_phase_ms": -1}, "fault_phase_ms=-1 is negative"),
         ({"seeds": (1,), "spare": -1}, "spare=-1 is negative"),
-        ({"seeds": (1,), "properties": always("Odd", lambda world: None)}, "Odd returned None"),
-        ({"seeds": (1,), "properties": always("Odd", lambda w: w["a"].x)}, "Odd raised Attribute"),
+        (
+            {"seeds": (1,), "properties": always("LocalClass", lambda world: None)},
+            "LocalClass returned None",
+        ),
+        (
+            {"seeds": (1,), "properties": always("LocalClass", lambda w: w["a"].x)},
+            "LocalClass raised Attribute",
+        ),
         ({"seeds": (1,), "invoke": [("z", Beat(1))]}, "no node 'z'"),
     ],
 )
 def test_an_invalid_setup_gets_a_clear_error(options, sentence):
     with pytest.raises(ScenarioError, match=sentence):
-        fuzz(hearts, **options)
+        fuzz(heartbeaters, **options)
 
 
 def test_a_schedule_with_an_unknown_node_is_rejected():
     with pytest.raises(UnknownName, match="no node 'x'"):
-        run_seed(hearts, seed=1, schedule=[(1, Kill("x"))])
+        run_seed(heartbeaters, seed=1, schedule=[(1, Kill("x"))])
 
 
 def test_a_swarm_generates_valid_faults_and_omits_some_types():
@@ -357,7 +384,7 @@ def test_degraded_links_are_reapplied_after_a_heal():
 
 
 def test_heal_all_resets_the_clocks():
-    sim = Simulation(hearts())
+    sim = Simulation(heartbeaters())
     sim.apply(Skew("a", offset_ms=500, rate=2.0))
     heal_all(sim)
     heal_all(sim)

@@ -93,8 +93,8 @@ def test_a_scenario_survives_a_round_trip(text: str, nodes: list[Node]) -> None:
     assert again.startswith("# A remark.\n#\n\nnodes ")
     assert play_scenario(again, nodes).trace.digest() == played.trace.digest()
     lines = [line.split("#")[0].strip() for line in text.splitlines()]
-    told = again.split("\n\n")[1].strip().splitlines()
-    assert told == [line for line in lines if line]
+    written = again.split("\n\n")[1].strip().splitlines()
+    assert written == [line for line in lines if line]
 
 
 class Coin(Message):

@@ -23,7 +23,7 @@ from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.shared_storage import Contents, Fenced
 from tests.effort import THOROUGH, sample
-from tests.fuzz.wrong_classes import FIRST_SEEDS, WRONG
+from tests.fuzz.buggy_nodes import BUGGY_NODES, FIRST_SEEDS
 
 WITHOUT = {
     "calls": "a base class, and not a protocol",
@@ -59,7 +59,7 @@ def test_every_protocol_has_a_target() -> None:
     One whose classes are wrong on purpose needs a storm that finds that out.
     """
     tried = {name for one in TARGETS.values() for t in one.trials() for name in _modules_in(t)}
-    tried |= {wrong.__module__ for _, wrong, _ in WRONG}
+    tried |= {wrong.__module__ for _, wrong, _ in BUGGY_NODES}
     tried |= {mutant.broken.__module__ for mutant in find_mutants().values()}
     missing = []
     for module in walk_packages(protocols.__path__, f"{protocols.__name__}."):
@@ -86,7 +86,7 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("like", "wrong", "name"), sample(WRONG))
+@pytest.mark.parametrize(("like", "wrong", "name"), sample(BUGGY_NODES))
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
 ) -> None:
@@ -94,8 +94,8 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
     report = fuzz_model(trials, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    right = fuzz_model(TARGETS[like].trials(), report.failed_seeds, check_determinism=False)
-    assert not right.violations, str(right)
+    correct = fuzz_model(TARGETS[like].trials(), report.failed_seeds, check_determinism=False)
+    assert not correct.violations, str(correct)
 
 
 @pytest.mark.slow
@@ -124,17 +124,17 @@ def test_leader_isolation_is_reproducible_from_the_schedule() -> None:
     runs = (
         trial.run(seed) for seed in range(99) if trial.storm(seed, names, [])[0].isolates_leaders
     )
-    blows = {Kill, HoldMessage, Link}
-    run = next(run for run in runs if blows <= {type(fault) for _, fault in run.schedule})
+    fault_types = {Kill, HoldMessage, Link}
+    run = next(run for run in runs if fault_types <= {type(fault) for _, fault in run.schedule})
     assert trial.run(run.seed, run.schedule).trace.digest() == run.trace.digest()
 
 
-STORM = Trial(lambda: [Node("n1")], fault_phase_ms=100)
+CUSTOM_TRIAL = Trial(lambda: [Node("n1")], fault_phase_ms=100)
 
 
 def test_a_custom_protocol_can_supply_its_own_trial() -> None:
-    assert find_models(f"{__name__}:STORM") == (STORM,)
-    assert fuzz_model(STORM, range(2)).ok
+    assert find_models(f"{__name__}:CUSTOM_TRIAL") == (CUSTOM_TRIAL,)
+    assert fuzz_model(CUSTOM_TRIAL, range(2)).ok
     for more in ({"like": "raft"}, {"size": 3}):
         with pytest.raises(ScenarioError, match="Remove --like and --nodes"):
-            find_models(f"{__name__}:STORM", **more)
+            find_models(f"{__name__}:CUSTOM_TRIAL", **more)

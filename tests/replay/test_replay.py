@@ -22,7 +22,7 @@ from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.state import State
-from tests.check.toys import Reader, duel, relays
+from tests.check.example_nodes import Reader, dueling_proposers, relays
 
 BAD_NETWORK = Network(loss=0.05, duplicate=0.05, reorder=0.1)
 
@@ -133,7 +133,7 @@ def test_placeholders_for_unknown_classes_agree() -> None:
 
 def test_model_checker_traces_agree() -> None:
     worlds: list[tuple[list[Node], dict[str, Any]]] = [
-        (duel(Acceptor), {"invoke": [("p1", Propose("x"))], "goal": chosen}),
+        (dueling_proposers(Acceptor), {"invoke": [("p1", Propose("x"))], "goal": chosen}),
         ([Reader("r")], {"invoke": [("r", Put("x", 1))], "ticks": 2, "goal": read_late}),
         (list(relays()), {"timers": 1, "crashes": 1, "restarts": "lose", "goal": came_back}),
     ]

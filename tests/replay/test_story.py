@@ -10,7 +10,7 @@ from clusterlab.fuzz.scenario import Scenario, play_scenario
 from clusterlab.protocols.paxos import Propose
 from clusterlab.replay.story import Story, explain_run
 from clusterlab.sim import Simulation
-from tests.check.toys import Breaks, duel, relays
+from tests.check.example_nodes import RaisesOnSecondToken, dueling_proposers, relays
 
 TWO_LEADERS = """
 nodes n1 n2 n3
@@ -73,7 +73,7 @@ def test_a_double_vote_without_a_crash_is_also_pointed_out() -> None:
 
 def test_paxos_steps_use_describe_change_and_field_values() -> None:
     report = explore(
-        duel(IgnoresItsPromise),
+        dueling_proposers(IgnoresItsPromise),
         properties=paxos.ACCEPTOR_MONOTONIC,
         invoke=[("p1", Propose("x")), ("p2", Propose("y"))],
         timers=0,
@@ -122,9 +122,10 @@ def test_state_saved_before_a_crash_is_not_called_forgotten() -> None:
 
 
 def test_a_failing_step_includes_the_error() -> None:
-    report = explore([Breaks("a", peer="b"), Breaks("b", peer="a")])
+    report = explore([RaisesOnSecondToken("a", peer="b"), RaisesOnSecondToken("b", peer="a")])
     story = str(report.story())
-    assert "from b. It fails with an error: Breaks a raised AssertionError" in story
+    assert "from b. It fails with an error: RaisesOnSecondToken a raised" in story
+    assert "raised AssertionError" in story
     assert ".." not in story
 
 

@@ -175,10 +175,10 @@ def lost_write(locations: Collection[Mapping[Any, Collection[Any]]], state: Glob
                 and put.outcome == "ok"
                 and all(_precedes(op, put) for op in stored[key])
             ):
-                found = ", ".join(str(op.call.value) for op in stored[key])  # type: ignore[attr-defined]
+                present = ", ".join(str(op.call.value) for op in stored[key])  # type: ignore[attr-defined]
                 return (
                     f"{put.client}'s {put.call!r} was acknowledged and then lost: the store has "
-                    f"{found or 'no value'} for that key"
+                    f"{present or 'no value'} for that key"
                 )
     return ""
 

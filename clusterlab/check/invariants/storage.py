@@ -56,10 +56,10 @@ def READS_ARE_FRESH(state: GlobalState) -> PredicateResult:
 @always("CurrentReplicasAreFresh", ghost=WRITES, reads=("versions", "chunks"))
 def CURRENT_REPLICAS_ARE_FRESH(state: GlobalState) -> PredicateResult:
     """A replica that has missed an acknowledged write has an older version than its chunk."""
-    for meta in state.having("versions", "racks"):
+    for metadata_server in state.having("versions", "racks"):
         for server in state.having("chunks"):
             for chunk, replica in sorted(server.chunks.items()):
-                is_current = replica.version >= meta.versions.get(chunk, 0)
+                is_current = replica.version >= metadata_server.versions.get(chunk, 0)
                 if is_current and (chunk.removesuffix(".0"), replica.data) in state.ghost[1]:
                     return (
                         f"{server.id} has missed an acknowledged write to {chunk} and still has "
@@ -72,13 +72,13 @@ def CURRENT_REPLICAS_ARE_FRESH(state: GlobalState) -> PredicateResult:
 def CHUNKS_ARE_REPLICATED(state: GlobalState) -> PredicateResult:
     """After the faults stop, each chunk has enough current replicas, and not just in one rack."""
     live = [server for server in state.having("chunks") if server.id in state.up]
-    for meta in state.having("versions", "racks"):
-        wanted = min(meta.replicas, len(live))
-        for chunk, version in sorted(meta.versions.items()):
+    for metadata_server in state.having("versions", "racks"):
+        replicas_needed = min(metadata_server.replicas, len(live))
+        for chunk, version in sorted(metadata_server.versions.items()):
             racks = [server.rack for server in live if server.version_of(chunk) >= version]
-            if len(racks) < wanted:
-                return f"{chunk} has only {len(racks)} of {wanted} replicas"
-            if wanted > 1 and len(set(racks)) == 1 < len({server.rack for server in live}):
+            if len(racks) < replicas_needed:
+                return f"{chunk} has only {len(racks)} of {replicas_needed} replicas"
+            if replicas_needed > 1 and len(set(racks)) == 1 < len({server.rack for server in live}):
                 return f"every replica of {chunk} is in rack {racks[0]}"
     return True
 

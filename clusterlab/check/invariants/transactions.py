@@ -29,11 +29,11 @@ def ALL_OR_NONE(state: GlobalState) -> PredicateResult:
 def SAGA_IS_ATOMIC(global_state: GlobalState) -> PredicateResult:
     """Once a saga has ended, its trip is booked with all services or with none."""
     for orchestrator in global_state.having("sagas"):
-        for trip, state in orchestrator.sagas.items():
+        for txn_id, state in orchestrator.sagas.items():
             for service in global_state.having("taken", "booked"):
-                if state == ("canceled" if trip in service.booked else "booked"):
-                    has = "still has a" if trip in service.booked else "has no"
-                    return f"the trip {trip} is {state}, but {service.id} {has} booking for it"
+                if state == ("canceled" if txn_id in service.booked else "booked"):
+                    verb = "still has a" if txn_id in service.booked else "has no"
+                    return f"the trip {txn_id} is {state}, but {service.id} {verb} booking for it"
     return True
 
 

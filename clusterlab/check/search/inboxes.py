@@ -101,4 +101,4 @@ class _Fifo(NetworkModel):
         )
 
 
-NETWORK_MODELS = {one.name: one for one in (NetworkModel(), _Multiset(), _Fifo())}
+NETWORK_MODELS = {model.name: model for model in (NetworkModel(), _Multiset(), _Fifo())}

@@ -143,13 +143,13 @@ class Orbits:
         signature_of = {
             i: signature for (i, _), signature in zip(self._signatures, signatures, strict=True)
         }
-        found = []
+        contributions = []
         for permutation, new_indexes in enumerate(self._permutations.new_indexes):
             after = {new_indexes[i]: signature for i, signature in signature_of.items()}
             rows = ([after[i] for i in members] for members in self._permutations.members)
             if all(row == sorted(row) for row in rows):
-                found.append(self.contributions[permutation])
-        return found
+                contributions.append(self.contributions[permutation])
+        return contributions
 
 
 class Reductions(NamedTuple):

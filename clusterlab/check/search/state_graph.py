@@ -4,16 +4,18 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 
 
+@aliases(dead="crashed")
 class GraphState(NamedTuple):
     """A state of the cluster."""
 
     depth: int
     """The number of moves from an initial state to this state."""
     fields: Mapping[NodeId, Mapping[str, Any]]
-    dead: tuple[NodeId, ...]
+    crashed: tuple[NodeId, ...]
     messages: tuple[str, ...]
 
 

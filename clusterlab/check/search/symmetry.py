@@ -261,11 +261,11 @@ class SymmetricStepTable(StepTable):
             for outcome in super().steps(i, local_id, trigger)
             if outcome.violation is None
         ]
-        kept: list[StepOutcome] = []
+        distinct: list[StepOutcome] = []
         for outcome in reversed(outcomes):  # a longer prefix has sent more
-            if not any(_subsumes(other, outcome) for other in (*after_full_step, *kept)):
-                kept.append(outcome)
-        return tuple(reversed(kept))
+            if not any(_subsumes(other, outcome) for other in (*after_full_step, *distinct)):
+                distinct.append(outcome)
+        return tuple(reversed(distinct))
 
     def _verify_step(
         self,

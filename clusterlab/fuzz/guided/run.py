@@ -73,9 +73,9 @@ class GuidedRun:
         others = {
             (
                 sim.status(name).get("role") in LEADER_ROLES,
-                *((a > b) - (a < b) for a, b in zip(theirs, own, strict=False)),
+                *((a > b) - (a < b) for a, b in zip(other_metrics, own, strict=False)),
             )
-            for name, theirs in metrics.items()
+            for name, other_metrics in metrics.items()
         }
         return step.is_elected, frozenset(others)
 

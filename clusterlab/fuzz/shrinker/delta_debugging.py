@@ -162,9 +162,9 @@ class _Search(Generic[T]):
 
 def _split(indexes: _Indexes, chunk_count: int) -> list[_Indexes]:
     size, remainder = divmod(len(indexes), chunk_count)
-    chunks, begin = [], 0
+    chunks, start = [], 0
     for position in range(chunk_count):
-        end = begin + size + (position < remainder)
-        chunks.append(indexes[begin:end])
-        begin = end
+        end = start + size + (position < remainder)
+        chunks.append(indexes[start:end])
+        start = end
     return chunks

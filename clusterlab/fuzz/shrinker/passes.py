@@ -311,10 +311,12 @@ class Shrinker:
     def _remove_idle_nodes(self) -> None:
         """Remove nodes that take no steps, provided that the run still fails."""
         active = {step.move.node for step in self.best.steps}
-        kept = [node for node in self.nodes if node.id in active]
-        result = self._if_same_violation(self._replay(self.best.steps, kept)) if kept else None
+        remaining = [node for node in self.nodes if node.id in active]
+        result = (
+            self._if_same_violation(self._replay(self.best.steps, remaining)) if remaining else None
+        )
         if result is not None:
-            self.nodes, self.best = kept, result
+            self.nodes, self.best = remaining, result
             return
         for node in self.nodes:
             rest = [other for other in self.nodes if other is not node]

@@ -236,9 +236,9 @@ def shrink_to_counterexample(
     on_progress(shrink_log)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
     counterexample = shrink_trace(
-        min(run, rerun, key=lambda one: one.events).trace,
+        min(run, rerun, key=lambda seed_run: seed_run.events).trace,
         runner.nodes(run.seed),
-        [one for one in model.properties if one.name == property_name],
+        [prop for prop in model.properties if prop.name == property_name],
         spec=model.spec if property_name == LINEARIZABLE else None,
         smaller=smaller,
         # The final search lets a crashed node restart with its disk.
@@ -451,7 +451,7 @@ def _search_for_shorter(
     if len(path) > SEARCH_MOVES_MAX or any(move.kind == "corrupt" for move in path):
         return counterexample
     names = {node.id for node in nodes}
-    fired = Counter(type(move.msg).__name__ for move in path if move.kind == "fire")
+    timer_counts = Counter(type(move.msg).__name__ for move in path if move.kind == "fire")
     crashed = {move.node for move in path if move.kind == "kill" or move.effects is not None}
     disks = {move.disk for move in path if move.kind == "restart"}
     faults = Faults(
@@ -462,7 +462,7 @@ def _search_for_shorter(
         network="multiset",
         duplicates=sum(move.is_duplicate for move in path),
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
-        timers={name: fired[name] for name in shrinker.timers},
+        timers={name: timer_counts[name] for name in shrinker.timers},
         depth_max=len(path) - 1,
         seconds_max=search_s,
     )

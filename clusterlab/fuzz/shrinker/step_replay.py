@@ -221,8 +221,8 @@ class _ScriptEnv(Env):
 
     def choose(self, options: Sequence[T]) -> T:
         index = len(self.choices_made)
-        wanted = self.script[index] if index < len(self.script) else 0
-        self.choices_made.append(wanted if wanted < len(options) else 0)
+        option = self.script[index] if index < len(self.script) else 0
+        self.choices_made.append(option if option < len(options) else 0)
         return options[self.choices_made[-1]]
 
 
@@ -353,13 +353,13 @@ class StepReplayer(MonitoredSimulation):
         return self._push()
 
 
-def _pending_timer(host: Host, wanted: Message | None) -> Timer | None:
+def _pending_timer(host: Host, requested: Message | None) -> Timer | None:
     """Return the requested timer. If it isn't pending, return a pending timer of the same class."""
-    wanted = as_current(wanted)
-    if wanted in host.timers:
-        assert isinstance(wanted, Timer)
-        return wanted
-    name = type(wanted).__name__
+    requested = as_current(requested)
+    if requested in host.timers:
+        assert isinstance(requested, Timer)
+        return requested
+    name = type(requested).__name__
     return next((timer for timer in host.timers if type(timer).__name__ == name), None)
 
 

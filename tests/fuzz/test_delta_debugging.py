@@ -33,14 +33,14 @@ def test_no_single_item_of_the_result_can_be_left_out(items: list[int], least: i
 
 def test_items_that_the_oracle_did_not_use_are_dropped_at_once() -> None:
     items = [object() for _ in range(64)]
-    needed, asked = [items[7], items[42]], []
+    needed, tried = [items[7], items[42]], []
 
     def used(part: list[object]) -> list[object] | bool:
-        asked.append(part)
+        tried.append(part)
         return needed if {*needed} <= {*part} else False
 
     assert delta_debug(items, used) == tuple(needed)
-    assert len(asked) <= 7
+    assert len(tried) <= 7
 
 
 @pytest.mark.parametrize(("together", "left"), [(1, 7), (2, 5), (3, 2)])
@@ -57,15 +57,15 @@ def test_dependent_items_are_removed_together(together: int, left: int) -> None:
 
 
 def test_only_the_result_is_tested_twice() -> None:
-    asked: list[tuple[int, ...]] = []
+    tried: list[tuple[int, ...]] = []
 
     def fails(part: list[int]) -> bool:
-        asked.append(tuple(part))
+        tried.append(tuple(part))
         return {3, 77, 78} <= set(part)
 
     found = delta_debug(range(100), fails)
-    assert asked.count(found) == 2
-    assert len(set(asked)) == len(asked) - 1 < 100
+    assert tried.count(found) == 2
+    assert len(set(tried)) == len(tried) - 1 < 100
 
 
 @pytest.mark.parametrize("tries_max", [20, 99])

@@ -53,7 +53,7 @@ def relays() -> list[Relay]:
     return [Relay("a", peer="b"), Relay("b", peer="a")]
 
 
-def duel(acceptor: type[Acceptor] = Acceptor) -> list[Node]:
+def dueling_proposers(acceptor: type[Acceptor] = Acceptor) -> list[Node]:
     """Two proposers and three acceptors; the first proposer is also the learner."""
     a = ("a1", "a2", "a3")
     return [
@@ -114,7 +114,7 @@ class Player(Node):
             self.broadcast(Ball(number + more), to)
 
 
-class Breaks(Node):
+class RaisesOnSecondToken(Node):
     """A node that raises an error at its second token."""
 
     peer: NodeId

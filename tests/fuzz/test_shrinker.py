@@ -90,11 +90,11 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     assert cluster_svg(State.of(loaded)).startswith("<svg")
     page = save_page(loaded, tmp_path / "shortest.html").read_text(encoding="utf-8")
     assert "RequestVote" in page
-    mended = [
+    fixed = [
         Raft(node.id, **{k: v for k, v in node.configuration().items() if k != "id"})
         for node in shortest.nodes
     ]
-    assert play_scenario(scenario, mended, raft.SAFETY).violation is None
+    assert play_scenario(scenario, fixed, raft.SAFETY).violation is None
 
 
 @pytest.mark.slow
@@ -156,7 +156,7 @@ class Tick(Timer):
 
 
 class Add(Message):
-    much: int
+    amount: int
     why: str
 
 
@@ -236,16 +236,18 @@ def test_a_nonlinearizable_history_shrinks_to_two_operations() -> None:
     assert len(found.trace.of("return")) == len(operations)
 
 
-class Scarred(Node):
-    scars: int = durable(-1)
+class CountsRestarts(Node):
+    restarts: int = durable(-1)
 
     def on_start(self) -> None:
-        self.scars += 1
+        self.restarts += 1
 
 
 def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
-    heals = eventually("Heals", lambda state: state["b"].scars < 1, within_ms=100)
-    trial = Trial(lambda: [Scarred("a"), Scarred("b")], properties=(heals,), fault_phase_ms=200)
+    heals = eventually("Heals", lambda state: state["b"].restarts < 1, within_ms=100)
+    trial = Trial(
+        lambda: [CountsRestarts("a"), CountsRestarts("b")], properties=(heals,), fault_phase_ms=200
+    )
     faults: Schedule = [(20.0, Kill("a")), (50.0, Kill("b")), (80.0, Heal()), (90.0, Restart("b"))]
     run = trial.run(1, faults)
     assert [violation.property for violation in run.violations] == ["Heals"]
@@ -270,18 +272,18 @@ def test_invalid_arguments_get_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match="trace also involves n3"):
         shrink_trace(run.trace, Raft.group(3)[:2], raft.ELECTION_SAFETY)
     never = eventually("Never", lambda world: False, within_ms=100)
-    hopeless = Trial(lambda: Raft.group(3), properties=(never,), fault_phase_ms=100)
-    broken = hopeless.run(1, [])
+    stalled = Trial(lambda: Raft.group(3), properties=(never,), fault_phase_ms=100)
+    broken = stalled.run(1, [])
     assert isinstance(broken, SeedRun)
     with pytest.raises(ScenarioError, match="is a liveness property"):
-        shrink_to_counterexample(hopeless, broken)
+        shrink_to_counterexample(stalled, broken)
 
 
 class WriteDue(Timer):
     pass
 
 
-class Diary(Node):
+class NumberWriter(Node):
     """A node that writes numbers, and does not handle corrupted ones."""
 
     log: tuple[Any, ...] = durable(())
@@ -299,7 +301,7 @@ def test_a_run_with_a_corrupted_disk_shrinks_to_the_relevant_bit(tmp_path: Path)
     readable = always(
         "Readable", lambda state: all(type(one) is int for n in state.nodes for one in n.log)
     )
-    trial = Trial(lambda: [Diary("a"), Diary("b")], properties=(readable,), damaged=1)
+    trial = Trial(lambda: [NumberWriter("a"), NumberWriter("b")], properties=(readable,), damaged=1)
     run = next(run for seed in range(20) if not (run := trial.run(seed)).ok)
     found = shrink_to_counterexample(trial, run)
     assert sorted(move.kind for move in found.path) == ["corrupt", "fire", "kill", "restart"]
@@ -311,7 +313,7 @@ def test_a_run_with_a_corrupted_disk_shrinks_to_the_relevant_bit(tmp_path: Path)
     assert replay(Trace.load(trace), found.nodes).ok
 
 
-def test_the_order_follows_the_newest_cause() -> None:
-    needs: dict[int, set[int]] = {1: set(), 2: set(), 3: {1}, 4: {2}, 5: {3}}
+def test_steps_are_sorted_after_their_latest_dependency() -> None:
+    dependencies: dict[int, set[int]] = {1: set(), 2: set(), 3: {1}, 4: {2}, 5: {3}}
     owners = {1: "a", 2: "b", 3: "c", 4: "c", 5: "a"}
-    assert sort_by_owner(needs, owners) == [1, 3, 5, 2, 4]
+    assert sort_by_owner(dependencies, owners) == [1, 3, 5, 2, 4]

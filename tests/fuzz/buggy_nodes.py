@@ -55,14 +55,14 @@ from clusterlab.protocols.systems.mongodb import ReplicaSetMember
 from tests.protocols import test_buggy_servers as wrong
 
 
-class TrustsClocks(Leased):
+class IgnoresClockError(Leased):
     """A lease holder that ignores the errors of clocks."""
 
     def usable_lease_ms(self, lease_ms: int) -> int:
         return lease_ms
 
 
-class TellsAtOnce(CommitWaitStore):
+class SkipsCommitWait(CommitWaitStore):
     """A store that acknowledges without commit wait."""
 
     acknowledge = ClockStore.acknowledge
@@ -74,13 +74,13 @@ class SavesInMemory(Checkpointed):
     saved_ms: int = volatile(0)
 
 
-class KeepsTheName(OneName):
+class NeverResolvesAgain(OneName):
     """A client that never looks up a name again."""
 
     def on_expired(self, t: Expired) -> None: ...
 
 
-class LearnsTooLate(Versioned):
+class ReadsNewFormatTooLate(Versioned):
     """A server that can read the new format only once it writes it."""
 
     def on_start(self) -> None:
@@ -88,21 +88,21 @@ class LearnsTooLate(Versioned):
         self.runs = Program(self.runs.number, self.runs.writes, self.runs.writes)
 
 
-class AsTheyCome(Collector):
-    """A log collector that keeps the order of each machine, but not that of causes."""
+class IgnoresCausalOrder(Collector):
+    """A log collector that preserves each machine's order, but not causal order."""
 
     def is_ready(self, line: Line) -> bool:
         return line.number == 1 + sum(one.node == line.node for one in self.merged)
 
 
-class AnswersAfterOne(CassandraNode):
+class WaitsForOneReply(CassandraNode):
     """A Cassandra node that answers after one reply at every consistency level."""
 
     def replies_needed(self, job: Job) -> int:
         return 1
 
 
-class AnswersAlone(ReplicaSetMember):
+class AcksBeforeReplication(ReplicaSetMember):
     """A replica set member that acknowledges writes before others have them."""
 
     @property
@@ -118,46 +118,46 @@ class CountsPods(Controller):
             self.create(f"{self.app}-{number}")
 
 
-class NumbersAnew(EcsScheduler):
+class ReusesTaskNumbers(EcsScheduler):
     """A scheduler that reuses task numbers after a restart."""
 
     made: int = volatile(0)
 
 
-class ReadsOne(AtomicStore):
+class ReadsOneReplica(AtomicStore):
     """A quorum store whose reads need not overlap with writes."""
 
     r: int = 1
 
 
-class HearsNobody(LamportStore):
+class IgnoresMessageTimestamps(LamportStore):
     """A Lamport clock that ignores the timestamps of messages."""
 
     def receive_timestamp(self, time: int) -> None:
         self.tick()
 
 
-class ForgetsTheRoad(Account):
-    """An account whose snapshot omits money that is on its way."""
+class OmitsInFlightMoney(Account):
+    """An account whose snapshot omits money that is in flight."""
 
     def on_in_flight_amount(self, src: NodeId, m: InFlightAmount) -> None:
         super().on_in_flight_amount(src, InFlightAmount(m.snapshot, 0))
 
 
-class ServesOn(LeasedStore):
-    """A store that goes on serving after its lease has ended."""
+class ServesAfterLeaseExpiry(LeasedStore):
+    """A store that keeps serving after its lease has ended."""
 
     def on_lease_over(self, t: LeaseOver) -> None: ...
 
 
-class AnswersFirst(SemiSynchronous):
+class AcksBeforeStandby(SemiSynchronous):
     """A primary that acknowledges writes before a standby has them."""
 
     def committable_length(self) -> int:
         return len(self.log)
 
 
-class ServesAtOnce(PrimaryBackup):
+class ServesAfterRestart(PrimaryBackup):
     """A server that serves again after a restart, even if the other one does."""
 
     def on_start(self) -> None:
@@ -166,7 +166,7 @@ class ServesAtOnce(PrimaryBackup):
             self.take_over()
 
 
-class NeverForgives(HeartbeatDetector):
+class NeverClearsSuspicion(HeartbeatDetector):
     """A failure detector that never trusts a suspected node again."""
 
     def on_heartbeat(self, src: NodeId, m: Heartbeat) -> None:
@@ -174,8 +174,8 @@ class NeverForgives(HeartbeatDetector):
             super().on_heartbeat(src, m)
 
 
-class WaitsForEver(Bully):
-    """A bully node that does not notice the death of the leader."""
+class MissesLeaderFailure(Bully):
+    """A bully node that does not notice that the leader has crashed."""
 
     def on_coordinator_overdue(self, t: CoordinatorOverdue) -> None: ...
 
@@ -192,7 +192,7 @@ class IgnoresItsPromise(planted_paxos.IgnoresItsPromise, Paxos):
     """A server that accepts proposals below its promise."""
 
 
-class CountsItsOwnWrites(ContextStore):
+class UsesServerVectors(ContextStore):
     """A store whose vectors count the writes of each server, not those of each client.
 
     Two clients of one server then look like one after the other (Preguiça et al. 2010).
@@ -213,8 +213,8 @@ class KeepsOneSibling(QuorumStore):
         return super().drop_superseded(versions)[-1:]
 
 
-class EndsSessionsByItself(Sessions):
-    """A server that ends the session of which it has not heard for longest, not the log (§6.3)."""
+class ExpiresSessionsLocally(Sessions):
+    """A server that expires sessions by its own view instead of by the log (§6.3)."""
 
     def on_request(self, src: NodeId, m: Request) -> None:
         super().on_request(src, m)
@@ -222,16 +222,16 @@ class EndsSessionsByItself(Sessions):
             self.used[src] = self.last_applied + 1
 
 
-class ReadsAtOnce(ReadsWithoutARound, ProductionRaft):
+class SkipsReadIndex(ReadsWithoutARound, ProductionRaft):
     """A leader that reads without asking whether it still leads."""
 
 
-class VotesWithLess(CutsDamage, CompleteRaft):
-    """A server that cuts a damaged log, and votes as if there had been no more."""
+class VotesAfterTruncating(CutsDamage, CompleteRaft):
+    """A server that truncates a corrupted log, and votes as if it had lost nothing."""
 
 
-class CountsAnswers(Coordinator):
-    """A coordinator that takes an answer that comes twice for two parts (COUCHDB-3053)."""
+class CountsDuplicateReplies(Coordinator):
+    """A coordinator that counts a duplicate reply as a second part (COUCHDB-3053)."""
 
     came: dict[int, int] = volatile({})
 
@@ -244,15 +244,15 @@ class CountsAnswers(Coordinator):
                 self.respond(number)
 
 
-class PassesToTheNextOnly(Ring):
-    """A ring as in the paper, where nobody dies: it does not go past a dead server."""
+class NeverSkipsCrashedNodes(Ring):
+    """A ring as in the paper, which assumes no crashes, so it never skips a crashed server."""
 
     def on_pass_overdue(self, t: PassOverdue) -> None:
         self.send_to_successor(t.message, t.to)
 
 
-class AsksNobodyFirst(Distinguished):
-    """A distinguished proposer that leaves out phase 1, as nobody else should propose."""
+class SkipsPhaseOne(Distinguished):
+    """A distinguished proposer that skips phase 1, because no other node should propose."""
 
     def start_ballot(self) -> None:
         if self.distinguished != self.id:
@@ -264,50 +264,50 @@ class AsksNobodyFirst(Distinguished):
         self.broadcast(Accept(*self.proposed), self.acceptors)
 
 
-WRONG: list[tuple[str, Any, str]] = [
+BUGGY_NODES: list[tuple[str, Any, str]] = [
     ("raft", planted_raft.ForgetsItsVote, "MonotonicAcrossRestarts"),
     ("raft", wrong.ForgetsItsLog, "QuorumLogInv"),
     ("raft", wrong.ExecutesRepetitions, LINEARIZABLE),
     ("raft", planted_raft.NeedsHalf, "QuorumLogInv"),
     ("paxos", IgnoresItsPromise, "AcceptorMonotonic"),
-    ("lease", TrustsClocks, "OneHolder"),
+    ("lease", IgnoresClockError, "OneHolder"),
     ("primary-backup", AcknowledgesAtOnce, "AckedIsKept"),
     ("payments", BoundedDedupBank, "MadeOnce"),
     ("payments", MoneyFirst, "MadeOnce"),
     ("payments", NumberFirst, "AllPaid"),
-    ("commit-wait", TellsAtOnce, "TrueOrder"),
+    ("commit-wait", SkipsCommitWait, "TrueOrder"),
     ("checkpoints", SavesInMemory, "WhatIsSavedStays"),
-    ("finding", KeepsTheName, "EveryClientIsAnswered"),
+    ("finding", NeverResolvesAgain, "EveryClientIsAnswered"),
     ("sessions", SessionServer, "SessionsLast"),
-    ("versions", LearnsTooLate, "EverybodyReadsTheNewFormat"),
-    ("logs", AsTheyCome, "RespectsCauses"),
-    ("cassandra", AnswersAfterOne, "Regularity"),
-    ("replica-set", AnswersAlone, "linearizable"),
+    ("versions", ReadsNewFormatTooLate, "EverybodyReadsTheNewFormat"),
+    ("logs", IgnoresCausalOrder, "RespectsCauses"),
+    ("cassandra", WaitsForOneReply, "Regularity"),
+    ("replica-set", AcksBeforeReplication, "linearizable"),
     ("controller", CountsPods, "PodsAsWanted"),
-    ("ecs", NumbersAnew, "AsDeclared"),
-    ("quorum", ReadsOne, "linearizable"),
+    ("ecs", ReusesTaskNumbers, "AsDeclared"),
+    ("quorum", ReadsOneReplica, "linearizable"),
     ("stock", Stock, "NeverBelowZero"),
     ("counters", PlainNumber, "EverythingCountsOnce"),
     ("baskets", KeepsTheLaterBasket, "AddsStay"),
-    ("clocks", HearsNobody, "ClockCondition"),
-    ("snapshot", ForgetsTheRoad, "SnapshotIsWhole"),
-    ("failover-elected", ServesOn, "OneStoreServes"),
-    ("replication", AnswersFirst, "AckedIsKept"),
-    ("pair", ServesAtOnce, "OneOfTwoServes"),
-    ("heartbeats", NeverForgives, "Accuracy"),
-    ("bully", WaitsForEver, "TheHighestLeads"),
+    ("clocks", IgnoresMessageTimestamps, "ClockCondition"),
+    ("snapshot", OmitsInFlightMoney, "SnapshotIsWhole"),
+    ("failover-elected", ServesAfterLeaseExpiry, "OneStoreServes"),
+    ("replication", AcksBeforeStandby, "AckedIsKept"),
+    ("pair", ServesAfterRestart, "OneOfTwoServes"),
+    ("heartbeats", NeverClearsSuspicion, "Accuracy"),
+    ("bully", MissesLeaderFailure, "TheHighestLeads"),
     ("balancers", NeverReadmits, "WhoIsWellGetsWork"),
-    ("carts", CountsItsOwnWrites, "CartsKeep"),
+    ("carts", UsesServerVectors, "CartsKeep"),
     ("view-service", ReadsWithoutItsBackup, "AckedIsKept"),
-    ("scatter-gather", CountsAnswers, "AnswersAreWhole"),
-    ("ring", PassesToTheNextOnly, "TheHighestLeads"),
-    ("paxos-distinguished", AsksNobodyFirst, "linearizable"),
+    ("scatter-gather", CountsDuplicateReplies, "AnswersAreWhole"),
+    ("ring", NeverSkipsCrashedNodes, "TheHighestLeads"),
+    ("paxos-distinguished", SkipsPhaseOne, "linearizable"),
     ("raft-snapshots", ForgetsSessions, "StateIsFoldOfLog"),
     ("dynamo", KeepsOneSibling, "AcknowledgedIsKept"),
     ("replicated-log", TrustsItsHighWatermark, "AckedIsKept"),
-    ("raft-sessions", EndsSessionsByItself, LINEARIZABLE),
-    ("raft-production", ReadsAtOnce, LINEARIZABLE),
-    ("raft-complete", VotesWithLess, "MonotonicAcrossRestarts"),
+    ("raft-sessions", ExpiresSessionsLocally, LINEARIZABLE),
+    ("raft-production", SkipsReadIndex, LINEARIZABLE),
+    ("raft-complete", VotesAfterTruncating, "MonotonicAcrossRestarts"),
 ]
 
 FIRST_SEEDS = {"raft-complete": 7, "raft-production": 27, "replicated-log": 74, "ring": 7}

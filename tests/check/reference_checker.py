@@ -41,12 +41,12 @@ class State:
 
     def key(self, network: str) -> Any:
         if network == "set":
-            mail: Any = frozenset(self.mail)
+            in_flight: Any = frozenset(self.mail)
         elif network == "multiset":
-            mail = frozenset((m, self.mail.count(m)) for m in self.mail)
+            in_flight = frozenset((m, self.mail.count(m)) for m in self.mail)
         else:
             links = {(src, dst) for src, dst, _ in self.mail}
-            mail = frozenset(
+            in_flight = frozenset(
                 (link, tuple(msg for src, dst, msg in self.mail if (src, dst) == link))
                 for link in links
             )
@@ -54,13 +54,13 @@ class State:
             tuple(node.frozen_key() for node in self.nodes.values()),
             self.up,
             tuple(self.timers.values()),
-            mail,
+            in_flight,
             self.wishes,
             tuple(self.left.values()),
         )
 
 
-class Naive:
+class ReferenceChecker:
     """Counts the reachable states of a small world."""
 
     def __init__(
@@ -70,10 +70,10 @@ class Naive:
         *,
         invoke: Sequence[tuple[str, Any]] = (),
         restarts: Sequence[str] = ("keep",),
-        wrong: Callable[[State], bool] = lambda state: False,
+        violation: Callable[[State], bool] = lambda state: False,
         **budgets: int,
     ) -> None:
-        self.network, self.restarts, self.wrong = network, restarts, wrong
+        self.network, self.restarts, self.wrong = network, restarts, violation
         self.transitions = 0
         self.wrong_at: int | None = None  # the fewest moves to a state that is wrong
         empty = State(
@@ -86,7 +86,9 @@ class Naive:
         )
         begin = [empty]
         for node in nodes:
-            begin = [new for old in begin for new in self.run(old, node.id, Start(), dies=False)]
+            begin = [
+                new for old in begin for new in self.run(old, node.id, Start(), is_crash=False)
+            ]
         self.states = self.search(begin)
 
     def search(self, begin: list[State]) -> int:
@@ -106,12 +108,12 @@ class Naive:
 
     def after(self, s: State) -> Iterator[State]:
         yield from self.arrivals(s)
-        for wish in dict.fromkeys(s.wishes):
-            if wish[0] in s.up:
+        for request in dict.fromkeys(s.wishes):
+            if request[0] in s.up:
                 rest = list(s.wishes)
-                rest.remove(wish)
-                event = Deliver(WORLD, Invoke(wish[1]))
-                yield from self.run(replace(s, wishes=tuple(rest)), wish[0], event)
+                rest.remove(request)
+                event = Deliver(WORLD, Invoke(request[1]))
+                yield from self.run(replace(s, wishes=tuple(rest)), request[0], event)
         yield from self.cuts(s)
         for name, node in s.nodes.items():
             if name in s.up:
@@ -123,14 +125,14 @@ class Naive:
                     yield self.dead(spend(s, "crashes"), restart(node))
             else:
                 for disk in self.restarts:
-                    reborn = restart(node, None if disk == "keep" else {})
-                    yield from self.run(put(s, nodes={name: reborn}), name, Start())
+                    restarted = restart(node, None if disk == "keep" else {})
+                    yield from self.run(put(s, nodes={name: restarted}), name, Start())
 
     def arrivals(self, s: State) -> Iterator[State]:
-        for at, (src, dst, msg) in enumerate(s.mail):
-            if s.mail.index((src, dst, msg)) != at or not self.is_head(s, at):
+        for index, (src, dst, msg) in enumerate(s.mail):
+            if s.mail.index((src, dst, msg)) != index or not self.is_head(s, index):
                 continue
-            without = replace(s, mail=s.mail[:at] + s.mail[at + 1 :])
+            without = replace(s, mail=s.mail[:index] + s.mail[index + 1 :])
             if dst in s.up and self.are_apart(s, src, dst):
                 yield without
             elif dst in s.up:
@@ -155,16 +157,16 @@ class Naive:
         sides = s.left.get("cut", 0)
         return bool((sides >> names.index(src) ^ sides >> names.index(dst)) & 1)
 
-    def is_head(self, s: State, at: int) -> bool:
-        link = s.mail[at][:2]
-        return self.network != "fifo" or all(m[:2] != link for m in s.mail[:at])
+    def is_head(self, s: State, index: int) -> bool:
+        link = s.mail[index][:2]
+        return self.network != "fifo" or all(m[:2] != link for m in s.mail[:index])
 
-    def run(self, s: State, name: str, event: Event, *, dies: bool = True) -> Iterator[State]:
+    def run(self, s: State, name: str, event: Event, *, is_crash: bool = True) -> Iterator[State]:
         take = partial(step, s.nodes[name], event)
         for _, (node, effects) in each_choice_sequence(partial(ScriptEnv, 0), take):
             up = replace(put(s, nodes={name: node}), up=s.up | {name})
             yield self.perform(up, name, effects)
-            if dies and s.left.get("crashes"):
+            if is_crash and s.left.get("crashes"):
                 for count in range(len(effects)):
                     kept = effects[:count]
                     saved = any(isinstance(effect, Save) for effect in kept)
@@ -173,21 +175,21 @@ class Naive:
                     yield self.dead(sent, dead)
 
     def perform(self, s: State, name: str, effects: Sequence[Any]) -> State:
-        timers, mail = set(s.timers[name]), list(s.mail)
+        timers, in_flight = set(s.timers[name]), list(s.mail)
         for effect in effects:
             if isinstance(effect, SetTimer):
                 timers.add(effect.timer)
             elif isinstance(effect, CancelTimer):
                 timers.discard(effect.timer)
             elif isinstance(effect, Send) and effect.dst != WORLD:
-                letter = (name, effect.dst, effect.msg)
-                if self.network != "set" or letter not in mail:
-                    mail.append(letter)
-        return put(replace(s, mail=tuple(mail)), timers={name: frozenset(timers)})
+                envelope = (name, effect.dst, effect.msg)
+                if self.network != "set" or envelope not in in_flight:
+                    in_flight.append(envelope)
+        return put(replace(s, mail=tuple(in_flight)), timers={name: frozenset(timers)})
 
     def dead(self, s: State, node: Node) -> State:
-        gone = put(s, nodes={node.id: node}, timers={node.id: frozenset()})
-        return replace(gone, up=s.up - {node.id})
+        dropped = put(s, nodes={node.id: node}, timers={node.id: frozenset()})
+        return replace(dropped, up=s.up - {node.id})
 
 
 def put(s: State, **changes: dict[str, Any]) -> State:
