@@ -262,11 +262,11 @@ def two_proposals(role: type[Node]) -> Model:
 
 
 def _ballot(
-    proposer: NodeId, invoke_move: Mapping[NodeId, Proposal | None], value: str, accepts: NodeId
+    proposer: NodeId, promises: Mapping[NodeId, Proposal | None], value: str, accepts: NodeId
 ) -> Iterator[Move]:
     """Yield the moves of a ballot that gets two promises and one acceptance."""
     ballot = Ballot(1, proposer)
-    for acceptor, reported in invoke_move.items():
+    for acceptor, reported in promises.items():
         yield delivery_move(proposer, acceptor, Prepare(ballot))
         yield delivery_move(acceptor, proposer, Promise(ballot, reported))
     yield delivery_move(proposer, accepts, Accept(ballot, value))

@@ -59,15 +59,15 @@ from clusterlab.protocols.raft.production import ProductionRaft
 
 def _vote_is_repeated(state: GlobalState) -> PredicateResult:
     messages = state.messages
-    invoke_move = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
-    for candidate, voter_id, term in sorted(invoke_move):
+    requests = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
+    for candidate, voter_id, term in sorted(requests):
         voter = state[voter_id]
         if voter.current_term != term or voter.voted_for != candidate:
             continue
         # A rejection carries only the voter's term. Ignore a rejection that could be explained by
         # the voter's log or by an earlier request.
         if voter.log or any(
-            (candidate, voter_id, earlier) in invoke_move for earlier in range(term)
+            (candidate, voter_id, earlier) in requests for earlier in range(term)
         ):
             continue
         if Envelope(voter_id, candidate, VoteReply(term, False)) in messages:

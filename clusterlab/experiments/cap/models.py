@@ -80,8 +80,8 @@ def reads_are_out_of_order(state: GlobalState) -> bool:
     write starts never finds a value.
     """
     writer, *readers = state.having("operation", "workload")
-    invoke_move = [reader for reader in readers if reader.reserved > 0]
-    if invoke_move and writer.reserved == 0:
+    reserving = [reader for reader in readers if reader.reserved > 0]
+    if reserving and writer.reserved == 0:
         return True
     # The readers are interchangeable, so it is enough to start them in name order.
     return any(
