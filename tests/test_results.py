@@ -310,6 +310,7 @@ NOT_RESULTS = {
     # Records that are not the verdict of a check
     "core.history.History",
     "interviews.incidents.play.ChoiceResult",
+    "live.remote.PollResult",
 }
 
 

@@ -66,9 +66,7 @@ def _vote_is_repeated(state: GlobalState) -> PredicateResult:
             continue
         # A rejection carries only the voter's term. Ignore a rejection that could be explained by
         # the voter's log or by an earlier request.
-        if voter.log or any(
-            (candidate, voter_id, earlier) in requests for earlier in range(term)
-        ):
+        if voter.log or any((candidate, voter_id, earlier) in requests for earlier in range(term)):
             continue
         if Envelope(voter_id, candidate, VoteReply(term, False)) in messages:
             return f"{voter_id} voted for {candidate} in term {term} but also rejected its request"
