@@ -181,7 +181,7 @@ def _best_engine() -> str:
     from clusterlab.live.machine import check_memory  # noqa: PLC0415 - engines load on first use
     from clusterlab.live.session import session  # noqa: PLC0415 - likewise
 
-    if session.ours:  # Ray was started in advance, and has its memory already
+    if session.owns_ray:  # Ray was started in advance, and has its memory already
         return "live"
     if find_spec("ray") is None:
         reason = "Ray is not installed"

@@ -156,7 +156,7 @@ def missing(mark: str) -> str | None:
 
 
 STARTS_RAY = re.compile(
-    r"tests/(live/test_(cluster|endings|head_start|joining|logging|pool|replay|session|tasks)"
+    r"tests/(live/test_(cluster|shutdown|head_start|joining|logging|pool|replay|session|tasks)"
     r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live"
     r"|(engines/|project/test_live).*test_ray)"
 )
@@ -259,7 +259,7 @@ def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
 def has_ray() -> bool:
     """Whether this process has started a Ray."""
     live = sys.modules.get("clusterlab.live.session")
-    return live is not None and live.session.ours
+    return live is not None and live.session.owns_ray
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

@@ -98,7 +98,7 @@ class BaseCluster(ABC):
         self._stop_callbacks: list[Callable[[], None]] = []
         self._starting: list[NodeId] = []  # a node is listed once for each caller that restarts it
         self._recovered_at = 0  # the length of the trace at the last call of `recover`
-        self._statuses: dict[NodeId, Any] = {}  # each node's latest status()
+        self._statuses: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
         self.trace = self._trace_class(
             engine=self.engine,
             seed=seed,

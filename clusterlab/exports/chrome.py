@@ -72,11 +72,11 @@ class _Writer:
 
     def end(self, at_ms: float) -> list[dict[str, Any]]:
         """Close the bars that are still open at the end of the trace, and return their events."""
-        begun = len(self.events)
+        opened = len(self.events)
         for pid, row in list(self._open):
             self._finish(pid, row, at_ms)
-        rest = self.events[begun:]
-        del self.events[begun:]
+        rest = self.events[opened:]
+        del self.events[opened:]
         return rest
 
     def names(self) -> Iterator[dict[str, Any]]:
@@ -103,10 +103,10 @@ class _Writer:
         self._open[pid, row] = (name, event.at_ms, {"event": event.seq})
 
     def _finish(self, pid: int, row: int, at_ms: float, **extra: Any) -> None:
-        begun = self._open.pop((pid, row), None)
-        if begun is None:
+        opened = self._open.pop((pid, row), None)
+        if opened is None:
             return
-        name, since_ms, args = begun
+        name, since_ms, args = opened
         self._rows.add((pid, row))
         self.events.append(
             {

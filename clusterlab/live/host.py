@@ -418,8 +418,7 @@ class Host:
     ) -> None:
         if src == WORLD:
             if host.alive:
-                trigger = (r.SUBMITTED, msg) if self._record else _SILENT
-                self._run_step(host, src, msg, trigger)
+                self._run_step(host, src, msg, (r.SUBMITTED, msg) if self._record else _SILENT)
             return
         if not host.alive or (src, host.id) not in self._outbox.switch.plain:
             reason = self._outbox.switch.block_reason(src, host.id) if host.alive else "dead"
@@ -461,9 +460,9 @@ class Host:
             return
         if host.read_status is not None:
             status = host.read_status(host.node)
-            if status != host.shown:
-                host.shown = copy_value(dict(status))
-                outputs.append((r.STATE, host.shown))
+            if status != host.last_status:
+                host.last_status = copy_value(dict(status))
+                outputs.append((r.STATE, host.last_status))
         if outputs or self._record:
             self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outputs))
 

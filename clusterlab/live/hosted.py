@@ -111,11 +111,11 @@ class HostedNode:
         "env",
         "held",
         "id",
+        "last_status",
         "node",
         "paused",
         "random",
         "read_status",
-        "shown",
         "timers",
         "tracker",
         "waiting",
@@ -139,7 +139,7 @@ class HostedNode:
         self.held: list[tuple[Any, ...]] = []
         self.waiting: list[WaitingCall] = []
         self.read_status = status_reader(type(node), record=record)
-        self.shown: Mapping[str, Any] | None = None
+        self.last_status: Mapping[str, Any] | None = None
 
     def notify_caller(self, message: Invoked | Returned) -> None:
         """Notify the waiting caller that its operation has started or returned."""

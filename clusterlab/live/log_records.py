@@ -50,8 +50,8 @@ class Forwarder:
 
         setattr(owner, name, call)
 
-    def _send(self, what: str, **fields: Any) -> None:
-        self.record(STREAM, json.dumps([what, fields], default=str, skipkeys=True))
+    def _send(self, action: str, **fields: Any) -> None:
+        self.record(STREAM, json.dumps([action, fields], default=str, skipkeys=True))
 
     def _handle(self, _: Any, logger: logging.Logger, record: logging.LogRecord) -> None:
         is_handled = False
@@ -99,16 +99,16 @@ def forwarder() -> Forwarder:
 
 def receive(text: str) -> None:
     """Repeat a handler's logging call in the user's program."""
-    what, given = json.loads(text)
-    if what == "configure":
-        stream: dict[str, Any] = {"stream": sys.stdout} if given.pop("to_stdout") else {}
-        logging.basicConfig(**given, **stream)
-    elif what == "level":
-        logging.getLogger(given["name"]).setLevel(given["level"])
+    action, arguments = json.loads(text)
+    if action == "configure":
+        stream: dict[str, Any] = {"stream": sys.stdout} if arguments.pop("to_stdout") else {}
+        logging.basicConfig(**arguments, **stream)
+    elif action == "level":
+        logging.getLogger(arguments["name"]).setLevel(arguments["level"])
     else:
-        record = logging.makeLogRecord(given["fields"])
+        record = logging.makeLogRecord(arguments["fields"])
         logger = logging.getLogger(record.name)
         if logger.isEnabledFor(record.levelno) and (
-            logger.hasHandlers() or not given["is_handled"]
+            logger.hasHandlers() or not arguments["is_handled"]
         ):
             logger.handle(record)

@@ -222,9 +222,9 @@ class Merger:
         elif kind == r.DROPPED:
             self._drop(record[3], record[1], record[4])
         elif kind == r.FAULT:
-            _, at_ms, node, what, data = record
-            seq = self._add(at_ms, node, what, data, None)
-            if what == "restart":
+            _, at_ms, node, event_kind, data = record
+            seq = self._add(at_ms, node, event_kind, data, None)
+            if event_kind == "restart":
                 self._restarts[node] = seq
                 self._statuses.pop(node, None)
         elif kind == r.INCARNATION:
@@ -272,20 +272,20 @@ class Merger:
         outputs: list[Any],
     ) -> None:
         cause: int | None = None
-        what = trigger[0]
-        if what == r.DELIVERED:
+        trigger_kind = trigger[0]
+        if trigger_kind == r.DELIVERED:
             flight = self._in_flight.pop(trigger[1], None)
             if flight is not None:
                 data: DeliverData = {"src": flight.src, "msg": flight.msg}
                 cause = self._add_unless_full(at_ms, node, "deliver", data, flight.seq)
-        elif what == r.SUBMITTED:
+        elif trigger_kind == r.SUBMITTED:
             cause = self._add_unless_full(
                 at_ms, node, "deliver", {"src": WORLD, "msg": trigger[1]}, None
             )
-        elif what == r.FIRED:
+        elif trigger_kind == r.FIRED:
             set_by = self._timers.pop((node, trigger[1]), None)
             cause = self._add_unless_full(at_ms, node, "fire", {"timer": trigger[1]}, set_by)
-        elif what == r.STARTED:
+        elif trigger_kind == r.STARTED:
             cause = self._add(at_ms, node, "start", {}, self._restarts.pop(node, None))
         sent = cause
         for output in outputs:

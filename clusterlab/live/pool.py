@@ -37,7 +37,7 @@ class Entry(NamedTuple):
     at_s: float
     process: tuple[str, int]
     """The machine's identifier and the process ID on that machine."""
-    what: str
+    action: str
     piece: int
 
 
@@ -48,7 +48,7 @@ class Pool:
         processes: The number of tasks to run at once. You can use more processes than there are CPU
             cores, but the tasks won't finish any sooner.
         address: The address of a running Ray cluster. By default, Ray is started on this machine.
-        say: Called with a progress message before each slow step.
+        progress: Called with a progress message before each slow step.
 
     Raises:
         EngineUnavailable: If Ray can't start.
@@ -59,7 +59,7 @@ class Pool:
         processes: int = 2,
         *,
         address: str | None = None,
-        say: Callable[[str], None] = lambda _: None,
+        progress: Callable[[str], None] = lambda _: None,
     ) -> None:
         if processes < 1:
             raise ScenarioError(f"processes must be at least 1, not {processes}.")
@@ -70,7 +70,7 @@ class Pool:
                 f"{processes} processes need about {needs_mib:,} MiB of memory, but only "
                 f"{free_mib:,} MiB are free. Use fewer processes."
             )
-        self._join = partial(session.join, address=address, progress=say)
+        self._join = partial(session.join, address=address, progress=progress)
         self._join(self)
         self._ray = load_ray()
         # Ray starts as many tasks as fit on its CPUs. It allocates CPUs in units of 1/10,000 of a
@@ -157,19 +157,19 @@ class _TaskLog:
     def __init__(self, to_kill: Sequence[int]) -> None:
         self.to_kill = {*to_kill}
         self.entries: list[Entry] = []
-        self.begun_s = time.monotonic()
+        self.start_s = time.monotonic()
 
-    def add(self, process: tuple[str, int], what: str, piece: int) -> bool:
+    def add(self, process: tuple[str, int], action: str, piece: int) -> bool:
         """Add an entry, and return whether the process should crash during this task."""
-        self.entries.append(Entry(time.monotonic() - self.begun_s, process, what, piece))
-        dies = what == "begins" and piece in self.to_kill
+        self.entries.append(Entry(time.monotonic() - self.start_s, process, action, piece))
+        dies = action == "begins" and piece in self.to_kill
         if dies:
             self.to_kill.remove(piece)
         return dies
 
     def since(self, place: int) -> tuple[list[Entry], float]:
         """Return the entries from index `place` onward, and the elapsed time in seconds."""
-        return self.entries[place:], time.monotonic() - self.begun_s
+        return self.entries[place:], time.monotonic() - self.start_s
 
 
 def _run_task(work: Callable[[Any], Any], piece: Any) -> Any:
@@ -202,13 +202,13 @@ def _read_task_log(
     """
     entries, now_s = result_of(log.since.remote(seen.get("entries", 0)))
     seen["entries"] = seen.get("entries", 0) + len(entries)
-    for at_s, process, what, piece in entries:
+    for at_s, process, action, piece in entries:
         name = f"p{seen.setdefault(process, len(seen))}"
-        if what == "dies":
+        if action == "dies":
             trace.append(at_s * 1000, name, "kill", {})
             continue
-        trace.append(at_s * 1000, name, "note", {"name": f"task {what}", "data": piece})
-        if what == "ends":
+        trace.append(at_s * 1000, name, "note", {"name": f"task {action}", "data": piece})
+        if action == "ends":
             counts: NoteData = {"name": "task counts", "data": (piece, name)}
             trace.append(at_s * 1000, name, "note", counts)
     trace.meta["now_ms"] = now_s * 1000
@@ -245,7 +245,7 @@ def time_tasks(
     work_ms: float = 200,
     tasks_max: int = 1_000,
     rounds: int = 2,
-    say: Callable[[str], None] = lambda _: None,
+    progress: Callable[[str], None] = lambda _: None,
 ) -> list[TaskTiming]:
     """Measure how long tasks of each size take, both on Ray and in this process.
 
@@ -256,7 +256,7 @@ def time_tasks(
     Raises:
         EngineUnavailable: If Ray can't start.
     """
-    with session.used(None, say) as ray:
+    with session.used(None, progress) as ray:
         remote = ray.remote(num_cpus=1)(spin)
         _run_on_ray(remote, [1] * 8)  # makes Ray start its processes
         iterations_per_ms = CALIBRATION_ITERATIONS / _fastest_ms(
@@ -265,7 +265,7 @@ def time_tasks(
         found = []
         for task_ms in sizes_ms:
             tasks = min(tasks_max, round(work_ms / task_ms))
-            say(f"{tasks:,} tasks of {task_ms:g} ms ...")
+            progress(f"{tasks:,} tasks of {task_ms:g} ms ...")
             each = [max(1, round(task_ms * iterations_per_ms))] * tasks
             alone_ms = _fastest_ms(partial(_run_locally, each), rounds)
             on_ray_ms = _fastest_ms(partial(_run_on_ray, remote, each), rounds)
@@ -287,7 +287,7 @@ def _run_on_ray(remote: Any, each: Sequence[int]) -> None:
 def _fastest_ms(work: Callable[[], object], rounds: int) -> float:
     took = []
     for _ in range(rounds):
-        begun = time.perf_counter()
+        start_s = time.perf_counter()
         work()
-        took.append(time.perf_counter() - begun)
+        took.append(time.perf_counter() - start_s)
     return min(took) * 1000

@@ -69,7 +69,7 @@ class Process:
     pid: int = 0
     alive: bool = True
     paused: bool = False
-    begun: bool = False
+    has_started: bool = False
     """Whether the nodes have started. Control calls aren't processed until then."""
 
     @property
@@ -198,15 +198,15 @@ class Processes:
     def begin(self, starts: Mapping[HostName, list[NodeStart]]) -> None:
         """Start the nodes in processes that are up."""
         peers = {p.name: p.peer for p in self.all()}
-        begun = []
+        calls = []
         for name, nodes in starts.items():
             process = self._by_name[name]
             at_s = self.clock.begin_s + process.machine.ahead_s
             clock = self.clock._replace(begin_s=at_s)
-            begun.append(
+            calls.append(
                 process.handle.begin.remote(clock, self.where, peers, self._wire.ship(nodes))
             )
-        for name, reply in zip(starts, [*map(reply_to, begun)], strict=True):
+        for name, reply in zip(starts, [*map(reply_to, calls)], strict=True):
             try:
                 self._get([reply])
             except EngineUnavailable as error:
@@ -216,7 +216,7 @@ class Processes:
                 has_exited = isinstance(error.__cause__, self._ray.exceptions.RayActorError)
                 if not (has_exited and journal.exists() and journal.stat().st_size):
                     raise
-            self._by_name[name].begun = True
+            self._by_name[name].has_started = True
 
     def _get(self, replies: list[Reply], on_poll: Callable[[], None] | None = None) -> list[Any]:
         """Wait for replies from processes that are starting.
@@ -266,7 +266,9 @@ class Processes:
     def control_all(self, method: str, *args: Any) -> None:
         """Make a control call to all processes."""
         self.control(
-            [process for process in self.all() if process.begun and process.alive], method, *args
+            [process for process in self.all() if process.has_started and process.alive],
+            method,
+            *args,
         )
 
     def control(self, processes: Iterable[Process], method: str, *args: Any) -> list[Process]:
@@ -362,11 +364,11 @@ class Processes:
 
     def stop(self) -> None:
         """Stop all processes, keeping some of them idle for the next cluster to reuse."""
-        healthy = [p for p in self.all() if p.begun and p.alive and not p.paused]
+        healthy = [p for p in self.all() if p.has_started and p.alive and not p.paused]
         with contextlib.suppress(Exception):
             for process in self.control([p for p in healthy if p.machine.is_responsive], "stop"):
                 spare = Spare(process.handle, process.pid, process.began_s)
-                if session.ours and session.spares.keep(spare):
+                if session.owns_ray and session.spares.keep(spare):
                     process.alive = False
         alive = [p for p in self.all() if p.alive]
         for process in alive:

@@ -11,14 +11,14 @@ to build trace events:
 
 | record | fields |
 |---|---|
-| STEP | at_ms, node, trigger, outs |
+| STEP | at_ms, node, trigger, outputs |
 | DROPPED | at_ms, node, message name, reason |
-| COPIED | at_ms, node, message name, name of the duplicate, delay_ms |
+| DUPLICATED | at_ms, node, message name, name of the duplicate, delay_ms |
 | FAULT | at_ms, node, kind, data |
-| LIFE | at_ms, life (added by the driver when the process starts or restarts) |
-| END | at_ms, life, nodes (added by the driver when the process has crashed) |
+| INCARNATION | at_ms, incarnation (added by the driver when the process starts or restarts) |
+| END | at_ms, incarnation, nodes (added by the driver when the process has crashed) |
 
-`incarnation` is an incarnation number, which is unique to one start of one process. A message's
+An incarnation is a number that identifies one start of one process. A message's
 name consists of the sender's incarnation and a sequence number, so a delivery record can refer to
 the message without repeating its contents.
 """
@@ -34,7 +34,7 @@ from clusterlab.core.errors import NodeError
 from clusterlab.live.wire import Wire
 
 STEP, DROPPED, FAULT, INCARNATION, END, DUPLICATED = range(6)
-# The trigger of a step. SILENT is a trigger that isn't traced, and ASKED is a message from WORLD.
+# The trigger of a step. SILENT is a trigger that isn't traced. SUBMITTED is a message from WORLD.
 STARTED, SILENT, DELIVERED, FIRED, SUBMITTED = range(5)
 # The outputs of a step. SAVE has the bytes that go to the disk, and APPEND has the values.
 SAVE, SEND, DUPLICATE, LOST, TO_WORLD, SET_TIMER, CANCEL_TIMER = range(7)

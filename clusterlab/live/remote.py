@@ -35,9 +35,9 @@ UNRESPONSIVE_S = 1.0
 """If a machine is unresponsive for this long, readers of the trace stop waiting for the machine."""
 START_LIMIT_S = 60.0
 ORPHANED_S, WATCHDOG_S = 60.0, 5.0
-"""A caretaker exits if it hasn't been polled for FORGOTTEN_S seconds.
+"""An agent exits if it hasn't been polled for ORPHANED_S seconds.
 
-It checks for this condition every LOOK_S seconds.
+It checks for this condition every WATCHDOG_S seconds.
 """
 POLL_INTERVAL_S = 0.1
 """The interval at which journals are copied when the trace isn't being read."""
@@ -71,9 +71,9 @@ def poll(journals: dict[Path, int], pids: list[int]) -> PollResult:
 class MachineAgent:
     """A Ray actor that manages files and processes on its machine on behalf of the driver.
 
-    If Ray declares a partitioned machine dead, the machine may find out late or not at all. A
-    caretaker therefore exits if it hasn't been polled for a long time. Exiting also removes the
-    caretaker's directory and kills the processes that run in that directory.
+    If Ray declares a partitioned machine dead, the machine may find out late or not at all. An
+    agent therefore exits if it hasn't been polled for a long time. Exiting also removes the
+    agent's directory and kills the processes that run in that directory.
     """
 
     def __init__(self) -> None:
@@ -181,21 +181,21 @@ class RemoteMachine(Machine):
             ) from error
         except self._ray.exceptions.RayError as error:
             missing = "No module named 'clusterlab" in str(error)
-            why = "isn't installed" if missing else f"can't run ({_last_line(error)})"
-            raise EngineUnavailable(f"clusterlab {why} on {name}. {_INSTALL}") from error
-        if remote_digest != (ours := source_digest()):
+            reason = "isn't installed" if missing else f"can't run ({_last_line(error)})"
+            raise EngineUnavailable(f"clusterlab {reason} on {name}. {_INSTALL}") from error
+        if remote_digest != (local_digest := source_digest()):
             raise EngineUnavailable(
                 f"{name} has a different version of clusterlab (source digest "
-                f"{remote_digest[:12]}, but {ours[:12]} on this machine). {_INSTALL}"
+                f"{remote_digest[:12]}, but {local_digest[:12]} on this machine). {_INSTALL}"
             )
         return Path(folder)
 
     def _measure_offset(self) -> tuple[float, float]:
         """Return the round-trip time and how far the remote clock is ahead, both in seconds."""
-        begun = time.monotonic()
-        there = self.call(time.monotonic)
-        ended = time.monotonic()
-        return ended - begun, there - (begun + ended) / 2
+        start_s = time.monotonic()
+        remote_s = self.call(time.monotonic)
+        end_s = time.monotonic()
+        return end_s - start_s, remote_s - (start_s + end_s) / 2
 
     def call(self, function: Callable[..., T], *args: Any) -> T:
         """Call the function on the remote machine.
@@ -203,17 +203,17 @@ class RemoteMachine(Machine):
         Raises:
             ScenarioError: If the machine is gone or doesn't respond.
         """
-        why = "is gone"
+        reason = "is gone"
         if not self.gone and self._connection.is_open:
             try:
-                answer: T = result_of(self._agent.call.remote(function, *args), CALL_LIMIT_S)
+                result: T = result_of(self._agent.call.remote(function, *args), CALL_LIMIT_S)
             except (self._ray.exceptions.RayActorError, NoReplyError):
-                why = "is not responding"
+                reason = "is not responding"
             else:
-                return answer
+                return result
         raise ScenarioError(
-            f"The machine {self.name} {why}, so its nodes can't be controlled. Continue with the "
-            "other nodes, or create a new cluster."
+            f"The machine {self.name} {reason}, so its nodes can't be controlled. Continue with "
+            "the other nodes, or create a new cluster."
         )
 
     def is_alive(self, pid: int) -> bool:
@@ -276,9 +276,9 @@ class RemoteMachine(Machine):
             return False
         if pending([self._request], timeout_s):
             return None
-        asked, self._request = self._request, None
+        request, self._request = self._request, None
         try:
-            reply: PollResult = asked.result()
+            reply: PollResult = request.result()
         except self._ray.exceptions.RayActorError as error:
             self.gone = not isinstance(error, self._ray.exceptions.ActorUnavailableError)
             return None if self.gone else False
@@ -294,7 +294,7 @@ class RemoteMachine(Machine):
     def leave(self) -> None:
         """Remove the cluster's remote directory, and kill the processes that run in it."""
         if not self._connection.is_open:
-            return  # the caretaker exited when the connection closed, which removed its directory
+            return  # the agent exited when the connection closed, which removed its directory
         with contextlib.suppress(Exception):
             if self.is_responsive:
                 pending([reply_to(self._agent.remove.remote())], CALL_LIMIT_S)

@@ -95,7 +95,7 @@ class Session:
         """Why Ray last failed on this machine, or None if it has worked since or was not tried."""
         self.connection: Connection | None = None
         self.spares = Spares()
-        self.ours = False
+        self.owns_ray = False
         self.directory: Path | None = None
         """The directory for sockets, logs and cluster files, if we started the Ray instance."""
 
@@ -137,7 +137,7 @@ class Session:
         """
         with self._lock:
             self._users.discard(user)
-            if not self._users and self.ours and self._startup is None:
+            if not self._users and self.owns_ray and self._startup is None:
                 self._schedule_shutdown(LINGER_S)
 
     def prepare(self, meanwhile: Callable[[], None] = lambda: None) -> None:
@@ -150,7 +150,7 @@ class Session:
         with self._lock, self._noting_failure():
             if self.failure or self._abandoned or self.was_shut_down:
                 return
-            if not self.ours and not ray.is_initialized():
+            if not self.owns_ray and not ray.is_initialized():
                 self._launch(ray)
         startup = self._startup
         meanwhile()
@@ -160,7 +160,7 @@ class Session:
             if startup is not None and startup is self._startup:
                 self._finish(startup, None)
                 self.connection = Connection(ray)
-            if self.ours and not self._users:
+            if self.owns_ray and not self._users:
                 self._schedule_shutdown(PREPARED_S)
 
     @contextlib.contextmanager
@@ -174,7 +174,7 @@ class Session:
     def unused(self) -> Iterator[bool]:
         """Yield whether our Ray instance is up and has no users. None can join during the block."""
         with self._lock:
-            is_up = self.ours and not (self._startup or self.failure or self.was_shut_down)
+            is_up = self.owns_ray and not (self._startup or self.failure or self.was_shut_down)
             yield is_up and not self._users
 
     @contextlib.contextmanager
@@ -197,12 +197,12 @@ class Session:
         with self._lock:
             self._schedule_shutdown(None)
             self.spares.forget()
-            if self.ours and self._pid == os.getpid():
+            if self.owns_ray and self._pid == os.getpid():
                 if self._startup is not None:
                     self._abandon()
                     self._await_abandoned()
                     return
-                self.ours = False
+                self.owns_ray = False
                 same = self._gcs == gcs_address(sys.modules["ray"])  # False if it was replaced
                 self._run_on_keeper(self._shutdown_job(shut_down=same), 30.0)
             self.connection = None
@@ -266,8 +266,8 @@ class Session:
             if self._abandoned:
                 raise _timeout_error()
         if ray.is_initialized():
-            self.ours = self.ours and self._gcs == gcs_address(ray)
-            if not self.ours or address in (None, "local", "auto", self._gcs):
+            self.owns_ray = self.owns_ray and self._gcs == gcs_address(ray)
+            if not self.owns_ray or address in (None, "local", "auto", self._gcs):
                 return
             if self._users:
                 raise EngineUnavailable(
@@ -275,7 +275,7 @@ class Session:
                     f"stop() on each of them before you connect to the Ray cluster at {address}."
                 )
             self.end()
-        self.ours = False
+        self.owns_ray = False
         self.spares.forget()
         if is_local:
             check_memory()
@@ -312,7 +312,7 @@ class Session:
             self._gcs = gcs_address(ray)
 
         atexit.register(self._at_exit)
-        self.ours = True  # set this first, because startup may be interrupted at any moment
+        self.owns_ray = True  # set this first, because startup may be interrupted at any moment
         self._startup = _Startup(self._submit(start))
         self._pid = os.getpid()
         threading.Thread(target=self._supervise, args=(daemons,), name="ray", daemon=True).start()
@@ -320,7 +320,7 @@ class Session:
 
     def _has_crashed(self) -> bool:
         """Whether a daemon of our Ray instance has exited, although Ray wasn't shut down."""
-        is_meant_to_run = self.ours and self._pid == os.getpid() and not self.was_shut_down
+        is_meant_to_run = self.owns_ray and self._pid == os.getpid() and not self.was_shut_down
         return is_meant_to_run and any(daemon.poll() is not None for daemon in self._daemons)
 
     def _watch(self, startup: _Startup, limit_s: float) -> None:
@@ -362,7 +362,7 @@ class Session:
 
     def _abandon(self) -> None:
         """Give up on Ray. It is shut down as soon as any startup in progress has finished."""
-        self._abandoned, self.ours = True, False
+        self._abandoned, self.owns_ray = True, False
         self._startup = self.connection = None
         self.spares.forget()
         self._submit(self._shutdown_job())
@@ -428,8 +428,8 @@ def _remove_stale_directories() -> None:
     for old in temporary.root().glob(f"{PREFIX}[0-9]*-*"):
         pid = old.name.removeprefix(PREFIX).split("-")[0]
         with contextlib.suppress(OSError):
-            mine = not hasattr(os, "getuid") or old.stat().st_uid == os.getuid()
-            if pid.isdigit() and mine and not psutil.pid_exists(int(pid)):
+            is_own_directory = not hasattr(os, "getuid") or old.stat().st_uid == os.getuid()
+            if pid.isdigit() and is_own_directory and not psutil.pid_exists(int(pid)):
                 shutil.rmtree(old, ignore_errors=True)
 
 

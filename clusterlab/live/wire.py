@@ -72,10 +72,10 @@ def _collect(value: Any, found: dict[int, Any]) -> None:
 
     def note(obj: Any) -> None:
         if isinstance(obj, type | FunctionType):
-            is_ours = str(obj.__module__).startswith(
+            is_built_in = str(obj.__module__).startswith(
                 ("ray.", "cloudpickle.", "clusterlab._runtime.")
             )
-            if not is_ours and (_is_value_class(obj) or not _is_library(obj)):
+            if not is_built_in and (_is_value_class(obj) or not _is_library(obj)):
                 seen[id(obj)] = obj
         elif is_constant(obj):
             seen[id(obj)] = obj

@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, TypeAlias
 
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, DropEvent
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.clues import Evidence, RecordedRun
 from clusterlab.maelstrom.history import Op
@@ -134,10 +134,16 @@ class PropagationTracer:
                 None, f"{message} The recording doesn't show if that field holds elements."
             )
         else:
-            yield from self._never_sent(element, node, certain, events)
+            yield from self._never_sent(
+                element, node, [e for e in certain if e.kind == "drop"], events
+            )
 
     def _never_sent(
-        self, element: int, node: str, lost_carriers: list[AnyEvent], events: list[AnyEvent]
+        self,
+        element: int,
+        node: str,
+        lost_carriers: Sequence[DropEvent],
+        events: Sequence[AnyEvent],
     ) -> Iterator[Evidence]:
         if lost_carriers:
             yield from self._recording.drops(lost_carriers[:3])

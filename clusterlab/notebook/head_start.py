@@ -107,7 +107,7 @@ class RayPrestarter:
                 from clusterlab.live.session import session  # noqa: PLC0415 - likewise
 
             # Leave enough for another notebook, because this one may never be run.
-            if not session.ours:
+            if not session.owns_ray:
                 machine.check_memory(lambda: machine.available_mib() // 2)
             session.prepare(meanwhile=self._import_views)
             processes.start_spares(NODE_MODULES)

@@ -86,9 +86,9 @@ def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         if changed:
             yield from _stale_message(step, changed)
         kind = type(step.message).__name__
-        what = f"{step.node} changes {join_with_and(changed)} because of this {kind},"
+        action = f"{step.node} changes {join_with_and(changed)} because of this {kind},"
         if changed and first is not step:
-            reason = f"{what} which it already received in step {first.number}"
+            reason = f"{action} which it already received in step {first.number}"
             is_repeat = first.origin is step.origin or step.src in clients
             acts_twice = is_repeat and bool(changed_fields(first.before, first.after))
             if not (step.src in clients and _only_proposes(step)):
@@ -96,7 +96,7 @@ def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         elif previous.origin is None or previous.origin.number <= step.origin.number:
             newest[link] = step
         elif changed:
-            reason = f"{what} which is older than the one it received in step {previous.number}"
+            reason = f"{action} which is older than the one it received in step {previous.number}"
             yield Clue(Weight.RELATED, step, reason)
 
 

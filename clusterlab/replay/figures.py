@@ -40,7 +40,7 @@ def one_line(value: object, length: int = TEXT_MAX) -> str:
     if isinstance(value, set | frozenset):
         value = sorted(value, key=sort_key)
     if isinstance(value, list) or type(value) is tuple:
-        value = ", ".join(one_line(one) for one in value[:length]) or "empty"
+        value = ", ".join(one_line(element) for element in value[:length]) or "empty"
     text = _CONTROL.sub(" ", str(value)[: length + 1])
     return text if len(text) <= length else text[: length - 1] + "…"
 
@@ -252,7 +252,10 @@ def _hash_ring(ring: draw.HashRing) -> FigureJson:
 
 
 def _items(items: draw.Items) -> FigureJson:
-    every = [one if isinstance(one, draw.Item) else draw.Item(one) for one in _ordered(items.items)]
+    every = [
+        element if isinstance(element, draw.Item) else draw.Item(element)
+        for element in _ordered(items.items)
+    ]
     for item in every:
         if item.state not in ITEM_STATES:
             raise ValueError(f"an item's state must be one of {ITEM_STATES}, not {item.state!r}")
@@ -345,7 +348,9 @@ def matches_schema(value: Any, schema: Any) -> bool:
             name in value and matches_schema(value[name], part) for name, part in schema.items()
         )
     if isinstance(schema, list):
-        return isinstance(value, list) and all(matches_schema(one, schema[0]) for one in value)
+        return isinstance(value, list) and all(
+            matches_schema(element, schema[0]) for element in value
+        )
     if isinstance(schema, tuple):
         is_list = isinstance(value, list) and len(value) == len(schema)
         return is_list and all(map(matches_schema, value, schema))

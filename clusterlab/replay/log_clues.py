@@ -137,10 +137,10 @@ class _GroupAnalysis:
             ),
             (bool(lost), f"log entry {min(lost, default=0)}", lambda r: r.log),
         ]
-        for is_lost, what, aspect in losses:
+        for is_lost, action, aspect in losses:
             names = fields_determining(step.origin.after, step.after, aspect) if is_lost else ()
             for name in sorted(names):
-                reason = f"{step.node} restarts and loses {what}"
+                reason = f"{step.node} restarts and loses {action}"
                 yield Clue(Weight.WRONG, step, reason, frozenset([name]), name)
 
     def _epoch(self) -> Iterator[Clue]:
@@ -364,12 +364,13 @@ class _GroupAnalysis:
             for name, value in step.after.state().items():
                 if name in self.unrelated or not isinstance(value, dict) or not index:
                     continue
-                theirs = getattr(other.after, name, value)
-                if not equal(value, theirs):
+                other_value = getattr(other.after, name, value)
+                if not equal(value, other_value):
                     reason = (
                         f"{step.node} reaches commit index {index}, but its {name} differs from "
                         f"what {other.node} had at that index in step {other.number}. In "
-                        f"comparison, it {join_with_and(describe_difference(name, theirs, value))}"
+                        "comparison, it "
+                        f"{join_with_and(describe_difference(name, other_value, value))}"
                     )
                     yield Clue(Weight.SUSPICIOUS, step, reason, frozenset([name]))
                     return

@@ -13,7 +13,9 @@ OLD_SWIM_ROLE = "knows of a death"
 def as_recorded(node: Node, trace: Trace) -> Node:
     """Return `node`, or an equivalent node that behaves like the version that recorded `trace`."""
     # Compare names, so that replaying one protocol doesn't import the others.
-    bases = {one.__name__ for one in type(node).__mro__ if one.__module__.startswith("clusterlab.")}
+    bases = {
+        base.__name__ for base in type(node).__mro__ if base.__module__.startswith("clusterlab.")
+    }
     cls: Any = type(node)
     events = (event for event in trace if event.node == node.id)
     if "PrimaryBackup" in bases and not any(

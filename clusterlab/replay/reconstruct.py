@@ -194,17 +194,17 @@ def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple
 
     A restart event includes the `on_start` step that follows it. The trace must be replayable.
     """
-    now, lives = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
+    current, states = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
     choices = replay(trace, nodes).choices if nodes else {}
     for event, tracker in Reconstruction(trace, nodes, choices).trackers(
         len(trace) if nodes else 0
     ):
         if tracker.node is not None and event.node is not None:
-            before, now[event.node] = now[event.node], tracker.node
-            lives[event.seq] = before, tracker.node
-            if event.kind == "start" and event.cause in lives:
-                lives[event.cause] = lives[event.cause][0], tracker.node
-    return lives
+            before, current[event.node] = current[event.node], tracker.node
+            states[event.seq] = before, tracker.node
+            if event.kind == "start" and event.cause in states:
+                states[event.cause] = states[event.cause][0], tracker.node
+    return states
 
 
 @skipping_breakpoints()

@@ -25,6 +25,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
 from clusterlab.core.faults import FAULT_CLASSES, Damaged, Kill
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -68,6 +69,7 @@ SCRIPTS_MAX = 4_096
 """The maximum number of choice sequences to try for one step."""
 
 
+@aliases(did="actual", sentence="message")
 @dataclass(frozen=True)
 class Disagreement:
     """A point at which a replayed node behaved differently from the trace."""
@@ -76,12 +78,12 @@ class Disagreement:
     """The first event that doesn't match. If the step had an extra effect, this is its input."""
     recorded: str | None
     """A description of the recorded event, or None if the trace has no matching event."""
-    did: str | None
+    actual: str | None
     """A description of the replayed effect, or None if there was no effect."""
-    sentence: str
+    message: str
 
     def __str__(self) -> str:
-        return self.sentence
+        return self.message
 
 
 @dataclass
@@ -236,7 +238,7 @@ class _Attempt(NamedTuple):
     pending: set[Timer]
     matched: int
     event: AnyEvent | None = None
-    did: str | None = None
+    actual: str | None = None
     matches: bool = False
     choices: tuple[int, ...] = ()
 
@@ -257,16 +259,16 @@ class _NodeReplay:
 
     def run(self) -> Disagreement | None:
         """Replay all of the node's events. Return the first disagreement, or None if all match."""
-        begun: set[int] = set()
+        started: set[int] = set()
         for event in self.index.of[self.id]:
             if event.kind in STEPS:
-                begun.add(event.seq)
+                started.add(event.seq)
                 result = self._replay_input(event)
                 if result is not None:
                     return result
             elif event.kind in FAULT_CLASSES or (event.kind == "error" and event.cause is None):
                 self._apply_fault(event)
-            elif event.kind in OUTPUTS and event.cause not in begun:
+            elif event.kind in OUTPUTS and event.cause not in started:
                 return Disagreement(
                     event,
                     event.describe(),
@@ -296,10 +298,10 @@ class _NodeReplay:
         return self._step(event, Start())
 
     def _impossible(self, event: AnyEvent, reason: str) -> Disagreement:
-        sentence = (
+        message = (
             f"The trace contains {describe_event(event)}, which is impossible because {reason}."
         )
-        return Disagreement(event, event.describe(), None, sentence)
+        return Disagreement(event, event.describe(), None, message)
 
     def _apply_fault(self, event: AnyEvent) -> None:
         self.host.apply(event)
@@ -409,8 +411,8 @@ class _NodeReplay:
                 )
             matched += 1
         if matched < len(outputs):
-            did = f"raise: {raised}" if raised is not None else None
-            return _Attempt(node, effects, pending, matched, outputs[matched], did)
+            actual = f"raise: {raised}" if raised is not None else None
+            return _Attempt(node, effects, pending, matched, outputs[matched], actual)
         if raised is not None:
             is_expected = end is not None and end.kind == "error"
             return _Attempt(node, (), pending, matched, None, f"raise: {raised}", is_expected)
@@ -438,27 +440,27 @@ class _NodeReplay:
         status = status_of(attempt.node)
         if status_matches(status, self.last_status if state_event is None else state_event.data):
             return attempt._replace(matches=True)
-        return attempt._replace(event=state_event, did=f"state {dict(status)}")
+        return attempt._replace(event=state_event, actual=f"state {dict(status)}")
 
     def _has_unknown_receiver(self, effect: Effect) -> bool:
         """Whether the effect is a message to a node that does not exist."""
         return isinstance(effect, Send) and effect.dst != WORLD and effect.dst not in self.index.of
 
     def _disagreement(self, begin: AnyEvent, best: _Attempt) -> Disagreement:
-        event, did = best.event, best.did
+        event, actual = best.event, best.actual
         if event is None:
             text = (
                 f"While replaying {describe_event(begin)}, {self.id} produced an effect that "
-                f"isn't in the trace: {did}"
+                f"isn't in the trace: {actual}"
             )
         else:
             text = f"While replaying {describe_event(begin)}, {self.id} should have produced "
             text += describe_event(event)
-            text += f", but produced this instead: {did}" if did else ", but didn't"
+            text += f", but produced this instead: {actual}" if actual else ", but didn't"
         if self.choice_count > 1:
             text += (
                 ". The trace doesn't record the results of `choose`, and none of the "
                 f"{self.choice_count} possible combinations matches"
             )
         recorded = None if event is None else event.describe()
-        return Disagreement(event or begin, recorded, did, text + ".")
+        return Disagreement(event or begin, recorded, actual, text + ".")

@@ -18,7 +18,7 @@ from types import FrameType
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import PACKAGE_DIR, PROTOCOLS_DIR, NodeError, is_user_code
-from clusterlab.core.node import Node, Send
+from clusterlab.core.node import Node, Send, handle_event
 from clusterlab.core.values import copy_value, equal
 from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.steps import RecordedStep
@@ -115,7 +115,7 @@ class _Tracer:
     def on_call(self, frame: FrameType, _: str, __: Any) -> Any:
         """Decide whether to trace a function."""
         code = frame.f_code
-        if self.node is None and code.co_name == "react" and code.co_filename.startswith(_CORE):
+        if self.node is None and code is handle_event.__code__:
             self.node = node = frame.f_locals["node"]
             self.fields = node.state()
         is_protocol = code.co_filename in self.files or is_user_code(code.co_filename)

@@ -145,7 +145,7 @@ class _Explainer:
                 restarted = after is not None and self._is_crash_and_restart(seq, after)
                 if restarted:
                     skip.add(after or 0)
-                text = self._sentence(
+                text = self._describe_step(
                     self.steps[seq], self.steps[after or 0] if restarted else None
                 )
                 node = self.steps[seq].begin.node or ""
@@ -203,7 +203,7 @@ class _Explainer:
 
     # --- sentences ---
 
-    def _sentence(self, step: _Step, restarted: _Step | None) -> str:
+    def _describe_step(self, step: _Step, restarted: _Step | None) -> str:
         node = step.begin.node or ""
         text = describe_input(step.begin)
         if step.begin.kind == "kill":
@@ -235,7 +235,7 @@ class _Explainer:
     def _changes(self, node: NodeId, step: _Step) -> list[str]:
         clauses = []
         for name, new in step.after.items():
-            phrase = _in_words(step, name, step.before.get(name), new)
+            phrase = _describe_field(step, name, step.before.get(name), new)
             if not phrase:
                 continue
             seq, key = step.begin.seq, (node, name)
@@ -318,7 +318,7 @@ def describe_input(event: AnyEvent, most: int = VALUE_CHARS_MAX, *, exact: bool 
     return f"{node} receives {abbreviate(msg, exact=exact, most=most)} from {data['src']}"
 
 
-def _in_words(step: _Step, name: str, old: Any, new: Any) -> str:
+def _describe_field(step: _Step, name: str, old: Any, new: Any) -> str:
     """Describe a change to a field. Return "" if the field is unchanged or not worth mentioning."""
     if step.nodes is not None:
         before, after = step.nodes

@@ -14,7 +14,7 @@ from contextlib import suppress
 from heapq import heappop, heappush
 from random import Random
 from threading import RLock
-from typing import Any, ClassVar, Literal, NoReturn
+from typing import Any, ClassVar, Literal, NoReturn, cast
 
 from clusterlab._runtime.waiting import Wait, bind, waiting_for
 from clusterlab.core import faults
@@ -42,7 +42,7 @@ from clusterlab.core.node import (
 )
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.core.trace_events import AnyEvent, EventKind, SendData
+from clusterlab.core.trace_events import AnyEvent, EventKind, SendData, StateData
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
@@ -249,7 +249,7 @@ class Simulation(BaseCluster):
                 timers=timers,
                 clocks={name: host.clock for name, host in hosts.items()},
                 faults=tuple(self._switch.faults),
-                statuses=dict(self._statuses),
+                statuses=cast("dict[NodeId, StateData]", dict(self._statuses)),
                 events=list(self.trace.events),
             )
 

@@ -17,7 +17,7 @@ class Plain(Node):
     kept: tuple[int, ...] = durable(())
 
 
-class Paper(Simulation):
+class RecordingCluster(Simulation):
     """A cluster that records faults instead of injecting them."""
 
     def __init__(self, **options: Any) -> None:
@@ -29,7 +29,7 @@ class Paper(Simulation):
         return True
 
 
-VERBS: list[tuple[Act, faults.Fault]] = [
+FAULT_METHODS: list[tuple[Act, faults.Fault]] = [
     (lambda c: c.kill("n1"), faults.Kill("n1")),
     (lambda c: c.kill("n1", effects=2), faults.Kill("n1", 2)),
     (lambda c: c.restart("n1", disk="lose"), faults.Restart("n1", "lose")),
@@ -53,14 +53,14 @@ VERBS: list[tuple[Act, faults.Fault]] = [
 
 
 def test_each_fault_method_applies_its_fault() -> None:
-    cluster = Paper()
-    for verb, _ in VERBS:
-        assert verb(cluster)
-    assert cluster.faults == [fault for _, fault in VERBS]
+    cluster = RecordingCluster()
+    for call, _ in FAULT_METHODS:
+        assert call(cluster)
+    assert cluster.faults == [fault for _, fault in FAULT_METHODS]
 
 
 def test_invalid_faults_do_not_reach_the_engine() -> None:
-    cluster = Paper()
+    cluster = RecordingCluster()
     with pytest.raises(UnknownName):
         cluster.kill("n9")
     with pytest.raises(UnknownName):
@@ -83,21 +83,24 @@ def test_put_get_and_compare_and_set_are_operations_of_a_client() -> None:
 
 
 @pytest.mark.parametrize(
-    ("act", "said"),
+    ("act", "message"),
     [
         (lambda: Simulation([]), "needs at least one node"),
         (lambda: Simulation([Plain("n1"), Plain("n1")]), "Two nodes have the ID n1"),
         (lambda: Simulation(["n1"]), "'n1' is not a node.* Node subclass"),  # type: ignore[list-item]
         (lambda: Simulation([Plain("")]), "has the ID ''.* nonempty string"),
         (lambda: Simulation([Plain(7)]), "has the ID 7.* string"),  # type: ignore[arg-type]
-        (lambda: Paper(speed=0), "^speed must be greater than 0"),
-        (lambda: Paper().run(), r"Write run\(500\) or run\(until_ms=2000\)"),
-        (lambda: Paper().run(5, until_ms=5), r"Write run\(500\) or run\(until_ms=2000\)"),
-        (lambda: Paper().run(-1), "can't move time backward"),
-        (lambda: Paper().put("x", 1), "no client 'c1'.* n1, n2, n3"),
-        (lambda: Paper().add_client(Plain("n1")), "ID n1 already exists"),
+        (lambda: RecordingCluster(speed=0), "^speed must be greater than 0"),
+        (lambda: RecordingCluster().run(), r"Write run\(500\) or run\(until_ms=2000\)"),
+        (
+            lambda: RecordingCluster().run(5, until_ms=5),
+            r"Write run\(500\) or run\(until_ms=2000\)",
+        ),
+        (lambda: RecordingCluster().run(-1), "can't move time backward"),
+        (lambda: RecordingCluster().put("x", 1), "no client 'c1'.* n1, n2, n3"),
+        (lambda: RecordingCluster().add_client(Plain("n1")), "ID n1 already exists"),
     ],
 )
-def test_misuse_raises_a_clear_error(act: Callable[[], object], said: str) -> None:
-    with pytest.raises(ScenarioError, match=said):
+def test_misuse_raises_a_clear_error(act: Callable[[], object], message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
         act()

@@ -50,7 +50,7 @@ def test_fields_are_configuration_durable_or_volatile() -> None:
 
 
 @pytest.mark.parametrize(
-    ("field", "value", "said"),
+    ("field", "value", "message"),
     [
         ("colour", "red", "no such field. Add `colour: str = durable(...)` to the class"),
         ("sen", None, "Did you mean `seen`? If not, add `sen: str | None = durable(...)`"),
@@ -58,9 +58,9 @@ def test_fields_are_configuration_durable_or_volatile() -> None:
     ],
 )
 def test_an_invalid_assignment_shows_the_declaration_to_add(
-    field: str, value: Any, said: str
+    field: str, value: Any, message: str
 ) -> None:
-    with pytest.raises(UndeclaredField, match=re.escape(said)):
+    with pytest.raises(UndeclaredField, match=re.escape(message)):
         setattr(Counter("n1"), field, value)
 
 
@@ -89,10 +89,10 @@ def yields(self: Any, src: NodeId, m: Ping) -> Any:
 
 def declares(**fields: Any) -> dict[str, Any]:
     """Build a class body with these fields. A type declares a field without a default."""
-    types = {name: one if isinstance(one, type) else object for name, one in fields.items()}
+    types = {name: item if isinstance(item, type) else object for name, item in fields.items()}
     return {
         "__annotations__": types,
-        **{name: one for name, one in fields.items() if not isinstance(one, type)},
+        **{name: item for name, item in fields.items() if not isinstance(item, type)},
     }
 
 
@@ -120,11 +120,11 @@ WRONG: list[tuple[type, dict[str, Any], str]] = [
 ]
 
 
-@pytest.mark.parametrize(("base", "body", "said"), WRONG)
+@pytest.mark.parametrize(("base", "body", "message"), WRONG)
 def test_an_invalid_class_error_explains_the_fix(
-    base: type, body: dict[str, Any], said: str
+    base: type, body: dict[str, Any], message: str
 ) -> None:
-    with pytest.raises(DeclarationError, match=re.escape(said)):
+    with pytest.raises(DeclarationError, match=re.escape(message)):
         type("Wrong", (base,), body)
 
 
@@ -150,7 +150,7 @@ def test_a_message_is_a_frozen_value() -> None:
 
 
 @pytest.mark.parametrize(
-    ("ask", "said"),
+    ("ask", "message"),
     [
         (lambda node: node.send("n2", Ping(1)), "Add the node to a cluster"),
         (lambda node: node.set_timer(RingRing(), 5), "outside a handler"),
@@ -160,8 +160,8 @@ def test_a_message_is_a_frozen_value() -> None:
         (lambda node: node.choose([1]), "only inside a handler"),
     ],
 )
-def test_effects_clock_and_choices_are_for_handlers_only(ask: Any, said: str) -> None:
-    with pytest.raises(BadValue, match=said):
+def test_effects_clock_and_choices_are_for_handlers_only(ask: Any, message: str) -> None:
+    with pytest.raises(BadValue, match=message):
         ask(Counter("n1"))
 
 

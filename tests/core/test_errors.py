@@ -38,7 +38,7 @@ Cluster([Player("a")], engine="sim")
 
 
 @pytest.mark.parametrize(
-    ("cell", "said"),
+    ("cell", "message"),
     [
         (
             "from clusterlab.core.faults import Kill, check_fault\ncheck_fault(Kill('n9'), ['n1'])",
@@ -57,7 +57,7 @@ Cluster([Player("a")], engine="sim")
     ids=["a verb", "a handler", "an engine", "no Ray"],
 )
 def test_ipython_shows_only_the_message(
-    cell: str, said: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    cell: str, message: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from IPython.core.interactiveshell import InteractiveShell
 
@@ -65,6 +65,6 @@ def test_ipython_shows_only_the_message(
     monkeypatch.delenv("VIRTUAL_ENV", raising=False)  # IPython warns if another one is active
     InteractiveShell().run_cell(cell)
     out = capsys.readouterr()
-    assert out.out.startswith(said)
+    assert out.out.startswith(message)
     assert out.out.count("\n") == 1, out.out
     assert not out.err

@@ -32,7 +32,7 @@ def test_duplicate_names_are_rejected() -> None:
 
 
 @pytest.mark.parametrize(
-    ("fault", "said"),
+    ("fault", "message"),
     [
         (faults.Partition((("n1", "n2"),)), "leaves out n3, but every server must be in a group"),
         (faults.Partition((("n1", "n2"), ("n2", "n3"))), "n2 appears twice in the partition"),
@@ -48,8 +48,8 @@ def test_duplicate_names_are_rejected() -> None:
         (faults.Link("n1", "n2", delay_ms=7), "not a valid range. Use (low, high)"),  # type: ignore[arg-type]
     ],
 )
-def test_an_invalid_fault_error_explains_the_fix(fault: faults.Fault, said: str) -> None:
-    with pytest.raises(BadFault, match=re.escape(said)):
+def test_an_invalid_fault_error_explains_the_fix(fault: faults.Fault, message: str) -> None:
+    with pytest.raises(BadFault, match=re.escape(message)):
         faults.check_fault(fault, SERVERS, CLIENTS)
 
 

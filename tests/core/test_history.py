@@ -139,19 +139,22 @@ def test_a_call_that_outlives_a_restart_does_not_answer_the_next_equal_call() ->
 def test_callers_and_histories_pair_results_alike(steps: list[tuple[str, int]]) -> None:
     trace, open_calls, calls, begun = Trace(), list[Call](), list[Call](), list[Message]()
     for number, (kind, which) in enumerate(steps):
-        said: Invoked | Returned
+        message: Invoked | Returned
         if kind in ("named", "unnamed"):
             name = begun[which % len(begun)] if begun and kind == "named" else None
-            said = Returned("ok", number, name)
+            message = Returned("ok", number, name)
         else:
-            said = Invoked(Apply("web", number) if kind == "admin" else Put("x", number))
-            begun.append(said.operation)
+            message = Invoked(Apply("web", number) if kind == "admin" else Put("x", number))
+            begun.append(message.operation)
             if kind != "own":
-                calls.append(Call(said.operation))
+                calls.append(Call(message.operation))
                 open_calls.append(calls[-1])
-        complete_call(open_calls, said)
+        complete_call(open_calls, message)
         trace.append(
-            number, "n1", "invoke" if isinstance(said, Invoked) else "return", event_data(said)
+            number,
+            "n1",
+            "invoke" if isinstance(message, Invoked) else "return",
+            event_data(message),
         )
     results = {op.call: op.value for op in History.of(trace)}
     for call in calls:

@@ -96,10 +96,10 @@ def test_disjoint_quorums_are_found(first: Quorums, second: Quorums, meet: bool)
         assert not found[0] & found[1]
     # Compute the same by comparing every pair.
     members = tuple(sorted({*first.members(), *second.members()}))
-    pairs = ((one, two) for one in subsets(members) for two in subsets(members))
+    pairs = ((item, two) for item in subsets(members) for two in subsets(members))
     apart = any(
-        first.is_quorum(one) and second.is_quorum(two) and not set(one) & set(two)
-        for one, two in pairs
+        first.is_quorum(item) and second.is_quorum(two) and not set(item) & set(two)
+        for item, two in pairs
     )
     assert apart != meet
 

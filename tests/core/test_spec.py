@@ -113,5 +113,5 @@ def test_read_only_and_unknown_operations_are_recognized(
 
 def test_a_redefined_read_class_is_still_a_read() -> None:
     # Not a Message, or traces that are read later would use this newest class of that name.
-    anew: Any = type("Get", (), {})
-    assert KeyValue().is_read(anew())
+    redefined: Any = type("Get", (), {})
+    assert KeyValue().is_read(redefined())

@@ -51,7 +51,7 @@ class Point(NamedTuple):
     y: int
 
 
-class Puppet(Node):
+class ScriptedNode(Node):
     friends: tuple[str, ...] = ("n2", "n3")
     number: int = durable(0)
     log: tuple[Any, ...] = durable(())
@@ -68,14 +68,16 @@ class Puppet(Node):
         self.number = t.number
 
 
-def nothing(node: Puppet) -> None:
+def nothing(node: ScriptedNode) -> None:
     pass
 
 
-ACTION: Callable[[Puppet], object] = nothing
+ACTION: Callable[[ScriptedNode], object] = nothing
 
 
-def act(node: Puppet, action: Callable[[Puppet], object], env: Env | None = None) -> Any:
+def act(
+    node: ScriptedNode, action: Callable[[ScriptedNode], object], env: Env | None = None
+) -> Any:
     global ACTION  # noqa: PLW0603 - the handler's code for the next step
     ACTION = action
     try:
@@ -84,17 +86,17 @@ def act(node: Puppet, action: Callable[[Puppet], object], env: Env | None = None
         ACTION = nothing
 
 
-def effects(action: Callable[[Puppet], object], **fields: Any) -> tuple[Effect, ...]:
-    node = Puppet("n1")
+def effects(action: Callable[[ScriptedNode], object], **fields: Any) -> tuple[Effect, ...]:
+    node = ScriptedNode("n1")
     for name, value in fields.items():
         setattr(node, name, value)
     return act(node, action).effects  # type: ignore[no-any-return]
 
 
 def test_a_step_leaves_the_node_as_it_was() -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
 
-    def change_everything(n: Puppet) -> None:
+    def change_everything(n: ScriptedNode) -> None:
         n.number, n.log, n.place = 1, (1,), Point(1, 1)
         n.table["a"] = [1]
         n.items.append(1)
@@ -102,7 +104,7 @@ def test_a_step_leaves_the_node_as_it_was() -> None:
         n.memory["m"] = 1
 
     after = act(node, change_everything).node
-    assert node.state() == Puppet("n1").state()
+    assert node.state() == ScriptedNode("n1").state()
     assert after.state() == {
         "number": 1,
         "log": (1,),
@@ -115,14 +117,14 @@ def test_a_step_leaves_the_node_as_it_was() -> None:
 
 
 def test_nested_values_are_not_shared() -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     node.table["a"] = {"b": [1]}
     act(node, lambda n: n.table["a"]["b"].append(2))
     assert node.table == {"a": {"b": [1]}}
 
 
 def test_in_place_the_node_itself_changes() -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     made = run_in_place(node, Fire(Tick(7)), Env())
     assert (node.number, made) == (7, [Save({"number": 7})])
     assert step(node, Start()).effects == ()
@@ -137,7 +139,7 @@ def test_a_redefined_message_class_still_finds_its_handler() -> None:
 
     Do_.__name__ = "Do"
     assert Do_ is not old
-    assert step(Puppet("n1"), Deliver("n2", Do_())).effects == ()
+    assert step(ScriptedNode("n1"), Deliver("n2", Do_())).effects == ()
 
 
 def test_a_missing_handler_is_an_error() -> None:
@@ -147,26 +149,26 @@ def test_a_missing_handler_is_an_error() -> None:
     with pytest.raises(
         UnhandledMessage, match=r"Stop\(\) from n9 but has no on_stop handler. Add `def "
     ):
-        step(Puppet("n1"), Deliver("n9", Stop()))
+        step(ScriptedNode("n1"), Deliver("n9", Stop()))
     with pytest.raises(
         UnhandledMessage, match=r"set Other\(\) but has no on_other handler. Add `def "
     ):
-        step(Puppet("n1"), Fire(Other()))
+        step(ScriptedNode("n1"), Fire(Other()))
 
 
 def test_on_message_may_see_every_message_first() -> None:
-    class Nosy(Puppet):
+    class Interceptor(ScriptedNode):
         seen: int = volatile(0)
 
         def on_message(self, src: str, m: Message) -> None:
             self.seen += 1
             super().on_message(src, m)
 
-    assert step(Nosy("n1"), Deliver("n2", Do())).node.state()["seen"] == 1
+    assert step(Interceptor("n1"), Deliver("n2", Do())).node.state()["seen"] == 1
 
 
 def test_effects_come_in_order_and_the_save_first() -> None:
-    def all_of_them(n: Puppet) -> None:
+    def all_of_them(n: ScriptedNode) -> None:
         n.send("n2", Do())
         n.set_timer(Tick(), 5)
         n.number = 1
@@ -196,10 +198,10 @@ def test_clock_and_choice_come_from_the_environment() -> None:
         def choose(self, options: Any) -> Any:
             return options[-1]
 
-    def look(n: Puppet) -> None:
+    def look(n: ScriptedNode) -> None:
         n.memory["seen"] = (n.now_ms, n.choose([1, 2, 3]))
 
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     assert act(node, look, Last(42)).node.memory == {"seen": (42, 3)}
     assert act(node, look).node.memory == {"seen": (0, 1)}
 
@@ -209,7 +211,7 @@ class Parcel(Message):
 
 
 @pytest.mark.parametrize(
-    ("action", "said"),
+    ("action", "message"),
     [
         (lambda n: n.send("n2", "hello"), "which is not a message. Define `class MyMessage("),
         (lambda n: n.send(Tick(0), "n2"), "The receiver comes first, as in `self.send(src, "),
@@ -226,9 +228,9 @@ class Parcel(Message):
     ],
 )
 def test_a_handler_mistake_error_explains_the_fix(
-    action: Callable[[Puppet], object], said: str
+    action: Callable[[ScriptedNode], object], message: str
 ) -> None:
-    with pytest.raises((BadValue, UndeclaredField), match=re.escape(said)):
+    with pytest.raises((BadValue, UndeclaredField), match=re.escape(message)):
         effects(action)
 
 
@@ -236,7 +238,7 @@ def test_a_handler_mistake_error_explains_the_fix(
 
 
 def test_an_exception_in_a_handler_names_the_line() -> None:
-    def divide(n: Puppet) -> None:
+    def divide(n: ScriptedNode) -> None:
         n.number = 1 // n.number
 
     with pytest.raises(HandlerRaised) as error:
@@ -249,16 +251,16 @@ def test_an_exception_in_a_handler_names_the_line() -> None:
         "Fix the handler, because this would crash a real node."
     )
 
-    class Clumsy(Puppet):
+    class FaultyNode(ScriptedNode):
         def on_start(self) -> None:
             raise KeyError("lost")
 
     with pytest.raises(HandlerRaised, match=r"KeyError \('lost'\) while starting in on_start"):
-        step(Clumsy("n1"), Start())
+        step(FaultyNode("n1"), Start())
 
 
 def test_after_an_error_others_are_usable() -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     with pytest.raises(HandlerRaised):
         act(node, lambda n: 1 / 0)
     assert act(node, lambda n: n.note("fine")).effects == (Note("fine", None),)
@@ -283,7 +285,7 @@ def test_after_an_error_others_are_usable() -> None:
     ],
 )
 def test_durable_fields_that_changed_are_saved(
-    action: Callable[[Puppet], object], saved: dict[str, Any] | None
+    action: Callable[[ScriptedNode], object], saved: dict[str, Any] | None
 ) -> None:
     expected = () if saved is None else (Save(saved),)
     assert effects(action) == expected
@@ -306,7 +308,7 @@ def test_a_tuple_is_saved_as_a_splice(old: Any, new: Any, splice: Splice) -> Non
 
 
 def test_saved_values_do_not_change_later() -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     first = act(node, lambda n: n.items.append([1]))
     act(first.node, lambda n: n.items[0].append(2))
     run_in_place(first.node, Deliver("n2", Do()), Env())
@@ -324,11 +326,11 @@ values = st.recursive(
 @pytest.mark.slow
 @given(st.lists(st.tuples(st.lists(values, max_size=6), values), max_size=6))
 def test_a_disk_that_performs_every_save_holds_the_durable_fields(changes: Any) -> None:
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     disk = node.saved()
     for log, value in changes:
 
-        def change(n: Puppet, log: Any = log, value: Any = value) -> None:
+        def change(n: ScriptedNode, log: Any = log, value: Any = value) -> None:
             n.log = tuple(log)
             n.table["last"] = value
             n.items.insert(0, value)
@@ -341,29 +343,29 @@ def test_a_disk_that_performs_every_save_holds_the_durable_fields(changes: Any) 
 
 
 def test_a_restart_resets_volatile_fields() -> None:
-    node = Puppet("n1", friends=("x",))
+    node = ScriptedNode("n1", friends=("x",))
     node.number, node.memory = 5, {"a": 1}
     reborn = restart(node)
-    assert reborn.state() == {**Puppet("n1").state(), "number": 5}
+    assert reborn.state() == {**ScriptedNode("n1").state(), "number": 5}
     assert reborn.configuration() == node.configuration()
     assert reborn is not node
 
 
 def test_a_restart_copies_its_state_from_the_disk() -> None:
     disk: dict[str, Any] = {"items": [1]}
-    node = Puppet("n1")
+    node = ScriptedNode("n1")
     node.number = 9
     reborn = restart(node, disk)
-    assert reborn.state() == {**Puppet("n1").state(), "items": [1]}
+    assert reborn.state() == {**ScriptedNode("n1").state(), "items": [1]}
     reborn.__dict__["items"].append(2)
     assert disk == {"items": [1]}
 
 
 def test_nodes_with_equal_state_have_equal_keys() -> None:
-    one, two = Puppet("n1"), Puppet("n1")
-    one.table.update(a=1, b=2)
+    item, two = ScriptedNode("n1"), ScriptedNode("n1")
+    item.table.update(a=1, b=2)
     two.table.update(b=2, a=1)
-    assert one.frozen_key() == two.frozen_key()
+    assert item.frozen_key() == two.frozen_key()
     two.memory["x"] = 1
-    assert one.frozen_key() != two.frozen_key()
-    assert Puppet("n1").frozen_key() != Puppet("n2").frozen_key()
+    assert item.frozen_key() != two.frozen_key()
+    assert ScriptedNode("n1").frozen_key() != ScriptedNode("n2").frozen_key()

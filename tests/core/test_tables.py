@@ -7,11 +7,11 @@ ROWS = {
 
 
 def test_long_strings_are_printed_below_a_text_table():
-    head, raft, crdt, *told = repr(Table(ROWS)).splitlines()
+    head, raft, crdt, *text = repr(Table(ROWS)).splitlines()
     assert raft.split() == ["raft", "12", "yes"]
     assert crdt.split() == ["<b>crdt", "3", "unknown"]
     assert len(head) == len(raft) == len(crdt)
-    assert told == ["raft     waits for a majority, always.", "<b>crdt  answers."]
+    assert text == ["raft     waits for a majority, always.", "<b>crdt  answers."]
 
 
 def test_cells_are_html_escaped():

@@ -139,8 +139,8 @@ def test_unusual_strings_survive_a_round_trip(text: str, tmp_path: Path) -> None
 def test_named_tuples_are_loaded_with_their_original_class(tmp_path: Path) -> None:
     """Handlers compare ballots and read entries, so replay can't use a placeholder class."""
     trace = Trace()
-    said = Promise(Ballot(1, "p1"), Proposal(Ballot(0, "p2"), "x"))
-    trace.append(0, "n1", "deliver", {"src": "a1", "msg": said})
+    message = Promise(Ballot(1, "p1"), Proposal(Ballot(0, "p2"), "x"))
+    trace.append(0, "n1", "deliver", {"src": "a1", "msg": message})
     entries = (Entry(1), Entry(2, Command("c1", 1, Prepare(Ballot(1, "p1")))))
     trace.append(0, "n1", "note", {"name": "log", "data": entries})
     back = Trace.load(trace.save(tmp_path / "run.jsonl"))
@@ -160,7 +160,7 @@ LINES = list(conversation().lines())
 
 
 @pytest.mark.parametrize(
-    ("lines", "said"),
+    ("lines", "message"),
     [
         ([*LINES[:5], LINES[5][:20]], "Line 6 of FILE is not a trace record ("),
         ([LINES[0], "not json"], "Line 2 of FILE is not a trace record ("),
@@ -174,12 +174,14 @@ LINES = list(conversation().lines())
         (['{"clusterlab_trace": 99, "meta": {}}'], "Cannot read FILE, because it uses format 99"),
     ],
 )
-def test_a_damaged_file_error_names_the_line(lines: list[str], said: str, tmp_path: Path) -> None:
+def test_a_damaged_file_error_names_the_line(
+    lines: list[str], message: str, tmp_path: Path
+) -> None:
     path = tmp_path / "run.jsonl"
     path.write_text("\n".join(lines), encoding="utf-8")
     with pytest.raises(TraceError) as error:
         Trace.load(path)
-    assert str(error.value).replace(str(path), "FILE").startswith(said)
+    assert str(error.value).replace(str(path), "FILE").startswith(message)
 
 
 def test_read_and_write_failures_raise_clear_errors(tmp_path: Path) -> None:

@@ -65,7 +65,7 @@ class Mode(Flag):
 
 
 VOCABULARY: dict[str, type] = {
-    one.__name__: one for one in (Pair, Letter, Splice, Role, Rank, Word, Mode)
+    item.__name__: item for item in (Pair, Letter, Splice, Role, Rank, Word, Mode)
 }
 
 scalars = st.none() | st.booleans() | st.integers() | st.text(ALPHABET, max_size=6)
@@ -112,7 +112,7 @@ def test_equal_states_have_equal_keys(value: Any) -> None:
 
 
 @pytest.mark.parametrize(
-    ("one", "two"),
+    ("item", "two"),
     [
         ([1], (1,)),
         ([1], ("list", 1)),
@@ -128,9 +128,9 @@ def test_equal_states_have_equal_keys(value: Any) -> None:
         (Rank.HIGH, 1),
     ],
 )
-def test_values_of_different_kinds_have_different_keys(one: Any, two: Any) -> None:
-    assert freeze(one) != freeze(two)
-    assert freeze({"at": one}) != freeze({"at": two})
+def test_values_of_different_kinds_have_different_keys(item: Any, two: Any) -> None:
+    assert freeze(item) != freeze(two)
+    assert freeze({"at": item}) != freeze({"at": two})
 
 
 def test_unsupported_values_are_rejected() -> None:
@@ -147,18 +147,18 @@ def test_a_dataclass_is_state_like_a_dict_of_its_fields(has_eq: bool) -> None:
         votes: set[str]
         count: int = 0
 
-    one, other = Tally({"n1"}), Tally({"n1"})
-    assert equal(one, other)
-    assert freeze(one) == freeze(other)
-    copied = copy_value({"x": [one]})["x"][0]
+    item, other = Tally({"n1"}), Tally({"n1"})
+    assert equal(item, other)
+    assert freeze(item) == freeze(other)
+    copied = copy_value({"x": [item]})["x"][0]
     copied.votes.add("n2")
-    assert one.votes == {"n1"}
-    assert not equal(one, copied)
-    assert freeze(one) != freeze(copied)
-    before = snapshot_fields({"tally": one}, ["tally"])
-    one.count = 1
-    assert changes_since(before, {"tally": one})["tally"].count == 1
-    assert not equal(one, Tally({"n1"}, count=True))
+    assert item.votes == {"n1"}
+    assert not equal(item, copied)
+    assert freeze(item) != freeze(copied)
+    before = snapshot_fields({"tally": item}, ["tally"])
+    item.count = 1
+    assert changes_since(before, {"tally": item})["tally"].count == 1
+    assert not equal(item, Tally({"n1"}, count=True))
 
 
 @given(values, values)
@@ -230,12 +230,12 @@ def within(value: Any) -> list[Any]:
     return [value, *inside, {value}, Pair(0, value), Letter("", value), {"x": (Pair(value, 0),)}]
 
 
-@pytest.mark.parametrize("one", ONES)
+@pytest.mark.parametrize("item", ONES)
 @pytest.mark.parametrize("other", ONES)
-def test_equal_values_must_have_the_same_type(one: Any, other: Any) -> None:
-    for a, b in zip(within(one), within(other), strict=True):
-        assert equal(a, b) is (one is other), (a, b)
-        assert (freeze(a) == freeze(b)) is (one is other), (a, b)
+def test_equal_values_must_have_the_same_type(item: Any, other: Any) -> None:
+    for a, b in zip(within(item), within(other), strict=True):
+        assert equal(a, b) is (item is other), (a, b)
+        assert (freeze(a) == freeze(b)) is (item is other), (a, b)
         assert json.dumps(encode(apply_change(a, diff(a, b)))) == json.dumps(encode(b))
 
 

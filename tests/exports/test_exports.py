@@ -198,19 +198,19 @@ def _knossos(f: str, register: Any, value: Any) -> Any:
 
 
 def test_knossos_and_elle_exports_use_their_formats(trace: Trace) -> None:
-    one = Trace()
-    for number, (call, told) in enumerate(
+    item = Trace()
+    for number, (call, recorded) in enumerate(
         [(Put("x", 1), None), (CompareAndSet("x", 1, 2), True), (Get("x"), 2), (Get("y"), None)]
     ):
-        one.append(number, "c", "invoke", {"operation": call})
-        one.append(number, "c", "return", {"outcome": "ok", "value": told})
-    assert knossos(one).startswith("; Only x: Knossos has one register. Try --key y\n")
+        item.append(number, "c", "invoke", {"operation": call})
+        item.append(number, "c", "return", {"outcome": "ok", "value": recorded})
+    assert knossos(item).startswith("; Only x: Knossos has one register. Try --key y\n")
     register = None
-    for entry in read_edn(knossos(one)):
+    for entry in read_edn(knossos(item)):
         if entry["type"] == "ok":
             register = _knossos(entry["f"], register, entry["value"])
     assert register == 2
-    done = [entry["value"] for entry in read_edn(elle(one)) if entry["type"] == "ok"]
+    done = [entry["value"] for entry in read_edn(elle(item)) if entry["type"] == "ok"]
     assert done == [
         (("w", "x", 1),), (("r", "x", 1), ("w", "x", 2)), (("r", "x", 2),), (("r", "y", None),),
     ]  # fmt: skip
@@ -234,8 +234,8 @@ def test_a_process_is_sequential_and_is_retired_after_an_unknown_outcome() -> No
     for number in (1, 2):
         trace.append(number, "d", "invoke", {"operation": Put("x", number)})
     for number in (1, 2):
-        told = {"outcome": "ok", "value": None, "operation": Put("x", number)}
-        trace.append(2 + number, "d", "return", told)
+        recorded = {"outcome": "ok", "value": None, "operation": Put("x", number)}
+        trace.append(2 + number, "d", "return", recorded)
     assert re.findall(r":process (\d+)", jepsen(trace)) == ["0", "1", "0", "1"]
     trace = Trace()
     for number, outcome in enumerate(("ok", "info", "fail"), 1):

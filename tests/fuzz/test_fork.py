@@ -13,7 +13,7 @@ from clusterlab.experiments.raft.failover import check_election_safety, check_st
 from clusterlab.fuzz.fork import fork
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from tests.live.hosts import Add, Keeper, World, add
+from tests.live.hosts import Add, HostHarness, Keeper, add
 from tests.replay.test_replay import BAD_NETWORK, RUN
 
 FAULTY_RUN, NODES = RUN
@@ -178,7 +178,7 @@ def test_a_counterexample_can_be_forked() -> None:
 
 
 def test_a_live_run_forks_too(tmp_path: Path) -> None:
-    world = World(tmp_path)
+    world = HostHarness(tmp_path)
     host, _ = world.pair()
     add(host, 5)
     world.turn()

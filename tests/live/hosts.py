@@ -84,7 +84,7 @@ class Keeper(Node):
 class Stop(Transport):
     """The mail of one host, which the test delivers."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: HostHarness) -> None:
         self.world = world
         self.arrived: list[bytes] = []
 
@@ -109,7 +109,7 @@ class Stop(Transport):
         """Does nothing, since no connection is open."""
 
 
-class ByHand(ClusterClock):
+class ManualClock(ClusterClock):
     """A clock that the test sets."""
 
     at_ms: ClassVar[float] = 0.0
@@ -118,7 +118,7 @@ class ByHand(ClusterClock):
         return self.at_ms
 
 
-class World:
+class HostHarness:
     """Several hosts in this process, which the test runs step by step."""
 
     def __init__(self, folder: Path) -> None:
@@ -159,7 +159,7 @@ class World:
 
     def turn(self, *hosts: Host, at_ms: float = 0.0) -> None:
         """Deliver all batches and run all hosts, until nothing is left to do."""
-        ByHand.at_ms = at_ms
+        ManualClock.at_ms = at_ms
         for _ in range(20):
             batches, self.batches = self.batches, []
             for name, batch in batches:

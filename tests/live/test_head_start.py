@@ -82,7 +82,7 @@ class Kernel:
 
     def wait_for_processes(self, name: str, count: int = 1) -> set[int]:
         def found() -> set[int]:
-            return {one.pid for one in marked_processes(self.session) if name in command(one)}
+            return {item.pid for item in marked_processes(self.session) if name in command(item)}
 
         assert wait_for(lambda: len(found()) >= count, LIMIT_S), self.log.read_text()
         return found()

@@ -19,18 +19,18 @@ from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import read_disk
 from clusterlab.live.hosted import WaitingCall, disk_path
 from clusterlab.replay.replay import replay
-from tests.live.hosts import Add, Bad, ByHand, Copy, Soon, World, add
+from tests.live.hosts import Add, Bad, Copy, HostHarness, ManualClock, Soon, add
 
 
 @pytest.fixture
-def world(tmp_path: Path) -> Iterator[World]:
-    made = World(tmp_path)
+def world(tmp_path: Path) -> Iterator[HostHarness]:
+    made = HostHarness(tmp_path)
     yield made
     for host in made.hosts.values():
         host._control_stop()
 
 
-def test_an_operation_completes_and_all_its_events_are_traced(world: World) -> None:
+def test_an_operation_completes_and_all_its_events_are_traced(world: HostHarness) -> None:
     a, _ = world.pair()
     waiting = add(a, 5)
     world.turn()
@@ -47,7 +47,7 @@ def test_an_operation_completes_and_all_its_events_are_traced(world: World) -> N
 
 
 def test_messages_are_sent_only_after_the_save_and_the_journal_record(
-    world: World,
+    world: HostHarness,
 ) -> None:
     a, _ = world.pair()
     seen = []
@@ -63,7 +63,7 @@ def test_messages_are_sent_only_after_the_save_and_the_journal_record(
     assert seen == [(5, True)]
 
 
-def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: World) -> None:
+def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: HostHarness) -> None:
     a, _ = world.pair()
     commits: list[int] = []
     commit = a._disk.commit
@@ -81,8 +81,8 @@ def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: World) -
     assert read_disk(disk_path(world.folder, "a"), "a", world.wire)["log"] == tuple(range(20))
 
 
-def test_a_partition_drops_messages_in_flight(world: World) -> None:
-    world.network, world.clock = Network(delay_ms=(30, 30)), ByHand
+def test_a_partition_drops_messages_in_flight(world: HostHarness) -> None:
+    world.network, world.clock = Network(delay_ms=(30, 30)), ManualClock
     a, b = world.pair()
     add(a, 5)
     world.turn()
@@ -97,7 +97,7 @@ def test_a_partition_drops_messages_in_flight(world: World) -> None:
     assert {(event.data["why"], event.at_ms) for event in drops} == {("partition", 30)}
 
 
-def test_the_switch_decides_loss_duplication_and_delay(world: World) -> None:
+def test_the_switch_decides_loss_duplication_and_delay(world: HostHarness) -> None:
     a, b = world.pair()
     for host in (a, b):
         host._control_set_network_faults([faults.Link("a", "b", duplicate=1.0)])
@@ -114,9 +114,9 @@ def test_the_switch_decides_loss_duplication_and_delay(world: World) -> None:
     assert [e.data["why"] for e in world.trace()[0].of("drop")] == ["lost"]
 
 
-def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: World) -> None:
+def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: HostHarness) -> None:
     world.network = Network(delay_ms=(30, 30))
-    world.clock = ByHand
+    world.clock = ManualClock
     a, b = world.pair()
     for number in (1, 2, 3):
         add(a, number)
@@ -152,7 +152,7 @@ def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: World) ->
     ],
 )
 def test_a_kill_within_a_step_performs_its_first_effects(
-    world: World, effects: int, total: int, recorded: list[str], batches: int
+    world: HostHarness, effects: int, total: int, recorded: list[str], batches: int
 ) -> None:
     a, _ = world.pair()
     a._control_apply_fault(faults.Kill("a", effects))
@@ -169,7 +169,7 @@ def test_a_kill_within_a_step_performs_its_first_effects(
     assert kill.data == {"effects": effects}
 
 
-def test_steps_before_a_crash_are_complete(world: World) -> None:
+def test_steps_before_a_crash_are_complete(world: HostHarness) -> None:
     a, _ = world.pair()
     add(a, 1)
     a._receive(0.0)
@@ -193,7 +193,7 @@ def test_steps_before_a_crash_are_complete(world: World) -> None:
     ],
 )  # fmt: skip
 def test_a_failing_node_reports_its_error_and_crashes(
-    world: World, how: str, kind: str, words: str, recorded: list[str]
+    world: HostHarness, how: str, kind: str, words: str, recorded: list[str]
 ) -> None:
     a, b = world.pair()
     b._outbox.batches["a"] = ([(0.0, "b", "a", (2, 99))], [Bad(how)], 1)
@@ -213,13 +213,13 @@ def test_a_failing_node_reports_its_error_and_crashes(
 
 
 def test_an_unserializable_value_gives_a_clear_error() -> None:
-    kind, told = r.failure_record("a", __import__("pickle").PicklingError("a lock"))[2:0:-1]
+    kind, message = r.failure_record("a", __import__("pickle").PicklingError("a lock"))[2:0:-1]
     assert kind == "BadValue"
-    assert "ints, strings, tuples" in told
+    assert "ints, strings, tuples" in message
     assert r.failure_record("a", ZeroDivisionError())[2] == "ClusterlabError"
 
 
-def test_clients_share_a_process_and_faults_affect_them_individually(world: World) -> None:
+def test_clients_share_a_process_and_faults_affect_them_individually(world: HostHarness) -> None:
     both = world.host("clients", *world.nodes)
     world.turn()
     both._control_apply_fault(faults.Pause("b"))
@@ -247,7 +247,7 @@ def test_clients_share_a_process_and_faults_affect_them_individually(world: Worl
     ]  # fmt: skip
 
 
-def test_a_skewed_clock_changes_readings_and_timer_rates(world: World) -> None:
+def test_a_skewed_clock_changes_readings_and_timer_rates(world: HostHarness) -> None:
     a, _ = world.pair()
     world.turn()
     host = a._nodes["a"]
@@ -263,8 +263,8 @@ def test_a_skewed_clock_changes_readings_and_timer_rates(world: World) -> None:
     assert host.timers[Soon()][1] == at + 300_000
 
 
-def test_a_reset_timer_fires_once_at_its_latest_deadline(world: World) -> None:
-    world.clock = ByHand
+def test_a_reset_timer_fires_once_at_its_latest_deadline(world: HostHarness) -> None:
+    world.clock = ManualClock
     a, _ = world.pair()
     host = a._nodes["a"]
     for due_ms in (10.0, 30.0, 20.0):
@@ -277,7 +277,7 @@ def test_a_reset_timer_fires_once_at_its_latest_deadline(world: World) -> None:
 
 
 def test_a_stopping_host_releases_everything_even_if_its_last_effects_fail(
-    world: World,
+    world: HostHarness,
 ) -> None:
     a, _ = world.pair()
     a._outbox.saves.append(("a", [("total", 0, None, object())]))  # type: ignore[list-item]
@@ -307,7 +307,7 @@ class Impatient(Node):
         self.set_timer(Soon(), 1)
 
 
-def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: World) -> None:
+def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: HostHarness) -> None:
     node = Impatient("i")
     world.clock = Hurrying
     host = world.host("i", node)
@@ -315,15 +315,15 @@ def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: World) ->
     host._control_apply_fault(faults.Skew("i", offset_ms=500, rate=1.7))
     world.turn()
     trace, _ = world.trace()
-    shown = [note.data["data"] for note in trace.notes("clock")]
-    assert len(set(shown)) > 20
-    assert all(first == second for first, second in shown)
+    last_status = [note.data["data"] for note in trace.notes("clock")]
+    assert len(set(last_status)) > 20
+    assert all(first == second for first, second in last_status)
     found = replay(trace, [node])
     assert not found.disagreements, str(found)
-    assert found.steps["i"] == len(shown) + 1
+    assert found.steps["i"] == len(last_status) + 1
 
 
-def test_rare_events_are_recorded_even_without_record(world: World) -> None:
+def test_rare_events_are_recorded_even_without_record(world: HostHarness) -> None:
     a = world.host("a", world.nodes[0], record=False)
     world.host("b", world.nodes[1], record=False)
     waiting = add(a, 5)
@@ -332,7 +332,7 @@ def test_rare_events_are_recorded_even_without_record(world: World) -> None:
     assert set(world.kinds("a")) == {"start", "state", "invoke", "note", "return"}
 
 
-def test_a_batch_for_several_receivers_is_serialized_once(world: World) -> None:
+def test_a_batch_for_several_receivers_is_serialized_once(world: HostHarness) -> None:
     a, _ = world.pair()
     world.batches.clear()
     calls: list[Any] = []
@@ -357,7 +357,7 @@ def test_appends_in_one_turn_share_a_row_but_remain_separate_events(tmp_path: Pa
         def on_invoke(self, src: str, m: Any) -> None:
             self.log = (*self.log[: m.operation.number], len(self.log))
 
-    world = World(tmp_path)
+    world = HostHarness(tmp_path)
     host = world.host("a", Appender("a"))
     for keep in (0, 1, 2, 1, 2):
         add(host, keep)

@@ -215,12 +215,12 @@ def test_the_merge_does_not_wait_for_a_lost_machines_records() -> None:
     )
     merge.feed("c", [delivers(5.0, "c", (2, 1))])
     merge.merge()
-    told = kinds(trace)
-    assert "b deliver" in told
-    assert "c deliver" not in told, "the message before it may still be told of"
+    recorded = kinds(trace)
+    assert "b deliver" in recorded
+    assert "c deliver" not in recorded, "the message before it may still be told of"
     merge.lose(1)
     merge.merge()
-    assert kinds(trace)[len(told) :] == ["b note", "b fire", "b send", "c deliver", "c note"]
+    assert kinds(trace)[len(recorded) :] == ["b note", "b fire", "b send", "c deliver", "c note"]
 
 
 def test_a_reconnected_machine_reports_its_earlier_sends() -> None:

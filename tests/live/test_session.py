@@ -120,9 +120,9 @@ def quiet(_: str) -> None:
 
 def joined(address: str | None = None) -> tuple[Session, User, list[str]]:
     """A session that has been joined, its user, and its progress messages."""
-    session, user, said = Session(), User(), list[str]()
-    session.join(user, address, said.append)
-    return session, user, said
+    session, user, message = Session(), User(), list[str]()
+    session.join(user, address, message.append)
+    return session, user, message
 
 
 @pytest.mark.parametrize("explicit", [False, True])
@@ -169,7 +169,7 @@ def fails(error: Exception) -> Callable[..., None]:
 
 
 def test_without_an_address_a_local_ray_is_started_and_stopped(fake: FakeRay) -> None:
-    session, user, said = joined()
+    session, user, message = joined()
     options = fake.options[0]
     assert options["address"] == "local"
     assert (options["include_dashboard"], options["log_to_driver"]) == (False, False)
@@ -179,7 +179,7 @@ def test_without_an_address_a_local_ray_is_started_and_stopped(fake: FakeRay) ->
     private = fake._private  # nothing has changed
     assert private.ray_constants.ENABLE_RAY_CLUSTER is True
     assert (private.services.start_api_server, private.parameter.RayParams) == (None, dict)
-    assert said == ["starting Ray on this machine (a few seconds) ..."]
+    assert message == ["starting Ray on this machine (a few seconds) ..."]
     # The kernel ends Ray's daemons with the thread that started them.
     assert fake.threads[0].is_alive()
     assert fake.threads[0] is not threading.current_thread()
@@ -272,8 +272,8 @@ def listener() -> Iterator[str]:
 @pytest.mark.parametrize("mode", ["disabled", "token"])
 def test_a_ray_at_a_given_address_is_reused(fake: FakeRay, listener: str, mode: str) -> None:
     fake.asks_for = (mode,)
-    session, user, said = joined(listener)
-    assert any("require a token" in one for one in said) == (mode == "disabled")
+    session, user, message = joined(listener)
+    assert any("require a token" in item for item in message) == (mode == "disabled")
     assert fake.options[0]["mode"] == mode
     assert fake.options[0]["address"] == listener
     assert "object_store_memory" not in fake.options[0]
@@ -307,7 +307,7 @@ def test_an_address_replaces_the_local_ray_unless_that_is_in_use(
         session.join(User(), listener, quiet)
     session.leave(user)
     session.join(user, listener, quiet)
-    assert (fake.ended, fake.options[-1]["address"], session.ours) == (1, listener, False)
+    assert (fake.ended, fake.options[-1]["address"], session.owns_ray) == (1, listener, False)
 
 
 def test_an_address_with_no_listener_fails_before_ray_is_called(fake: FakeRay) -> None:
@@ -345,7 +345,7 @@ def test_a_failed_start_gives_a_clear_error(
     assert len(str(caught.value)) < 500
     assert "\n" not in str(caught.value)
     assert session.directory is None
-    assert not session.ours
+    assert not session.owns_ray
 
 
 def test_a_start_that_times_out_is_abandoned_and_cleaned_up_later(
@@ -359,9 +359,9 @@ def test_a_start_that_times_out_is_abandoned_and_cleaned_up_later(
         session.join(User(), None, quiet)
     monkeypatch.setattr(module, "START_LIMIT_S", 60)
     go_on.set()
-    said: list[str] = []
-    session.join(User(), None, said.append)  # waits for the abandoned one to be ended
-    assert said[0].startswith("waiting for the interrupted startup")
+    message: list[str] = []
+    session.join(User(), None, message.append)  # waits for the abandoned one to be ended
+    assert message[0].startswith("waiting for the interrupted startup")
     assert fake.ended == 1
     assert len(fake.options) == 2
     session.end()
@@ -383,15 +383,15 @@ def test_an_interrupted_start_is_ended_before_anything_else_happens(fake: FakeRa
         go_on.set()
 
     fake._init = init
-    session, said = Session(), list[str]()
+    session, message = Session(), list[str]()
     threading.Thread(target=interrupt).start()
     with pytest.raises(KeyboardInterrupt):
-        session.join(User(), None, said.append)
-    assert said[-1].startswith("interrupted, cleaning up")
+        session.join(User(), None, message.append)
+    assert message[-1].startswith("interrupted, cleaning up")
     assert fake.ended == 1
     assert not made[0].parent.exists()
     assert session.directory is None
-    assert not session.ours
+    assert not session.owns_ray
 
 
 def test_a_second_interrupt_does_not_wait(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -90,15 +90,15 @@ def test_an_unlisted_class_is_sent_by_value() -> None:
         a: int
         b: int
 
-    class Colour(Enum):
+    class Color(Enum):
         RED = 1
 
     @dataclasses.dataclass
     class Tally:
         votes: set[str]
 
-    back = Wire().loads(Wire().dumps([Late(1), Late(2), Pair(3, 4), Colour.RED, Tally({"n2"})]))
-    assert [type(one).__name__ for one in back] == ["Late", "Late", "Pair", "Colour", "Tally"]
+    back = Wire().loads(Wire().dumps([Late(1), Late(2), Pair(3, 4), Color.RED, Tally({"n2"})]))
+    assert [type(item).__name__ for item in back] == ["Late", "Late", "Pair", "Color", "Tally"]
     assert (back[0].number, back[2].b, back[3].name) == (1, 4, "RED")
     assert type(back[0]) is type(back[1])
     back[4].votes.add("n3")

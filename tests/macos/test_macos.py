@@ -124,7 +124,7 @@ def test_a_batch_larger_than_the_default_socket_buffer_survives_its_sender(mac):
     program = """
 from clusterlab.live.transport import Transport
 sender, receiver = Transport("a"), Transport("b")
-sender.meet({"b": ("b", 0)})
+sender.update_peers({"b": ("b", 0)})
 sender.send("b", bytes(100_000))
 sender.close()
 print([len(batch) for _ in range(100) for batch in receiver.receive(0)])

@@ -182,7 +182,7 @@ def test_a_saved_trace_has_its_figures_without_the_classes(scene, tmp_path):
     expected = Drawings(trace).latest()
     assert expected
     assert all(
-        is_figure(one) and one["kind"] != "error" for own in expected.values() for one in own
+        is_figure(item) and item["kind"] != "error" for own in expected.values() for item in own
     )
     assert Drawings(loaded).latest() == expected
     assert Drawings(Trace.parse(loaded.lines())).peers == Drawings(trace).peers
@@ -221,8 +221,8 @@ def test_every_protocol_of_the_kit_draws_without_an_error(name):
     cluster.run(500)
     drawings = Drawings(cluster.trace)
     drawings.latest()
-    figures = [one for change in drawings.changes for one in change.figures]
-    assert [one for one in figures if one["kind"] == "error" or not is_figure(one)] == []
+    figures = [item for change in drawings.changes for item in change.figures]
+    assert [item for item in figures if item["kind"] == "error" or not is_figure(item)] == []
 
 
 def test_a_trace_without_steps_has_no_figures():

@@ -27,7 +27,7 @@ from tests.check.example_nodes import Reader, dueling_proposers, relays
 BAD_NETWORK = Network(loss=0.05, duplicate=0.05, reorder=0.1)
 
 
-def storm() -> tuple[Trace, list[Node]]:
+def faulty_run() -> tuple[Trace, list[Node]]:
     """Run Raft with clients, message loss, partitions, and crashes within and between steps."""
     servers = Raft.group(3)
     clients = [
@@ -58,7 +58,7 @@ def storm() -> tuple[Trace, list[Node]]:
     return sim.trace, [*servers, *clients]
 
 
-RUN = storm()
+RUN = faulty_run()
 
 
 def changed(trace: Trace, seq: int, **data: Any) -> Trace:
@@ -192,7 +192,7 @@ def test_unsent_messages_and_unset_timers_are_impossible() -> None:
     msg = trace[seq].data["msg"]
     other = RequestVote(msg.term + 7, msg.last_log_index, msg.last_log_term)
     found = replay(changed(trace, seq, msg=other), nodes)
-    assert [one.event.seq for one in found] == [seq]
+    assert [item.event.seq for item in found] == [seq]
     assert f"event {trace[seq].cause} didn't send" in str(found)
     seq = first(trace, "fire")
     found = replay(changed(trace, seq, timer=Tick(99)), nodes)
@@ -327,7 +327,7 @@ def test_an_effect_without_a_step_is_a_gap() -> None:
         for e in without.events
     ]
     (found,) = replay(without, [Asker("c1")])
-    assert "not the step of c1" in found.sentence
+    assert "not the step of c1" in found.message
 
 
 # ---- misuse --------------------------------------------------------------------------------------

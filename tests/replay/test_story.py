@@ -56,11 +56,11 @@ def test_a_double_vote_mentions_the_forgotten_vote() -> None:
 
 def test_causes_are_described_before_their_effects() -> None:
     played, story = two_leaders()
-    told: list[int] = []
+    explanation: list[int] = []
     for sentence in story.sentences:
         for cause in played.trace.causes(sentence.seq):  # a restart is told with the death
-            assert cause.kind not in ("deliver", "fire", "kill") or cause.seq in told
-        told.append(sentence.seq)
+            assert cause.kind not in ("deliver", "fire", "kill") or cause.seq in explanation
+        explanation.append(sentence.seq)
 
 
 def test_a_double_vote_without_a_crash_is_also_pointed_out() -> None:

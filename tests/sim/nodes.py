@@ -40,7 +40,7 @@ class Peer(Node):
 
 def got(sim: Simulation, dst: NodeId, src: NodeId) -> list[int]:
     """The numbers that `dst` has received from `src`, in order."""
-    return [number for whence, number in sim.state(dst)["got"] if whence == src]
+    return [number for sender, number in sim.state(dst)["got"] if sender == src]
 
 
 def sending() -> Simulation:
@@ -174,7 +174,7 @@ class Client(Node):
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         self.queue = (*self.queue, m.operation)
-        self._go_on()
+        self._start_next()
 
     def on_answer(self, src: NodeId, m: Answer) -> None:
         if m.number == self.number:
@@ -191,9 +191,9 @@ class Client(Node):
     def _end(self, returned: Returned) -> None:
         self.send(WORLD, returned)
         self.busy = False
-        self._go_on()
+        self._start_next()
 
-    def _go_on(self) -> None:
+    def _start_next(self) -> None:
         if self.busy or not self.queue:
             return
         operation, self.queue = self.queue[0], self.queue[1:]

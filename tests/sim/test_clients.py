@@ -74,7 +74,7 @@ class Worker(Client):
 
     def on_start(self) -> None:
         self.queue = (Store("own 1"), Store("own 2"))
-        self._go_on()
+        self._start_next()
 
 
 def test_a_clients_own_operations_do_not_complete_user_calls() -> None:
@@ -146,5 +146,5 @@ def test_world_is_not_a_node_and_a_request_causes_its_reply() -> None:
     sim.invoke("c1", Store("x"))
     assert "world" not in {event.node for event in sim.trace}
     assert all(event.data["dst"] != "world" for event in sim.trace.of("send"))
-    (told,) = sim.trace.of("return")
-    assert {"invoke", "save"} <= {event.kind for event in sim.trace.causes(told.seq)}
+    (events,) = sim.trace.of("return")
+    assert {"invoke", "save"} <= {event.kind for event in sim.trace.causes(events.seq)}

@@ -78,7 +78,7 @@ def test_a_state_is_recorded_when_it_changed() -> None:
     assert len(sim.trace.of("state", node="n1")) == 4, "a new process shows itself anew"
 
 
-class Ruler(Node):
+class SelfAppointedLeader(Node):
     reign: int
 
     def status(self) -> dict[str, object]:
@@ -88,7 +88,13 @@ class Ruler(Node):
 def test_the_leader_is_the_running_one_with_the_highest_epoch(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    sim = Simulation([Ruler("n1", reign=2), Ruler("n2", reign=3), Ruler("n3", reign=0)])
+    sim = Simulation(
+        [
+            SelfAppointedLeader("n1", reign=2),
+            SelfAppointedLeader("n2", reign=3),
+            SelfAppointedLeader("n3", reign=0),
+        ]
+    )
     assert sim.leader() == sim.run_until_leader() == "n2"
     sim.pause("n2")
     assert sim.leader() == "n1"

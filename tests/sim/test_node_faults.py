@@ -23,7 +23,7 @@ def journal() -> Simulation:
     return Simulation(nodes, network=STEADY)
 
 
-def hand_another(sim: Simulation) -> None:
+def submit_another(sim: Simulation) -> None:
     """Restart `w`, which then sends one more value to `j`."""
     sim.kill("w")
     sim.restart("w")
@@ -67,7 +67,7 @@ def test_messages_are_dropped_while_a_node_is_down_and_arrive_after_restart() ->
     sim.run(100)
     assert got(sim, "b", "a") == [4, 5, 6]
     drops = sim.trace.of("drop")
-    assert [(one.data["msg"].number, one.data["why"]) for one in drops] == [
+    assert [(item.data["msg"].number, item.data["why"]) for item in drops] == [
         (2, "dead"),
         (3, "dead"),
     ]
@@ -137,7 +137,7 @@ def test_a_scheduled_crash_waits_for_resume_and_is_canceled_by_a_kill() -> None:
     sim.kill("j", effects=0)
     sim.kill("j")
     sim.restart("j")
-    hand_another(sim)
+    submit_another(sim)
     assert sim.state("j")["log"] == ("x", "x")
 
 
@@ -198,21 +198,21 @@ def test_a_lying_disk_loses_acknowledged_writes_in_a_crash() -> None:
     nodes = sim.trace.nodes
     sim.run(15)
     assert sim.disk_lies("j")
-    hand_another(sim)
+    submit_another(sim)
     assert sim.state("j")["log"] == ("x", "x")
     sim.kill("j")
     assert sim.state("j") == {"log": ("x",)}
     sim.restart("j")
-    hand_another(sim)
+    submit_another(sim)
     sim.kill("j")
     assert sim.state("j") == {"log": ("x", "x")}, "after a death it is honest again"
     assert sim.trace.fault_counts()["disk_lies"] == 1
     found = replay(sim.trace, nodes)
     assert not list(found)
     assert found.disks["j"] == {"log": ("x", "x")}
-    lives = states_around_events(sim.trace, nodes)
-    born = [lives[event.seq][1].state()["log"] for event in sim.trace.of("restart", node="j")]
-    assert born == [("x",)]
+    states = states_around_events(sim.trace, nodes)
+    restarted = [states[event.seq][1].state()["log"] for event in sim.trace.of("restart", node="j")]
+    assert restarted == [("x",)]
 
 
 def test_a_flushed_disk_loses_nothing() -> None:
@@ -233,7 +233,7 @@ def test_corruption_is_visible_after_restart_and_in_replay() -> None:
     assert not sim.trace.of("corrupt_disk")
     sim.run(15)
     assert sim.corrupt_disk("j", "log", 0)
-    hand_another(sim)
+    submit_another(sim)
     assert sim.state("j")["log"] == ("x", "x"), "who runs has all in memory"
     sim.kill("j")
     assert sim.state("j") == {"log": (Damaged(), "x")}, "what came later is whole"
@@ -243,9 +243,9 @@ def test_corruption_is_visible_after_restart_and_in_replay() -> None:
     found = replay(sim.trace, nodes)
     assert not list(found)
     assert found.disks["j"] == {"log": (Damaged(), Damaged())}
-    lives = states_around_events(sim.trace, nodes)
-    (born,) = sim.trace.of("restart", node="j")
-    assert lives[born.seq][1].state() == sim.state("j")
+    states = states_around_events(sim.trace, nodes)
+    (restarted,) = sim.trace.of("restart", node="j")
+    assert states[restarted.seq][1].state() == sim.state("j")
 
 
 @pytest.mark.parametrize(("rate", "fires_ms"), [(2.0, 50), (0.5, 200), (1.25, 80)])

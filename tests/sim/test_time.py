@@ -40,7 +40,7 @@ def in_thread(work: Callable[[], Any]) -> Any:
     return result[0]
 
 
-def wait_for_the_end_of_paces() -> None:
+def wait_for_pacers() -> None:
     for thread in threading.enumerate():
         if thread.name == "clusterlab-pace":
             thread.join(60)
@@ -107,7 +107,7 @@ def test_limits_apply_during_playback_and_halt_stops_time() -> None:
     sim.halt()
     now, events = sim.now_ms, len(sim.trace)
     assert now >= 50
-    wait_for_the_end_of_paces()
+    wait_for_pacers()
     assert (sim.now_ms, len(sim.trace)) == (now, events)
     sim.run(10)
     assert sim.now_ms == now + 10
@@ -130,7 +130,7 @@ def test_a_pace_that_is_stopped_while_it_waits_for_the_lock_does_not_advance() -
         time.sleep(3 * TICK_S)
         pace.stop()
     assert pace.wait(lambda: False) is False
-    wait_for_the_end_of_paces()
+    wait_for_pacers()
     assert advanced == []
 
 
@@ -170,7 +170,7 @@ def test_a_handler_error_reaches_the_waiter_and_the_cluster_continues() -> None:
 def test_an_error_before_anyone_waits_is_not_lost() -> None:
     sim = Simulation([Fragile("f"), Peer("a", to=("f",), count=100)], network=STEADY)
     sim.play(speed=50)
-    wait_for_the_end_of_paces()
+    wait_for_pacers()
     with pytest.raises(HandlerRaised, match="three is too many"):
         sim.run(1)
 
@@ -235,7 +235,7 @@ def test_a_long_run_prints_its_estimate_early(
     quick = run(monkeypatch, 0.001)
     assert capsys.readouterr().err == ""
     slow = run(monkeypatch, 2.0)
-    said = capsys.readouterr().err.split("\r")
-    assert said[1].strip() == "1% simulated, about 3 minutes to go"
-    assert said[-1] == ""
+    message = capsys.readouterr().err.split("\r")
+    assert message[1].strip() == "1% simulated, about 3 minutes to go"
+    assert message[-1] == ""
     assert slow == quick, "what is told changes nothing"

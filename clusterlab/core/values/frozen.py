@@ -169,7 +169,7 @@ def sealed(message: Any) -> Any:
 
 
 def mark_objects(message: Any) -> Any:
-    """If a message has mutable contents, make `react` give each handler a copy of it."""
+    """If a message has mutable contents, make `handle_event` give each handler a copy of it."""
     if not has_immutable_parts(message):
         vars(message)["_has_objects"] = True
     return message

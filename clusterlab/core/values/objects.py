@@ -23,11 +23,11 @@ _VIEWS: dict[type, Any] = {type(view({})): view for view in (dict.keys, dict.val
 _VIEWS[MappingProxyType] = MappingProxyType
 
 
-def unsupported_value_error(what: str) -> BadValue:
+def unsupported_value_error(description: str) -> BadValue:
     """Return the error for something that is not a value."""
     return BadValue(
-        f"{what} can't be copied or saved, so a field or a message can't hold it. Keep only the "
-        "data that describes it, such as a name, an ID or a position in a list."
+        f"{description} can't be copied or saved, so a field or a message can't hold it. Keep "
+        "only the data that describes it, such as a name, an ID or a position in a list."
     )
 
 

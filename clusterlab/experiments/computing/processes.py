@@ -114,7 +114,7 @@ def create_pool(processes: int, engine: str, say: Say) -> "Pool | SequentialPool
     if engine == "live":
         from clusterlab.live.pool import Pool  # noqa: PLC0415 - load Ray only when it's needed
 
-        return Pool(processes, say=say)
+        return Pool(processes, progress=say)
     say(
         "In simulation mode, one process runs and times all the tasks. The parallel "
         "schedule is estimated from those times."

@@ -45,9 +45,9 @@ def test_incrementally_followed_nodes_match_the_cluster(
 
 
 def test_a_crashed_node_has_only_its_disk(run: Simulation) -> None:
-    (death,) = run.trace.of("kill")
+    (crash,) = run.trace.of("kill")
     seen = [seen for seen in Reconstruction(run.trace).until(len(run.trace)) if seen.dead]
-    assert [(one.seq, one.node, one.whole) for one in seen] == [(death.seq, death.node, False)]
+    assert [(item.seq, item.node, item.whole) for item in seen] == [(crash.seq, crash.node, False)]
     assert set(seen[0].fields) == {"current_term", "voted_for", "log"}
     assert seen[0].fields["current_term"] >= 1
 
@@ -73,7 +73,7 @@ def test_a_diverged_node_has_only_its_disk() -> None:
     right = [seen.fields for seen in Reconstruction(trace, [Parrot("p")]).until(9)]
     assert right == [{"word": "a", "heard": 1}, {"word": "b", "heard": 2}]
     seen = list(Reconstruction(trace, [Deaf("p")]).until(9))
-    assert [(one.fields, one.whole) for one in seen][1:] == [
+    assert [(item.fields, item.whole) for item in seen][1:] == [
         ({"word": "a"}, False),
         ({"word": "b"}, False),
     ]

@@ -34,7 +34,7 @@ class UnavailableError(Exception):
     """Ray's error for an actor that has died or cannot be reached."""
 
 
-class StandIn(types.ModuleType):
+class FakeRay(types.ModuleType):
     """A fake Ray module with these machines, whose actors are objects in this process."""
 
     def __init__(self, *machines: dict[str, Any]) -> None:
@@ -94,7 +94,7 @@ class Actor:
         )
 
 
-class Kept:
+class FakeFolder:
     """A folder that is removed without a cleanup process."""
 
     def __init__(self, folder: Path) -> None:
@@ -118,11 +118,11 @@ THREE = (node("b", 2), node("a", 1), node("c", 3), node("d", 4, alive=False))
 
 
 @pytest.fixture
-def ray(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> StandIn:
-    made = StandIn(*THREE)
+def ray(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeRay:
+    made = FakeRay(*THREE)
     folders = (tmp_path / f"there-{number}" for number in range(9))
     monkeypatch.setattr(remote, "load_ray", lambda: made)
-    monkeypatch.setattr(remote.temporary, "TemporaryFolder", lambda _: Kept(next(folders)))
+    monkeypatch.setattr(remote.temporary, "TemporaryFolder", lambda _: FakeFolder(next(folders)))
     monkeypatch.setattr(remote.MachineAgent, "_watch", lambda _: None)  # it ends its process
     return made
 
@@ -131,7 +131,7 @@ def find(folder: Path, wanted: int = 5, address: str | None = "10.0.0.1:6379") -
     return Machines.find(address, folder, folder, wanted)
 
 
-def test_nodes_are_placed_round_robin_on_healthy_machines(ray: StandIn, tmp_path: Path) -> None:
+def test_nodes_are_placed_round_robin_on_healthy_machines(ray: FakeRay, tmp_path: Path) -> None:
     machines = find(tmp_path)
     assert [machine.name for machine in machines.for_servers] == [
         "10.0.0.1",
@@ -154,13 +154,13 @@ def test_nodes_are_placed_round_robin_on_healthy_machines(ray: StandIn, tmp_path
     assert processes.place("n4").name == "10.0.0.3"
 
 
-def test_one_machine_needs_no_network_and_several_do(ray: StandIn, tmp_path: Path) -> None:
+def test_one_machine_needs_no_network_and_several_do(ray: FakeRay, tmp_path: Path) -> None:
     assert find(tmp_path).local.address(7) == ("10.0.0.1", 0)
     assert find(tmp_path, address=None).local.address(7) == str(tmp_path / "7")
     assert find(tmp_path, wanted=1).local.address(7) == str(tmp_path / "7")
 
 
-def test_a_head_without_cpus_gets_no_nodes(ray: StandIn, tmp_path: Path) -> None:
+def test_a_head_without_cpus_gets_no_nodes(ray: FakeRay, tmp_path: Path) -> None:
     ray.machines = (node("a", 1, cpus=0), node("b", 2))
     machines = find(tmp_path)
     assert [machine.name for machine in machines.for_servers] == ["10.0.0.2"]
@@ -168,7 +168,7 @@ def test_a_head_without_cpus_gets_no_nodes(ray: StandIn, tmp_path: Path) -> None
 
 
 def test_journals_are_copied_as_they_grow(
-    ray: StandIn, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ray: FakeRay, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(r, "READ_BYTES", 50)
     other = find(tmp_path).for_servers[1]
@@ -187,7 +187,7 @@ def test_journals_are_copied_as_they_grow(
     writer.close()
 
 
-def test_a_node_may_be_restarted_while_journals_are_copied(ray: StandIn, tmp_path: Path) -> None:
+def test_a_node_may_be_restarted_while_journals_are_copied(ray: FakeRay, tmp_path: Path) -> None:
     other = find(tmp_path).for_servers[1]
 
     class Copy(type(tmp_path)):  # type: ignore[misc]
@@ -217,7 +217,7 @@ def test_a_collection_error_is_reported_and_collection_continues() -> None:
     assert [error.args for error in cluster._failures] == [(1,)]
 
 
-def test_a_remote_process_crash_is_detected(ray: StandIn, tmp_path: Path) -> None:
+def test_a_remote_process_crash_is_detected(ray: FakeRay, tmp_path: Path) -> None:
     other = find(tmp_path).for_servers[1]
     dead = subprocess.Popen([sys.executable, "-c", ""])
     dead.wait()
@@ -228,7 +228,7 @@ def test_a_remote_process_crash_is_detected(ray: StandIn, tmp_path: Path) -> Non
 
 
 def test_a_silent_machine_may_return_but_a_removed_one_does_not(
-    ray: StandIn, tmp_path: Path
+    ray: FakeRay, tmp_path: Path
 ) -> None:
     other = find(tmp_path).for_servers[1]
     errors_ahead[:] = [ray.exceptions.ActorUnavailableError()]
@@ -259,7 +259,7 @@ def test_a_silent_machine_may_return_but_a_removed_one_does_not(
     ],
 )
 def test_a_machine_that_cannot_run_clusterlab_is_named(
-    ray: StandIn, tmp_path: Path, error: Exception, message: str
+    ray: FakeRay, tmp_path: Path, error: Exception, message: str
 ) -> None:
     errors_ahead[:] = [error]
     with pytest.raises(EngineUnavailable, match=message):
@@ -268,7 +268,7 @@ def test_a_machine_that_cannot_run_clusterlab_is_named(
 
 
 def test_a_machine_with_different_sources_is_refused(
-    ray: StandIn, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ray: FakeRay, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     digests = iter(["aaa", "bbb"])
     monkeypatch.setattr(remote, "source_digest", lambda: next(digests))

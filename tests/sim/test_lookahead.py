@@ -48,11 +48,11 @@ def test_partitions_and_pauses_are_named(five: BaseCluster) -> None:
         five.run_until(
             lambda c: c.leader() in others, what="a leader among the three", fail_fast=True
         )
-    said = str(caught.value)
-    assert said.startswith(
+    message = str(caught.value)
+    assert message.startswith(
         f"{others[0]} is paused and the network is partitioned ({leader} {here} | "
     )
-    assert said.endswith(f'Resume {others[0]} with `cluster.resume("{others[0]}")`.')
+    assert message.endswith(f'Resume {others[0]} with `cluster.resume("{others[0]}")`.')
 
 
 def test_a_healthy_leader_is_not_replaced() -> None:
@@ -74,9 +74,9 @@ def test_a_wait_for_a_click_is_not_cut_short(five: BaseCluster) -> None:
 def test_waits_fail_early_and_print_progress_during_playback(
     five: BaseCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    said: list[str] = []
+    message: list[str] = []
     monkeypatch.setattr(waiting, "QUIET_S", 0.0)
-    monkeypatch.setattr(waiting.ProgressLine, "show", lambda _, text: said.append(text))
+    monkeypatch.setattr(waiting.ProgressLine, "show", lambda _, text: message.append(text))
     five.play(1)
     try:
         five.run(30)
@@ -94,7 +94,7 @@ def test_waits_fail_early_and_print_progress_during_playback(
         five.run(10)
     finally:
         five.stop()
-    assert re.fullmatch(r"Waiting for 30 ms of cluster time: \d s so far\.", said[0])
+    assert re.fullmatch(r"Waiting for 30 ms of cluster time: \d s so far\.", message[0])
 
 
 @pytest.mark.parametrize("takes_cluster", [False, True])

@@ -23,7 +23,7 @@ DIES_AT_ONCE = """
 import os, signal, sys
 from clusterlab.live.transport import Transport
 mail = Transport(sys.argv[1])
-mail.meet({"b": (sys.argv[2], 1)})
+mail.update_peers({"b": (sys.argv[2], 1)})
 for number in range(100):
     mail.send("b", str(number).encode())
 mail.flush(1.0)
@@ -31,7 +31,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
-class Office:
+class Transports:
     """Several Transport objects that know each other's addresses."""
 
     def __init__(self, folder: Path) -> None:
@@ -53,9 +53,9 @@ class Office:
 
 
 @pytest.fixture
-def office() -> Iterator[Office]:
+def transports() -> Iterator[Transports]:
     with tempfile.TemporaryDirectory() as folder:  # short, unlike tmp_path
-        made = Office(Path(folder))
+        made = Transports(Path(folder))
         yield made
         for box in made.boxes:
             box.close()
@@ -75,9 +75,9 @@ def read(box: Transport, count: int, *, pushing: Transport | None = None) -> lis
 
 @pytest.mark.parametrize("tcp", [False, True], ids=["within a machine", "between machines"])
 def test_batches_arrive_intact_and_in_order_without_blocking_the_sender(
-    office: Office, tcp: bool
+    transports: Transports, tcp: bool
 ) -> None:
-    a, b = office.pair(tcp)
+    a, b = transports.pair(tcp)
     sent = [bytes([number]) * number for number in range(200)]
     sent += [b"x" * BIG, b"y" * BIG, b"last"]
     for batch in sent:
@@ -88,16 +88,16 @@ def test_batches_arrive_intact_and_in_order_without_blocking_the_sender(
     assert a.incarnation("b") == 2
 
 
-def test_a_mailbox_blocks_until_a_batch_arrives(office: Office) -> None:
-    a, b = office.pair()
+def test_a_mailbox_blocks_until_a_batch_arrives(transports: Transports) -> None:
+    a, b = transports.pair()
     assert b.receive(0.0) == []
     threading.Timer(0.1, lambda: a.send("b", b"late")).start()
     assert b.receive(10.0) == []  # woken by the new connection
     assert b.receive(10.0) == [b"late"]
 
 
-def test_another_thread_can_wake_a_mailbox(office: Office) -> None:
-    box = office.open("a")
+def test_another_thread_can_wake_a_mailbox(transports: Transports) -> None:
+    box = transports.open("a")
     threading.Timer(0.1, box.wake).start()
     assert box.receive(None) == []
     for _ in range(100_000):  # more than the buffer holds
@@ -105,29 +105,31 @@ def test_another_thread_can_wake_a_mailbox(office: Office) -> None:
     assert box.receive(None) == []
 
 
-def test_a_sent_batch_arrives_even_if_its_sender_crashes(office: Office) -> None:
-    b = office.open("b")
-    paths = [str(office.folder / name) for name in ("a", "b")]
+def test_a_sent_batch_arrives_even_if_its_sender_crashes(transports: Transports) -> None:
+    b = transports.open("b")
+    paths = [str(transports.folder / name) for name in ("a", "b")]
     subprocess.run([sys.executable, "-c", DIES_AT_ONCE, *paths], check=False, timeout=60)
     assert read(b, 100) == [str(number).encode() for number in range(100)]
 
 
-def test_messages_to_a_crashed_process_are_dropped_until_it_restarts(office: Office) -> None:
-    a, b = office.pair()
+def test_messages_to_a_crashed_process_are_dropped_until_it_restarts(
+    transports: Transports,
+) -> None:
+    a, b = transports.pair()
     a.send("b", b"read")
     assert read(b, 1) == [b"read"]
     b.close()
     for _ in range(3):
         a.send("b", b"lost")
-    again = office.open("b2")
-    a.update_peers({"b": (str(office.folder / "b2"), 3)})
+    again = transports.open("b2")
+    a.update_peers({"b": (str(transports.folder / "b2"), 3)})
     a.send("b", b"found")
     assert read(again, 1) == [b"found"]
     assert a.incarnation("b") == 3
 
 
-def test_queued_messages_are_lost_when_their_reader_crashes(office: Office) -> None:
-    a, b = office.pair()
+def test_queued_messages_are_lost_when_their_reader_crashes(transports: Transports) -> None:
+    a, b = transports.pair()
     a.send("b", b"x" * BIG)
     b.close()
     end = time.monotonic() + 60
@@ -139,21 +141,21 @@ def test_queued_messages_are_lost_when_their_reader_crashes(office: Office) -> N
     a.send("b", b"nobody is there")
 
 
-def test_a_partially_sent_batch_is_discarded(office: Office) -> None:
-    a, b = office.pair()
+def test_a_partially_sent_batch_is_discarded(transports: Transports) -> None:
+    a, b = transports.pair()
     a.send("b", b"whole")
     a.send("b", b"x" * BIG)
     assert read(b, 1) == [b"whole"]
     a.close()
     assert b.receive(0.2) == []
-    c = office.open("c")
-    c.update_peers({"b": (str(office.folder / "b"), 2)})
+    c = transports.open("c")
+    c.update_peers({"b": (str(transports.folder / "b"), 2)})
     c.send("b", b"somebody else")
     assert read(b, 1) == [b"somebody else"]
 
 
-def test_unauthenticated_senders_are_ignored(office: Office) -> None:
-    b, other, right = office.over_tcp(), office.over_tcp(b"theirs"), office.over_tcp()
+def test_unauthenticated_senders_are_ignored(transports: Transports) -> None:
+    b, other, right = transports.over_tcp(), transports.over_tcp(b"theirs"), transports.over_tcp()
     with socket.create_connection(b.address) as silent, socket.create_connection(b.address) as loud:
         loud.sendall(b"\0\0\0\5hello" * 10)
         for stranger in (other, right):
@@ -169,9 +171,11 @@ def test_unauthenticated_senders_are_ignored(office: Office) -> None:
             assert loud.recv(100) == b"", "it was hung up on"
 
 
-def test_an_authentication_response_cannot_be_replayed_to_another_receiver(office: Office) -> None:
+def test_an_authentication_response_cannot_be_replayed_to_another_receiver(
+    transports: Transports,
+) -> None:
     """A program that took the port of a dead process passes on the question of a living one."""
-    a, b = office.over_tcp(), office.over_tcp()
+    a, b = transports.over_tcp(), transports.over_tcp()
     with socket.create_server(("127.0.0.1", 0)) as taken, socket.create_connection(b.address) as to:
         a.update_peers({"c": (taken.getsockname(), 1)})
         a.send("c", b"a pickle")
@@ -186,8 +190,8 @@ def test_an_authentication_response_cannot_be_replayed_to_another_receiver(offic
             assert b.receive(5.0) == []
 
 
-def test_a_disconnected_machine_is_reconnected(office: Office) -> None:
-    a, b = office.over_tcp(), office.over_tcp()
+def test_a_disconnected_machine_is_reconnected(transports: Transports) -> None:
+    a, b = transports.over_tcp(), transports.over_tcp()
     a.update_peers({"b": (b.address, 1)})
     a.send("b", b"heard")
     assert read(b, 1, pushing=a) == [b"heard"]
@@ -196,6 +200,6 @@ def test_a_disconnected_machine_is_reconnected(office: Office) -> None:
     while a._connections:
         a.send("b", b"lost")
         a.receive(0.01)
-    back = office.over_tcp(port=int(port))
+    back = transports.over_tcp(port=int(port))
     a.send("b", b"heard again")
     assert read(back, 1, pushing=a) == [b"heard again"]
