@@ -3,6 +3,7 @@
 import argparse
 import importlib
 import json
+import os
 import signal
 import sys
 import time
@@ -101,6 +102,7 @@ def _measure(options: argparse.Namespace, plan: machine.BenchPlan) -> int:
         except Exception as error:  # noqa: BLE001 - the other parts still run
             failed = True
             section = Section(part, skipped=[f"it failed: {type(error).__name__}: {error}"])
+        failed |= bool(section.skipped and os.environ.get("CI"))  # CI must leave nothing out
         section.load = (before, psutil.getloadavg()[0])
         sections.append(section)
         console.print(table(section))

@@ -145,7 +145,7 @@ def test_the_sandbox_has_only_the_student_version_of_a_course(homework):
         assert sandbox.loaded["value"] == [False, ()]
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_settings_file_can_define_exercises(homework, tmp_path, capsys):
     package = homework.with_name("ds101")
     protocol = (package / "highest.py").read_text()

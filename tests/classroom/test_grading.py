@@ -66,7 +66,7 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
     assert {*psutil.Process().children(recursive=True)} <= before
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_an_earlier_attempt_counts_if_the_latest_is_wrong(tmp_path, capsys):
     """The results of an older version, inside the graded folder, are neither read nor reused."""
     (correct, *_), (mistake, *_) = answers(TASK)

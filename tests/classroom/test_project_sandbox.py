@@ -123,7 +123,7 @@ class Client(ProjectClient, Caller):
 """
 
 
-@thorough
+@pytest.mark.long
 def test_procedures_and_components_work_as_without_the_sandbox(tmp_path):
     files = single_server(PROCEDURES)
     for result in graded(files, "2/client_restarts", "2/model_check"):
@@ -284,13 +284,13 @@ def test_a_project_cannot_make_itself_pass(code, test, expected):
     assert expected in failure(single_server(code), test)
 
 
-@thorough
+@pytest.mark.long
 def test_a_client_cannot_skip_its_workload():
     files = {**REFERENCE, "store_reference.py": REFERENCE["store.py"], "store.py": SKIPPED_WORKLOAD}
     assert "interferes with the test's operations" in failure(files, "6/fuzz")
 
 
-@thorough
+@pytest.mark.long
 def test_a_replica_cannot_answer_the_tests_clients_without_applying():
     files = edited(
         "raft.py",
@@ -309,7 +309,7 @@ def test_a_project_cannot_read_files(tmp_path):
     assert "hunter2" not in message
 
 
-@thorough
+@pytest.mark.long
 def test_the_sandbox_never_has_a_seed_or_the_tests():
     search = (
         "import sys; frames = [f for f in iter(lambda c=[sys._getframe()]: "
@@ -340,12 +340,12 @@ def test_a_runaway_handler_gets_a_clear_result(statement, expected):
     assert expected in failure(in_handler(statement))
 
 
-@thorough
+@pytest.mark.long
 def test_an_import_that_never_ends_gets_a_clear_result():
     assert "Importing your code doesn't finish" in failure({"store.py": "while True: pass"})
 
 
-@thorough
+@pytest.mark.long
 def test_a_crashed_sandbox_fails_only_its_own_test():
     files = in_handler("if m.serial == 20: os._exit(0)")
     first, second = graded(files, "1/message_budget", BASIC)
@@ -371,7 +371,7 @@ def test_the_provided_replica_earns_nothing_in_its_own_stages():
     assert "uses the provided Replica, which earns no points" in message
 
 
-@thorough
+@pytest.mark.long
 def test_the_provided_replica_earns_the_stages_that_build_on_it(tmp_path):
     old = "from snapshots import CompactingReplica"
     files = edited("shards.py", old, f"{PROVIDED} as CompactingReplica")

@@ -151,7 +151,7 @@ def test_a_stage_that_could_not_be_checked_costs_only_its_own_points(tmp_path):
     assert "unfinished" in verdict
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_class_gets_points_per_test(tmp_path):
     forgetful = SERVER.replace("Timer, durable", "Timer, volatile as durable")
     write(tmp_path, {"hw.toml": HEADER + only("1/outage", "2/data_survives")})
@@ -165,7 +165,7 @@ def test_a_class_gets_points_per_test(tmp_path):
     assert "store.py has no class Server" in (tmp_path / "o" / "cy.html").read_text()
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_gradescope_gets_the_points_and_every_tests_result(tmp_path):
     write(tmp_path, {"hw.toml": HEADER + only("1/outage"), "submission/my-store/store.py": SERVER})
     results = grade_submission(tmp_path, read_assignment(tmp_path / "hw.toml"), "hidden")
