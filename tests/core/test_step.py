@@ -246,7 +246,7 @@ def test_an_exception_in_a_handler_names_the_line() -> None:
     assert isinstance(error.value.__cause__, ZeroDivisionError)
     line = divide.__code__.co_firstlineno + 1
     assert str(error.value) == (
-        f"Puppet n1 raised ZeroDivisionError ({error.value.__cause__}) while handling "
+        f"ScriptedNode n1 raised ZeroDivisionError ({error.value.__cause__}) while handling "
         f"Do() from n2 in divide, line {line}: `n.number = 1 // n.number`. "
         "Fix the handler, because this would crash a real node."
     )

@@ -120,9 +120,9 @@ def quiet(_: str) -> None:
 
 def joined(address: str | None = None) -> tuple[Session, User, list[str]]:
     """A session that has been joined, its user, and its progress messages."""
-    session, user, message = Session(), User(), list[str]()
-    session.join(user, address, message.append)
-    return session, user, message
+    session, user, messages = Session(), User(), list[str]()
+    session.join(user, address, messages.append)
+    return session, user, messages
 
 
 @pytest.mark.parametrize("explicit", [False, True])
@@ -359,9 +359,9 @@ def test_a_start_that_times_out_is_abandoned_and_cleaned_up_later(
         session.join(User(), None, quiet)
     monkeypatch.setattr(module, "START_LIMIT_S", 60)
     go_on.set()
-    message: list[str] = []
-    session.join(User(), None, message.append)  # waits for the abandoned one to be ended
-    assert message[0].startswith("waiting for the interrupted startup")
+    messages: list[str] = []
+    session.join(User(), None, messages.append)  # waits for the abandoned one to be ended
+    assert messages[0].startswith("waiting for the interrupted startup")
     assert fake.ended == 1
     assert len(fake.options) == 2
     session.end()
@@ -383,11 +383,11 @@ def test_an_interrupted_start_is_ended_before_anything_else_happens(fake: FakeRa
         go_on.set()
 
     fake._init = init
-    session, message = Session(), list[str]()
+    session, messages = Session(), list[str]()
     threading.Thread(target=interrupt).start()
     with pytest.raises(KeyboardInterrupt):
-        session.join(User(), None, message.append)
-    assert message[-1].startswith("interrupted, cleaning up")
+        session.join(User(), None, messages.append)
+    assert messages[-1].startswith("interrupted, cleaning up")
     assert fake.ended == 1
     assert not made[0].parent.exists()
     assert session.directory is None

@@ -74,9 +74,9 @@ def test_a_wait_for_a_click_is_not_cut_short(five: BaseCluster) -> None:
 def test_waits_fail_early_and_print_progress_during_playback(
     five: BaseCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    message: list[str] = []
+    messages: list[str] = []
     monkeypatch.setattr(waiting, "QUIET_S", 0.0)
-    monkeypatch.setattr(waiting.ProgressLine, "show", lambda _, text: message.append(text))
+    monkeypatch.setattr(waiting.ProgressLine, "show", lambda _, text: messages.append(text))
     five.play(1)
     try:
         five.run(30)
@@ -94,7 +94,7 @@ def test_waits_fail_early_and_print_progress_during_playback(
         five.run(10)
     finally:
         five.stop()
-    assert re.fullmatch(r"Waiting for 30 ms of cluster time: \d s so far\.", message[0])
+    assert re.fullmatch(r"Waiting for 30 ms of cluster time: \d s so far\.", messages[0])
 
 
 @pytest.mark.parametrize("takes_cluster", [False, True])
