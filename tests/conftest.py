@@ -229,11 +229,11 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 
 def fail_if_skipped_in_ci(report: Any) -> Any:
-    """In CI, turn a skip into a failure. Other systems than Linux lack some features for good."""
-    is_strict = os.environ.get("CI") and sys.platform == "linux"
-    if is_strict and report.skipped and not hasattr(report, "wasxfail"):
+    """In CI, turn a skip into a failure, unless it may be for a feature that only Linux has."""
+    if os.environ.get("CI") and report.skipped and not hasattr(report, "wasxfail"):
         reason = report.longrepr[-1].removeprefix("Skipped: ")
-        report.outcome, report.longrepr = "failed", f"In CI nothing is skipped, and {reason}"
+        if sys.platform == "linux" or reason in map(missing, MARKS):
+            report.outcome, report.longrepr = "failed", f"In CI nothing is skipped, and {reason}"
     return report
 
 

@@ -72,7 +72,9 @@ def test_the_tests_that_have_their_own_steps_are_where_those_steps_look() -> Non
     files = [
         path for path in ROOT.glob("tests/**/test_*.py") if marker.search(path.read_text("utf-8"))
     ]
-    assert {path.parent for path in files} == {ROOT / "tests/real"}
+    assert files
+    for path in files:
+        assert any(str(path.relative_to(ROOT)) in step.script for step in CI), path
 
 
 @pytest.mark.parametrize("release", RELEASES)
