@@ -70,14 +70,22 @@ STANDARD_NAMES = {
 """The words that a name must not contain, and what to write instead."""
 
 _NAME_WORDS = {word: term for words, term in STANDARD_NAMES.items() for word in words.split()}
-KEPT_NAMES: dict[str, set[str]] = {}
+KEPT_NAMES = {
+    "clusterlab/course/lab_01_how_a_cluster_works/answers.py": {"told"},  # a field in traces
+    "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
+    "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class
+    "clusterlab/notebook/questions.py": {"said"},  # stored in notebooks with the widget's state
+    "clusterlab/protocols/computing/all_reduce.py": {"said"},  # a durable field
+    "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces
+    "clusterlab/protocols/view_service.py": {"anew"},  # passed by keyword to overrides
+}
 """The names in each file that can't change, because traces store them or a release offered them."""
 
 SUFFIXES = {".py", ".js", ".toml", ".md", ".ipynb"}
 CHECKED = ("README.md", "docs", "clusterlab", "website", "solutions", "labs/README.md")
 EXEMPT: tuple[str, ...] = (
     "clusterlab/views/bundles",  # generated from views/js
-    "clusterlab/_compat/traces.py",  # spells out the role names that old traces contain
+    "clusterlab/replay/old_versions.py",  # spells out the role names that old traces contain
 )
 """Paths that are not checked, each with its reason."""
 OLD_CODE = re.compile(r"clusterlab/_compat/|tests/releases/|tests/test_renamed.py")

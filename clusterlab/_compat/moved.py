@@ -1035,6 +1035,7 @@ RENAMED = {
         "Renaming": "NodePermutations",
         "AlikeLocals": "SymmetricStepTable",
     },
+    "exercises.fields_and_names": {"declared_anew": "redeclared_fields"},
     "experiments.detection.membership": {"SlowAccuser": "SlowDetector"},
     "experiments.detection.timeouts": {
         "PatienceCurve": "TimeoutTradeoff",

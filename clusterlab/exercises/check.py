@@ -111,7 +111,7 @@ def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
         property=verdict.get("property"),
         explanation=verdict.get("explanation", ""),
         trace=None if lines is None else Trace.parse(lines),
-        told=Story(tuple(Sentence(*sentence) for sentence in story[0]), story[1])
+        counterexample_story=Story(tuple(Sentence(*sentence) for sentence in story[0]), story[1])
         if story
         else None,
     )

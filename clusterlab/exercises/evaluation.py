@@ -26,10 +26,10 @@ from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.fields_and_names import (
     configured,
     counters,
-    declared_anew,
     forgotten,
     hold,
     misused_view_method,
+    redeclared_fields,
     taken_name,
 )
 from clusterlab.exercises.recording import Recorder
@@ -109,7 +109,7 @@ def evaluate(
         verdict = failed(describe_error(error, recorder.last, changed()))
     message = shared.problem() or configured(exercise, answer)
     if verdict["passed"]:
-        message = message or recorder.disturbed or declared_anew(exercise, answer)
+        message = message or recorder.disturbed or redeclared_fields(exercise, answer)
         message = message or forgotten(exercise, answer, recorder)
     elif completed and not message:
         # Skip this after an exception, because the few calls recorded up to that point could match
@@ -124,7 +124,7 @@ def evaluate(
     if not verdict["passed"]:
         message = message or taken or misused_view_method(exercise, answer)
         if not message and not verdict.get("mistake"):
-            message = declared_anew(exercise, answer, also_alike=True)
+            message = redeclared_fields(exercise, answer, also_alike=True)
     return failed(message) if message else verdict
 
 

@@ -46,7 +46,7 @@ class Help(NamedTuple):
         return html
 
 
-@aliases(passed="ok", covered="coverage")
+@aliases(told="counterexample_story", passed="ok", covered="coverage")
 @dataclass(frozen=True)
 class Feedback(Result):
     """The result of checking an answer. It is `ok` if the answer passed.
@@ -71,7 +71,7 @@ class Feedback(Result):
     """How the property was violated."""
     trace: Trace | None = field(default=None, repr=False)
     """The counterexample. `show(feedback)` opens this trace at the point of the violation."""
-    told: Story | None = field(default=None, repr=False)
+    counterexample_story: Story | None = field(default=None, repr=False)
     interrupted: bool = False
     warning: str = field(default="", kw_only=True)
     """Why `clusterlab grade` might not accept an answer that passed here."""
@@ -94,7 +94,7 @@ class Feedback(Result):
 
     def story(self) -> Story:
         """Return a step-by-step explanation of the counterexample."""
-        return self.told or Story((), self.sentence)
+        return self.counterexample_story or Story((), self.sentence)
 
     @builtins.property  # the `property` field shadows the builtin
     def headline(self) -> str:
@@ -117,8 +117,8 @@ class Feedback(Result):
             lines.append(f"Warning. {self.warning}")
         if self.coverage:
             lines += ["Checked:", *(f"  {what}" for what in self.coverage)]
-        if self.told is not None:
-            lines += ["Counterexample:", *self.told.lines()]
+        if self.counterexample_story is not None:
+            lines += ["Counterexample:", *self.counterexample_story.lines()]
         if self.printed:
             lines += ["Your code printed:", *(f"  {line}" for line in self.printed)]
         return "\n".join(lines)
@@ -137,10 +137,14 @@ class Feedback(Result):
         if self.coverage:
             items = "".join(f"<li>{escape(what)}</li>" for what in self.coverage)
             parts.append(f"<ul style='margin:2px 0'>{items}</ul>")
-        if self.told is not None:
-            parts.append(_folded("Counterexample, step by step", self.told.lines()))
+        if self.counterexample_story is not None:
+            parts.append(_folded("Counterexample, step by step", self.counterexample_story.lines()))
         if self.printed:
-            parts.append(_folded("Your code's output", self.printed, opened=self.told is None))
+            parts.append(
+                _folded(
+                    "Your code's output", self.printed, opened=self.counterexample_story is None
+                )
+            )
         return f"<div style='{_BOX.format(color=color)}'>{''.join(parts)}</div>"
 
     def _ipython_display_(self) -> None:

@@ -150,7 +150,7 @@ def configured(exercise: Exercise, answer: Answer) -> str:
     return ""
 
 
-def declared_anew(exercise: Exercise, answer: Answer, *, also_alike: bool = False) -> str:
+def redeclared_fields(exercise: Exercise, answer: Answer, *, also_alike: bool = False) -> str:
     """Report a base class field that the answer redeclares. Return "" if there is none.
 
     Unless `also_alike` is set, this only reports a change between durable and volatile.

@@ -5,6 +5,7 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import OperationFailed, OperationUnknown
 from clusterlab.core.history import History
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import KeyValue
 from clusterlab.experiments.base import Check
@@ -13,14 +14,15 @@ from clusterlab.histories.linearizability import check_linearizability
 UNANSWERED = "no answer"
 
 
-def ask(cluster: BaseCluster, whom: NodeId, wish: Message, limit_ms: float) -> Any:
+@aliases(wish="operation")
+def ask(cluster: BaseCluster, whom: NodeId, operation: Message, limit_ms: float) -> Any:
     """Invoke an operation on a client or server, and wait up to `limit_ms` for the result.
 
     Returns:
         The result, or `UNANSWERED` if the operation failed or timed out.
     """
     try:
-        return cluster.invoke(whom, wish, limit_ms)
+        return cluster.invoke(whom, operation, limit_ms)
     except (OperationFailed, OperationUnknown):
         return UNANSWERED
 

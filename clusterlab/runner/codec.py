@@ -187,7 +187,7 @@ def placeholder(info: ClassInfo) -> type:
         parent = {"timer": Timer, "message": Message}[info.kind]
         cls = type(name, (parent,), {"__annotations__": dict.fromkeys(fields, int)})
     cls.__module__, cls.__qualname__ = info.module, info.name
-    cls._origin = None  # otherwise, whoever loads a trace would look up the module that it names
+    cls._origin = None  # otherwise, loading a trace would look up the module that it names
     return cls  # type: ignore[no-any-return]
 
 

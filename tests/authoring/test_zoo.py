@@ -99,7 +99,7 @@ def test_unnecessary_prefix_steps_are_left_out_of_the_counterexample() -> None:
 
 
 @pytest.mark.parametrize(
-    ("node", "bounds", "told"),
+    ("node", "bounds", "expected"),
     [
         (Counts, {"after": [timer_move("a", ElectionTimeout())]}, "Move 1 .*a fires ElectionTime"),
         (Counts, {"timers": 0}, "it ticks never happened, so this hunt proves nothing"),
@@ -108,9 +108,9 @@ def test_unnecessary_prefix_steps_are_left_out_of_the_counterexample() -> None:
     ids=["a prefix that cannot be", "nothing happens", "it does not replay"],
 )
 def test_an_inconclusive_search_says_why(
-    node: type[Node], bounds: dict[str, Any], told: str
+    node: type[Node], bounds: dict[str, Any], expected: str
 ) -> None:
-    with pytest.raises(ScenarioError, match=told):
+    with pytest.raises(ScenarioError, match=expected):
         hunt_within(**bounds)(node, None)
 
 
@@ -130,7 +130,7 @@ def test_fuzzing_finds_a_stuck_leader_and_shrinks_to_the_necessary_faults() -> N
 # --- the score -----------------------------------------------------------------------------------
 
 
-def accused(node: type[Node], progress: Callable[[str], None] | None) -> Caught:
+def false_alarm(node: type[Node], progress: Callable[[str], None] | None) -> Caught:
     """A hunt that always reports a violation."""
     return Caught("FewTicks", "too many", "search", 3, 5, 0.0, Trace(), "5 states")
 
@@ -139,7 +139,7 @@ WRONG: list[tuple[dict[str, Any], str]] = [
     ({"broken": Counts}, "survived: no violation was found in 81 states, the whole model"),
     ({"caught_by": "NoTicks"}, "FewTicks was violated instead of NoTicks"),
     ({"depth": 2}, "has 3 events; the reference one has 2"),
-    ({"hunt": accused}, "false alarm: Counts was reported to violate FewTicks (too many)"),
+    ({"hunt": false_alarm}, "false alarm: Counts was reported to violate FewTicks (too many)"),
     ({"hunt": hunt_within(timers=0)}, "it ticks never happened"),
 ]
 
@@ -155,7 +155,7 @@ def test_the_planted_bug_check_fails_on_each_kind_of_problem(
 
 
 def test_the_planted_bug_check_fails_if_a_search_takes_too_long() -> None:
-    slow = dataclasses.replace(accused(Counts, None), seconds=61.0)
+    slow = dataclasses.replace(false_alarm(Counts, None), seconds=61.0)
     silent = dataclasses.replace(slow, property=None, seconds=1.0)
     mutant = toy(hunt=lambda node, progress: slow if node is CountsOn else silent)
     assert zoo.hunt(mutant).complaints == ("it took 61 s of CPU, and the limit is 60 s",)
@@ -177,7 +177,7 @@ def test_the_planted_bug_check_passes_if_every_bug_is_found_without_false_alarms
 def test_the_planted_bug_check_reports_its_progress() -> None:
     def hunt(node: type[Node], progress: Callable[[str], None]) -> Caught:
         progress("5 states, depth 3")
-        return accused(node, progress)
+        return false_alarm(node, progress)
 
     lines: list[str] = []
     zoo.hunt(toy(hunt=hunt), say=lines.append)

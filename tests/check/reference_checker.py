@@ -36,7 +36,7 @@ class State:
     up: frozenset[str]
     timers: dict[str, frozenset[Any]]
     mail: tuple[tuple[str, str, Any], ...]  # (src, dst, msg), in the order of sending
-    wishes: tuple[tuple[str, Any], ...]
+    requests: tuple[tuple[str, Any], ...]
     left: dict[str, int] = field(default_factory=dict)
 
     def key(self, network: str) -> Any:
@@ -55,7 +55,7 @@ class State:
             self.up,
             tuple(self.timers.values()),
             in_flight,
-            self.wishes,
+            self.requests,
             tuple(self.left.values()),
         )
 
@@ -108,12 +108,12 @@ class ReferenceChecker:
 
     def after(self, s: State) -> Iterator[State]:
         yield from self.arrivals(s)
-        for request in dict.fromkeys(s.wishes):
+        for request in dict.fromkeys(s.requests):
             if request[0] in s.up:
-                rest = list(s.wishes)
+                rest = list(s.requests)
                 rest.remove(request)
                 event = Deliver(WORLD, Invoke(request[1]))
-                yield from self.run(replace(s, wishes=tuple(rest)), request[0], event)
+                yield from self.run(replace(s, requests=tuple(rest)), request[0], event)
         yield from self.cuts(s)
         for name, node in s.nodes.items():
             if name in s.up:

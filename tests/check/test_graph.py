@@ -13,8 +13,8 @@ from clusterlab.protocols.paxos import Propose, paxos_cluster
 
 def paxos(**options: object) -> Report:
     nodes = paxos_cluster(proposers=1, acceptors=2, learners=1)
-    wishes = [("p1", Propose("red"))]
-    return explore(nodes, invoke=wishes, timers=0, keep_graph=True, **options)  # type: ignore[arg-type]
+    requests = [("p1", Propose("red"))]
+    return explore(nodes, invoke=requests, timers=0, keep_graph=True, **options)  # type: ignore[arg-type]
 
 
 def nothing_is_chosen(state: GlobalState) -> bool:

@@ -121,13 +121,13 @@ def test_run_all_continues_after_an_experiment_that_times_out(monkeypatch, comma
     experiment = CATALOGUE["split-brain-witness"]
     script, runs = experiment.script, []
 
-    def waits_in_vain_at_first(self, cluster, context):
+    def times_out_at_first(self, cluster, context):
         runs.append(self)
         if len(runs) == 1:
             cluster.run_until(lambda: False, 10, "a miracle")
         script(self, cluster, context)
 
-    monkeypatch.setattr(experiment, "script", waits_in_vain_at_first)
+    monkeypatch.setattr(experiment, "script", times_out_at_first)
     output = command("run", "all", "--seeds", "3", code=cli.FAILED)
     assert "after 10 ms waiting for a miracle" in output
     assert "split-brain-witness: 2 of 3 passed" in output

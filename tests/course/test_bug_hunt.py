@@ -95,12 +95,12 @@ ANSWERS = {
 def test_a_property_that_is_too_weak_or_too_strong_gets_feedback(name):
     """The correct answers are in the solution notebook."""
     weak, finds, strong = ANSWERS[name]
-    told = check_exercise(name, weak)
-    assert f"finds {finds} of {len(told.coverage)} bugs" in told.sentence
-    assert told.trace is not None
-    told = check_exercise(name, strong)
-    assert "too strict" in told.sentence
-    assert told.property == strong.__name__
+    feedback = check_exercise(name, weak)
+    assert f"finds {finds} of {len(feedback.coverage)} bugs" in feedback.sentence
+    assert feedback.trace is not None
+    feedback = check_exercise(name, strong)
+    assert "too strict" in feedback.sentence
+    assert feedback.property == strong.__name__
 
 
 def test_an_error_in_a_property_is_reported_with_its_line():
@@ -120,9 +120,9 @@ def test_an_answer_that_is_not_a_property_is_reported(wrong):
 
 
 def test_a_property_that_prints_does_not_fill_the_screen(capsys):
-    told = check_exercise("21/leaders", lambda world: sys.stdout.write(f"{world}\n") < 0)
-    assert not told.ok
-    assert 0 < len(told.printed) < 30
+    feedback = check_exercise("21/leaders", lambda world: sys.stdout.write(f"{world}\n") < 0)
+    assert not feedback.ok
+    assert 0 < len(feedback.printed) < 30
     assert len(capsys.readouterr().out.strip()) < 100
 
 
@@ -131,19 +131,19 @@ def test_a_quiz_run_is_shown_without_the_explanation_that_names_its_bug():
 
 
 def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):
-    told = typed("hunt", "four", "99", "1", "4")
-    assert told.count("Enter a number from 1 to 7") == 2
-    assert "1 of 5 runs solved, 0 of them on the first try." in told
-    told = typed("hunt", "3", "7", "1", "5")
-    assert "Run A" not in told
-    assert "5 of 5 runs solved, 4 of them on the first try." in told
+    feedback = typed("hunt", "four", "99", "1", "4")
+    assert feedback.count("Enter a number from 1 to 7") == 2
+    assert "1 of 5 runs solved, 0 of them on the first try." in feedback
+    feedback = typed("hunt", "3", "7", "1", "5")
+    assert "Run A" not in feedback
+    assert "5 of 5 runs solved, 4 of them on the first try." in feedback
     assert progress.latest_values("passed").keys() >= {"21/runs"}
 
 
 def test_a_scenario_without_the_bug_is_shown():
-    told = check_exercise("21/provoke", "nodes n1 n2 n3\nfire n1 ElectionTimeout")
-    assert not told.ok
-    assert "No server has voted yet" in told.sentence
+    feedback = check_exercise("21/provoke", "nodes n1 n2 n3\nfire n1 ElectionTimeout")
+    assert not feedback.ok
+    assert "No server has voted yet" in feedback.sentence
 
 
 def test_an_unwritten_property_is_not_an_error():

@@ -147,7 +147,7 @@ def test_an_adaptive_detector_has_most_of_its_false_positives_early():
         def mine():
             return HeartbeatDetector.group(6, timeout_ms=150, timeout_increment_ms=50)
 
-        run = DetectionRun("mine", mine, ms=40_000, deaths=4, network=BUSY)
+        run = DetectionRun("mine", mine, ms=40_000, crashes=4, network=BUSY)
         run.run(seed=seed)
         early = sum(one.at_ms < 11_000 for one in run.wrong)
         assert early > 0.5 * len(run.wrong)
@@ -167,7 +167,7 @@ def test_an_unfinished_detector_has_no_detection_time():
         def on_heartbeat_timeout(self, t):
             pass
 
-    outcome = DetectionRun("mine", lambda: Blind.group(3), ms=100, deaths=1).run()
+    outcome = DetectionRun("mine", lambda: Blind.group(3), ms=100, crashes=1).run()
     assert outcome.figures["mine"]["a death is found after, ms"] is None
 
 

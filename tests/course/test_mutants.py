@@ -41,7 +41,7 @@ SMALL = """
 B4 B13 D4 E2 P1 P15 R1 R4 R5 R14 R17 R25 R31 R37 R40
 """
 """Bugs in whose worlds the right class has few states."""
-WITHOUT_THE_CURE = {"R12", "R13"}
+WITHOUT_THE_FIX = {"R12", "R13"}
 """Bugs whose healthy class is derived from the broken one."""
 
 
@@ -50,7 +50,7 @@ def test_every_planted_bug_is_registered() -> None:
 
 
 def test_a_mutant_overrides_what_it_breaks_and_copies_nothing() -> None:
-    for name in MUTANTS.keys() - WITHOUT_THE_CURE:
+    for name in MUTANTS.keys() - WITHOUT_THE_FIX:
         broken = MUTANTS[name].broken
         assert broken.__bases__ == (MUTANTS[name].healthy,), name
         own = {*vars(broken), *inspect.get_annotations(broken)} - aliases_of(broken).keys()

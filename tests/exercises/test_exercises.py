@@ -24,11 +24,11 @@ CLASSES = [name for name, one in exercises().items() if isinstance(one, Exercise
 def test_return_annotations_are_unevaluated(name):
     """Feedback says "a node ID" for `NodeId`, which only works if the alias isn't evaluated."""
     one = exercises()[name]
-    told = [
+    annotations = [
         inspect.signature(getattr(one.base, method)).return_annotation for method in one.methods
     ]
-    mend = "write `from __future__ import annotations` into the module of its base"
-    assert all(what is None or isinstance(what, str) for what in told), mend
+    advice = "write `from __future__ import annotations` into the module of its base"
+    assert all(what is None or isinstance(what, str) for what in annotations), advice
 
 
 @pytest.mark.slow

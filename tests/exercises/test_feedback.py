@@ -31,7 +31,7 @@ def failing() -> Feedback:
         property="Agreement",
         explanation="l1 learned 'x'",
         trace=trace,
-        told=story,
+        counterexample_story=story,
     )
 
 
@@ -137,23 +137,23 @@ LOG = tuple(Record(1, "c1", serial) for serial in range(9))
 
 @pytest.mark.parametrize("found", [LOG[:4], (*LOG[:4], Record(2), *LOG[5:]), [*LOG]])
 def test_two_long_logs_that_differ_never_read_alike(found):
-    said = has(log=LOG)(SimpleNamespace(id="n1", log=found), ())
+    message = has(log=LOG)(SimpleNamespace(id="n1", log=found), ())
 
-    wanted, told = said.removeprefix("`self.log` on n1 should be ").split(", but it is ")
-    assert wanted != told
+    wanted, actual = message.removeprefix("`self.log` on n1 should be ").split(", but it is ")
+    assert wanted != actual
 
 
 @pytest.mark.parametrize(
-    ("found", "told"), [(["n2"], "['n2']"), (set(), "set()"), ({"n3", "n2"}, "{'n2', 'n3'}")]
+    ("found", "actual"), [(["n2"], "['n2']"), (set(), "set()"), ({"n3", "n2"}, "{'n2', 'n3'}")]
 )
-def test_a_set_never_reads_like_a_list(found, told):
-    said = has(suspected={"n2"})(SimpleNamespace(id="n1", suspected=found), ())
+def test_a_set_never_reads_like_a_list(found, actual):
+    message = has(suspected={"n2"})(SimpleNamespace(id="n1", suspected=found), ())
 
-    assert said == f"`self.suspected` on n1 should be {{'n2'}}, but it is {told}"
+    assert message == f"`self.suspected` on n1 should be {{'n2'}}, but it is {actual}"
 
 
 def test_every_message_ends_with_punctuation():
-    said = ["follow each vote", "follow each vote.", "who leads?", "write `def f():`", ""]
-    feedback = [Feedback("21/runs", ok=False, sentence=one, mistake=one) for one in said]
+    message = ["follow each vote", "follow each vote.", "who leads?", "write `def f():`", ""]
+    feedback = [Feedback("21/runs", ok=False, sentence=one, mistake=one) for one in message]
     assert [one.sentence for one in feedback] == [one.mistake for one in feedback]
     assert [one.sentence[-2:] for one in feedback] == ["e.", "e.", "s?", "`.", ""]

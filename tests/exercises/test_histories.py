@@ -21,24 +21,24 @@ RIGHT = {
 def test_every_model_is_the_strongest_for_some_history():
     assert {name: strongest(q.history) for name, q in HISTORIES.items()} == RIGHT
     assert set(RIGHT.values()) == set(LEVELS)
-    judged = classify(RIGHT)
-    assert judged.ok
-    assert "C is causal" in judged.coverage
+    feedback = classify(RIGHT)
+    assert feedback.ok
+    assert "C is causal" in feedback.coverage
 
 
 def test_a_label_that_is_too_strong_shows_the_offending_operation():
-    judged = classify({**RIGHT, "C": "sequential"})
-    assert judged.sentence.startswith("C is not sequential")
-    assert judged.verdict.failing_operation is not None
+    feedback = classify({**RIGHT, "C": "sequential"})
+    assert feedback.sentence.startswith("C is not sequential")
+    assert feedback.verdict.failing_operation is not None
 
 
 def test_a_label_that_is_too_weak_reveals_only_the_next_model():
-    judged = classify({**RIGHT, "E": "eventual"})
-    assert "at least causal" in judged.sentence
-    assert "sequential" not in judged.sentence
-    judged = classify({**RIGHT, "E": "causal"})
-    assert "at least sequential" in judged.sentence
-    assert len(judged.verdict.order) == len(HISTORIES["E"].history)
+    feedback = classify({**RIGHT, "E": "eventual"})
+    assert "at least causal" in feedback.sentence
+    assert "sequential" not in feedback.sentence
+    feedback = classify({**RIGHT, "E": "causal"})
+    assert "at least sequential" in feedback.sentence
+    assert len(feedback.verdict.order) == len(HISTORIES["E"].history)
 
 
 def test_missing_and_unknown_labels_are_reported():
@@ -59,10 +59,10 @@ def test_lab_20_uses_every_label_and_explains_every_wrong_one():
     assert real.classify(found).ok
     for name, right in found.items():
         for word in set(real.LABELS) - {right}:
-            judged = real.classify({name: word})
-            assert not judged.ok
-            assert judged.sentence.startswith(f"{name} ")
-            assert "still need to" not in judged.sentence
-    judged = real.classify({"B": "recency"})
-    assert "more serious violation" in judged.sentence
-    assert "durability" not in judged.sentence
+            feedback = real.classify({name: word})
+            assert not feedback.ok
+            assert feedback.sentence.startswith(f"{name} ")
+            assert "still need to" not in feedback.sentence
+    feedback = real.classify({"B": "recency"})
+    assert "more serious violation" in feedback.sentence
+    assert "durability" not in feedback.sentence

@@ -261,7 +261,7 @@ ACCEPTS = [
 @pytest.mark.parametrize(
     ("exercise", "answer", "sentence"),
     [
-        *(("14/acceptor", acceptor_that_accepts(body), said) for body, said in ACCEPTS),
+        *(("14/acceptor", acceptor_that_accepts(body), expected) for body, expected in ACCEPTS),
         ("14/acceptor", Returns, "To reply, call self.send(src, ...)"),
         ("14/acceptor", GivesUp, "`seen` changes each time the same Prepare arrives again"),
         ("14/acceptor", Calls, "can't call Acceptor.may_accept"),

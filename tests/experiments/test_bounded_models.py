@@ -23,8 +23,8 @@ from tests.effort import sample
 @pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.models))
 def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()
-    told = []
-    outcome = experiment.run(engine="check", say=told.append)
+    output = []
+    outcome = experiment.run(engine="check", say=output.append)
     assert outcome.ok, outcome.failures()
     assert outcome.states > 0
     assert len(outcome.checks) == len(experiment.models)
@@ -65,16 +65,16 @@ def test_a_timing_experiment_suggests_another_engine():
 
 def test_the_command_prints_the_shortest_counterexample(command, tmp_path):
     page = tmp_path / "run.html"
-    told = command("run", "split-brain-naive", "--engine", "check", "--html", str(page))
-    assert "OnePrimary can be violated" in told
-    assert "n1 and n2 are primary at the same time" in told
+    output = command("run", "split-brain-naive", "--engine", "check", "--html", str(page))
+    assert "OnePrimary can be violated" in output
+    assert "n1 and n2 are primary at the same time" in output
     assert "OnePrimary is violated" in page.read_text(encoding="utf-8"), "with its story"
 
 
 def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
     trace = tmp_path / "run.jsonl"
-    told = command("run", "split-brain-stonith", "--engine", "check", "--trace", str(trace))
-    assert "there is no run to save" in told
+    output = command("run", "split-brain-stonith", "--engine", "check", "--trace", str(trace))
+    assert "there is no run to save" in output
     assert not trace.exists()
 
 

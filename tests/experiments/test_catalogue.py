@@ -44,7 +44,7 @@ def test_every_experiment_passes_its_checks(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "options", "said"),
+    ("name", "options", "expected"),
     [
         ("last-tickets", {"east": -3}, "east must be at least 0"),
         ("last-tickets", {"weest": 3}, "no option 'weest'.* Did you mean west"),
@@ -57,9 +57,9 @@ def test_every_experiment_passes_its_checks(name: str) -> None:
     ],
 )
 def test_an_invalid_option_gets_a_clear_error(
-    name: str, options: dict[str, Any], said: str
+    name: str, options: dict[str, Any], expected: str
 ) -> None:
-    with pytest.raises(ScenarioError, match=said):
+    with pytest.raises(ScenarioError, match=expected):
         run_experiment(name, engine="sim", quiet=True, **options)
 
 
@@ -73,8 +73,8 @@ def test_a_quiet_run_shows_the_elapsed_time(
     monkeypatch.setattr("clusterlab._runtime.waiting.ipython_shell", object)
     monkeypatch.setattr("clusterlab._runtime.waiting.QUIET_S", -1.0)
     run_experiment("delivery-timeout", engine="sim", quiet=True)
-    *said, last = capsys.readouterr().out.split("\r")
-    assert "Running delivery-timeout: 0 s so far." in said
+    *expected, last = capsys.readouterr().out.split("\r")
+    assert "Running delivery-timeout: 0 s so far." in expected
     assert not last, "nothing stays of it"
 
 

@@ -138,6 +138,6 @@ def test_a_modified_experiment_fails_its_checks(
 
 
 def test_the_shortest_run_without_phase_1_is_found() -> None:
-    events, told = shortest_disagreement()
+    events, output = shortest_disagreement()
     assert events == 10  # two requests, two acceptances of each, and the learners
-    assert "p1 learned 'blue', but p2 learned 'green'" in told
+    assert "p1 learned 'blue', but p2 learned 'green'" in output

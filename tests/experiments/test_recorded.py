@@ -15,38 +15,38 @@ NAMES = sorted(path.name.partition(".")[0] for path in recorded.RUNS.iterdir())
 
 
 def progress_of(name: str) -> tuple[list[str], recorded.Outcome]:
-    said: list[str] = []
-    return said, run_experiment(name, on_progress=said.append)
+    messages: list[str] = []
+    return messages, run_experiment(name, on_progress=messages.append)
 
 
 @pytest.mark.parametrize("name", [name for name in NAMES if name in ON_REAL_SERVERS])
 def test_a_recorded_run_shows_what_its_experiment_expects(name, monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
-    said, outcome = progress_of(name)
+    messages, outcome = progress_of(name)
     assert outcome.ok
     assert outcome.engine == "recorded"
     assert outcome.table.rows[name]
-    assert "recorded run" in said[0]
+    assert "recorded run" in messages[0]
     assert len(outcome.trace) > 0
 
 
 def test_a_recording_says_that_it_does_not_use_the_learners_function(monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
-    said: list[str] = []
+    messages: list[str] = []
     run_experiment(
         "etcd-lost-write",
         transaction_keys=lambda writer: ["one"],
         kills=10,
-        on_progress=said.append,
+        on_progress=messages.append,
     )
-    assert "without your `transaction_keys`:" in said[0]
+    assert "without your `transaction_keys`:" in messages[0]
 
 
 def test_a_missing_server_is_reported_with_installation_instructions(monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "live")
     monkeypatch.setattr(programs, "find_program", lambda name: None)
-    said, outcome = progress_of("etcd-partition")
-    assert "`make setup EXTRAS=real`" in said[0]
+    messages, outcome = progress_of("etcd-partition")
+    assert "`make setup EXTRAS=real`" in messages[0]
     assert outcome.engine == "recorded"
     with pytest.raises(EngineUnavailable, match="haproxy is not installed"):
         run_experiment("haproxy-redispatch")

@@ -13,13 +13,13 @@ from clusterlab.protocols.records import Record
 def test_power_off_kills_the_node_and_then_notifies_the_switch() -> None:
     outcome = SplitBrainStonith().run(seed=2)
     (killed,) = [event for event in outcome.trace.of("kill") if event.node == "n1"]
-    told = [
+    records = [
         event
         for event in outcome.trace.of("send")
         if event.node == "pdu" and type(event.data["msg"]).__name__ == "SwitchedOff"
     ]
-    assert told
-    assert told[0].seq > killed.seq
+    assert records
+    assert records[0].seq > killed.seq
 
 
 def test_a_round_robin_client_writes_to_both_sides() -> None:
@@ -41,9 +41,9 @@ def test_damage_is_described_in_a_sentence() -> None:
     assert str(Damage()) == (
         "no key differed between the sides; no acknowledged write is lost; no record is corrupted."
     )
-    told = str(Damage(divergent=("x", "y"), corrupted=(3,)))
-    assert told.startswith("2 keys differed between the sides (x, y); no ")
-    assert told.endswith("; 1 record is corrupted.")
+    records = str(Damage(divergent=("x", "y"), corrupted=(3,)))
+    assert records.startswith("2 keys differed between the sides (x, y); no ")
+    assert records.endswith("; 1 record is corrupted.")
 
 
 def test_a_lagging_log_has_not_diverged() -> None:

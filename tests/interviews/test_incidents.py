@@ -29,10 +29,10 @@ def test_the_correct_first_action_helps_most_and_only_the_correct_fix_holds(name
         (after.incorrect, -after.share) < (counts.incorrect, -counts.share) for _, counts in others
     ), others
     incident.mitigate(alarm, incident.mitigations[0])
-    cured = [incident.apply_fix(alarm.fork(), move) for move in incident.fixes]
-    assert [incident.is_fixed(counts) for counts in cured] == [True] + [False] * (len(cured) - 1), (
-        cured
-    )
+    results = [incident.apply_fix(alarm.fork(), move) for move in incident.fixes]
+    assert [incident.is_fixed(counts) for counts in results] == [True] + [False] * (
+        len(results) - 1
+    ), results
 
 
 def test_every_incident_has_its_question_its_lab_and_its_source():

@@ -103,7 +103,7 @@ class Bench:
     def to(self, dst: NodeId, kind: type[M]) -> M:
         return self.only(kind, dst)
 
-    def told_world(self) -> list[Message]:
+    def sent_to_user(self) -> list[Message]:
         return [e.msg for e in self.effects if isinstance(e, Send) and e.dst == WORLD]
 
     def notes(self, name: str) -> list[Any]:
@@ -208,11 +208,11 @@ def acceptor(**fields: Any) -> Bench:
     return Bench(ACCEPTOR("a1", learners=("l1", "l2")), **fields)
 
 
-def proposer(wish: Any = "mine", acceptors: int = 3, **fields: Any) -> Bench:
-    """The proposer p1, which was asked to propose `wish` (unless that is None)."""
+def proposer(value: Any = "mine", acceptors: int = 3, **fields: Any) -> Bench:
+    """The proposer p1, which was asked to propose `value` (unless that is None)."""
     names = tuple(f"a{i}" for i in range(1, acceptors + 1))
     bench = Bench(PROPOSER("p1", acceptors=names), **fields)
-    return bench if wish is None else bench.receive(WORLD, Invoke(Propose(wish)))
+    return bench if value is None else bench.receive(WORLD, Invoke(Propose(value)))
 
 
 def learner(acceptors: int = 3) -> Bench:

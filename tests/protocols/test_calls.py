@@ -186,12 +186,12 @@ def test_mistakes_in_procedures_are_explained():
             self.data["x"] = 1
             yield self.sleep(1)
 
-    for body, said in [
+    for body, expected in [
         (yields_a_number, "Yield self.call"),
         (expects_a_plain_message, r"class Double\(CallReply\)"),
         (depends_on_a_global, "took a different path"),
     ]:
-        with pytest.raises(BadValue, match=said):
+        with pytest.raises(BadValue, match=expected):
             run(body)
     with pytest.raises(HandlerRaised, match="change the field in an ordinary method"):
         step(InPlace("a"), Start())

@@ -23,7 +23,7 @@ from clusterlab.protocols.client import (
 )
 from tests.protocols.bench import Bench
 
-WISH = Request(1, Put("x", 1))
+REQUEST = Request(1, Put("x", 1))
 
 
 def client(**options: Any) -> Bench:
@@ -32,7 +32,7 @@ def client(**options: Any) -> Bench:
 
 def asking() -> Bench:
     """A client that has sent its first request to n1."""
-    return client().receive(WORLD, Invoke(WISH.operation))
+    return client().receive(WORLD, Invoke(REQUEST.operation))
 
 
 # --- one operation ---
@@ -40,14 +40,17 @@ def asking() -> Bench:
 
 def test_operations_run_one_at_a_time() -> None:
     bench = asking()
-    assert (bench.told_world(), bench.sent(Request)) == ([Invoked(Put("x", 1))], [("n1", WISH)])
+    assert (bench.sent_to_user(), bench.sent(Request)) == (
+        [Invoked(Put("x", 1))],
+        [("n1", REQUEST)],
+    )
     assert bench.set_timers() == {"GiveUp": 8000, "AnswerOverdue": 500}
     assert bench.receive(WORLD, Invoke(Get("x"))).effects == (), "it has to wait"
     bench.receive("n3", Reply(1, None))
-    assert bench.told_world() == [Returned("ok", None), Invoked(Get("x"))]
+    assert bench.sent_to_user() == [Returned("ok", None), Invoked(Get("x"))]
     assert bench.sent(Request) == [("n3", Request(2, Get("x")))], "who answered is asked next"
     assert bench.receive("n3", Reply(1, 7)).effects == (), "it is not for this operation"
-    assert bench.receive("n3", Reply(2, 7)).told_world() == [Returned("ok", 7)]
+    assert bench.receive("n3", Reply(2, 7)).sent_to_user() == [Returned("ok", 7)]
     cancelled = {type(e.timer) for e in bench.effects if isinstance(e, CancelTimer)}
     assert cancelled == {AnswerOverdue, GiveUp, TryAgain}
     for late in (GiveUp(), AnswerOverdue(), TryAgain()):
@@ -61,29 +64,29 @@ def test_operations_run_one_at_a_time() -> None:
 def test_a_timeout_retries_on_the_next_server_with_the_same_serial() -> None:
     bench = asking()
     asked = [bench.fire(AnswerOverdue()).sent(Request)[0] for _ in range(3)]
-    assert asked == [("n2", WISH), ("n3", WISH), ("n1", WISH)]
+    assert asked == [("n2", REQUEST), ("n3", REQUEST), ("n1", REQUEST)]
 
 
 def test_the_first_redirect_is_followed_at_once_and_the_second_after_a_backoff() -> None:
     """Without the backoff, two servers that point to each other would cause a tight loop."""
     bench = asking().receive("n1", NotLeader(1, "n2"))
-    assert bench.sent(Request) == [("n2", WISH)]
+    assert bench.sent(Request) == [("n2", REQUEST)]
     bench.receive("n2", NotLeader(1, "n1"))
     assert (bench.sent(Request), bench.set_timers()) == ([], {"TryAgain": (20, 60)})
-    assert bench.fire(TryAgain()).sent(Request) == [("n1", WISH)]
+    assert bench.fire(TryAgain()).sent(Request) == [("n1", REQUEST)]
 
 
 def test_a_redirect_without_a_hint_tries_the_next_server_after_a_backoff() -> None:
     bench = asking().receive("n1", NotLeader(1, None))
     assert (bench.sent(Request), bench.set_timers()) == ([], {"TryAgain": (20, 60)})
-    assert bench.fire(TryAgain()).sent(Request) == [("n2", WISH)]
+    assert bench.fire(TryAgain()).sent(Request) == [("n2", REQUEST)]
 
 
 def test_a_hint_to_a_server_that_timed_out_is_ignored_until_some_server_replies() -> None:
     """After the leader crashes, the others keep pointing to it until they elect a new one."""
     bench = asking().fire(AnswerOverdue()).receive("n2", NotLeader(1, "n1"))
     assert bench.sent(Request) == []
-    assert bench.fire(TryAgain()).sent(Request) == [("n3", WISH)]
+    assert bench.fire(TryAgain()).sent(Request) == [("n3", REQUEST)]
     bench.receive("n3", Reply(1, None)).receive(WORLD, Invoke(Get("x")))
     assert bench.receive("n3", NotLeader(2, "n1")).sent(Request) == [("n1", Request(2, Get("x")))]
 
@@ -95,11 +98,11 @@ def test_an_unexpected_redirect_is_ignored(src: str, serial: int) -> None:
 
 def test_an_unanswered_operation_is_info_and_a_refused_one_is_fail() -> None:
     bench = asking().fire(GiveUp())
-    assert bench.told_world() == [Returned("info", None)]
+    assert bench.sent_to_user() == [Returned("info", None)]
     assert bench.receive("n1", Reply(1, None)).effects == ()
     assert bench.receive(WORLD, Invoke(Get("x"))).only(Request).serial == 2, "1 is spent"
     bench.receive("n1", Refused(2, "no such operation"))
-    assert bench.told_world() == [Returned("fail", "no such operation")]
+    assert bench.sent_to_user() == [Returned("fail", "no such operation")]
 
 
 def test_serials_are_reserved_on_disk_and_never_reused_after_a_restart() -> None:

@@ -101,7 +101,7 @@ def test_a_failing_server_is_ejected_and_later_readmitted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wrong", "said"),
+    ("wrong", "expected"),
     [
         (lambda: behind_balancer("two choises"), "no policy 'two choises'"),
         (lambda: behind_balancer(servers=0), "needs at least one server"),
@@ -117,8 +117,8 @@ def test_a_failing_server_is_ejected_and_later_readmitted() -> None:
         (lambda: power_of_choices_response_time(0.0, 2), "no requests arrive"),
     ],
 )
-def test_invalid_options_get_a_short_error(wrong: Any, said: str) -> None:
-    with pytest.raises(ClusterlabError, match=said) as error:
+def test_invalid_options_get_a_short_error(wrong: Any, expected: str) -> None:
+    with pytest.raises(ClusterlabError, match=expected) as error:
         wrong()
     assert len(str(error.value)) < 250
 

@@ -13,7 +13,7 @@ from tests.protocols.bench import Bench
 def suspects(cluster, what="suspects"):
     """Return the nodes that any running node suspects."""
     up = (node for node in cluster.servers if cluster.health(node) == "up")
-    return {accused for node in up for accused in cluster.status(node)[what]}
+    return {suspect for node in up for suspect in cluster.status(node)[what]}
 
 
 @pytest.mark.parametrize("detector", [HeartbeatDetector, PhiDetector, Swim, Lifeguard])

@@ -93,8 +93,8 @@ def leader(size: int = 3, *reports: Slots, **options: Any) -> ReplicaBench:
 def asked(bench: ReplicaBench, *values: str) -> ReplicaBench:
     """Let a new client ask for each of these writes, one after the other."""
     for value in values:
-        wish = command(value)
-        bench.receive(wish.client, Request(1, wish.operation))
+        request = command(value)
+        bench.receive(request.client, Request(1, request.operation))
     return bench
 
 

@@ -17,11 +17,11 @@ from clusterlab.protocols.multi_paxos import MultiPaxos
 
 pytestmark = pytest.mark.slow
 
-WISH = Put("x", 1)
+OPERATION = Put("x", 1)
 N1_PROPOSES = [
     *elect("n1", "n2", 1),
-    invoke_move("c1", WISH),
-    delivery_move("c1", "n1", Request(1, WISH)),
+    invoke_move("c1", OPERATION),
+    delivery_move("c1", "n1", Request(1, OPERATION)),
 ]
 
 
@@ -46,7 +46,7 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
         [*MultiPaxos.group(3, snapshot_every=1), Client("c1", servers=("n1",))],
         properties=(*SAFETY, LEADER_ELECTED, SLOT_EXECUTED),
         timers=timer_limits(1),
-        invoke=(("c1", WISH),),
+        invoke=(("c1", OPERATION),),
         after=N1_PROPOSES,
         constraint=stays_small,
         **world,

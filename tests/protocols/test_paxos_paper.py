@@ -284,14 +284,16 @@ def test_a_learner_records_a_second_chosen_value_in_the_trace():
 def test_a_proposal_returns_only_after_a_value_is_chosen():
     """§2.1: a process never learns that a value has been chosen unless it actually has been."""
     bench = receive_promises(proposer("mine"), "a1", "a2")
-    assert bench.receive("a1", Accepted(ballot(1), "mine")).told_world() == []
-    assert bench.receive("a2", Accepted(ballot(1), "mine")).told_world() == [Returned("ok", "mine")]
+    assert bench.receive("a1", Accepted(ballot(1), "mine")).sent_to_user() == []
+    assert bench.receive("a2", Accepted(ballot(1), "mine")).sent_to_user() == [
+        Returned("ok", "mine")
+    ]
 
 
 def test_a_proposal_may_return_the_value_of_another_proposer():
     """§2.1: only a single value is chosen, no matter who proposed it."""
     bench = receive_majority(proposer("mine"), Accepted(ballot(9, "p2"), "theirs"))
-    assert bench.told_world() == [Returned("ok", "theirs")]
+    assert bench.sent_to_user() == [Returned("ok", "theirs")]
 
 
 # --- §2.4 Progress ---
@@ -348,11 +350,11 @@ def test_a_proposer_never_reuses_a_ballot_after_a_restart():
 
 def test_a_proposer_handles_one_operation_at_a_time():
     bench = proposer("first")
-    assert bench.told_world() == [Invoked(Propose("first"))]
-    assert bench.receive(WORLD, Invoke(Propose("second"))).told_world() == []
+    assert bench.sent_to_user() == [Invoked(Propose("first"))]
+    assert bench.receive(WORLD, Invoke(Propose("second"))).sent_to_user() == []
     receive_majority(bench, Accepted(ballot(1), "first"))
     chosen = Returned("ok", "first")
-    assert bench.told_world() == [chosen, Invoked(Propose("second")), chosen]
+    assert bench.sent_to_user() == [chosen, Invoked(Propose("second")), chosen]
 
 
 def test_status_shows_the_role_and_ballot():
@@ -363,7 +365,7 @@ def test_status_shows_the_role_and_ballot():
     assert preempted == {"role": "proposer", "epoch": 4, "label": "waiting"}
     for bench, label in (
         (acceptor(), "no promise"),
-        (proposer(wish=None), "idle"),
+        (proposer(value=None), "idle"),
         (proposer(), "preparing 1.p1"),
         (receive_promises(proposer(), "a1", "a2"), "proposing 1.p1"),
     ):

@@ -75,10 +75,10 @@ def test_a_request_is_forwarded_to_the_distinguished_proposer() -> None:
     bench = server("n1").receive(WORLD, Invoke(Propose("x")))
     assert bench.sent(ForwardedProposal) == [("n3", ForwardedProposal("x"))]
     assert bench.sent(Prepare) == []
-    assert bench.told_world() == [Invoked(Propose("x"))]
+    assert bench.sent_to_user() == [Invoked(Propose("x"))]
     for name in ("n2", "n3"):
         bench.receive(name, Accepted(ballot(1, "n3"), "y"))
-    assert bench.told_world() == [Returned("ok", "y")], "it hears what was chosen as a learner"
+    assert bench.sent_to_user() == [Returned("ok", "y")], "it hears what was chosen as a learner"
 
 
 def test_the_distinguished_proposer_proposes_for_others() -> None:
@@ -89,7 +89,7 @@ def test_the_distinguished_proposer_proposes_for_others() -> None:
     assert bench.only_value(Accept) == Accept(ballot(1, "n3"), "x")
     for name in ("n1", "n2"):
         bench.receive(name, Accepted(ballot(1, "n3"), "x"))
-    assert bench.told_world() == [], "another server answers this user"
+    assert bench.sent_to_user() == [], "another server answers this user"
     assert bench.fire(ProposalOverdue()).sent(Prepare) == []
 
 
@@ -115,11 +115,11 @@ def test_each_phase_uses_its_own_quorums() -> None:
         for name in ("a1", "a2", "a3")
     ]
     bench.receive("a3", Accepted(ballot(1), "x"))
-    early = bench.told_world()
+    early = bench.sent_to_user()
     bench.receive("a4", Accepted(ballot(1), "x"))
     assert accepts == [0, 0, 4]
     assert early == []
-    assert bench.told_world() == [Returned("ok", "x")]
+    assert bench.sent_to_user() == [Returned("ok", "x")]
 
 
 @pytest.mark.slow

@@ -167,7 +167,7 @@ def test_timeout_now_is_sent_as_soon_as_the_target_has_caught_up() -> None:
     assert asked().sent(TimeoutNow) == [("n2", TimeoutNow(1))]
     bench = asked("n3")
     assert (bench.sent(TimeoutNow), bench.set_timers()) == ([], {"TransferOverdue": 300})
-    assert bench.told_world() == [Invoked(TransferLeadership("n3"))]
+    assert bench.sent_to_user() == [Invoked(TransferLeadership("n3"))]
     bench.receive("n3", AppendReply(1, True, 1))
     assert bench.sent(TimeoutNow) == [("n3", TimeoutNow(1))]
 
@@ -182,7 +182,7 @@ def test_the_leader_stops_accepting_requests_for_an_election_timeout() -> None:
         bench.receive("c1", Request(1, operation))
         assert bench.sent(NotLeader) == [("c1", NotLeader(1, "n2"))]
     assert len(bench.node.log) == 1
-    assert bench.fire(TransferOverdue()).told_world() == [Returned("info", "n1")]
+    assert bench.fire(TransferOverdue()).sent_to_user() == [Returned("info", "n1")]
     bench.receive("c1", Request(1, put(1)))
     assert [dst for dst, _ in bench.sent(AppendEntries)] == ["n2"]  # n3 still owes an answer
 
@@ -206,8 +206,8 @@ def test_a_transfer_ends_when_a_new_leader_is_known() -> None:
     the prior leader to step down."
     """
     bench = asked().receive("n2", CalledElection(2, 1, 1))
-    assert (bench.node.role, bench.told_world()) == ("follower", [])
-    assert bench.receive("n2", append(2, prev=(1, 1))).told_world() == [Returned("ok", "n2")]
+    assert (bench.node.role, bench.sent_to_user()) == ("follower", [])
+    assert bench.receive("n2", append(2, prev=(1, 1))).sent_to_user() == [Returned("ok", "n2")]
 
 
 @pytest.mark.parametrize(
@@ -228,7 +228,7 @@ def test_an_unnecessary_or_impossible_transfer_is_answered_at_once(
 ) -> None:
     bench = asked(target)
     bench = bench.receive(WORLD, Invoke(then)) if then else bench
-    assert bench.told_world()[1] == outcome
+    assert bench.sent_to_user()[1] == outcome
     assert bench.sent(TimeoutNow) == []
 
 

@@ -59,8 +59,8 @@ def established(voters: tuple[str, ...] = THREE, **options: Any) -> Bench:
     return acknowledge(elected(voters, **options), *voters[1:])
 
 
-def asked(bench: Bench, wish: Message) -> Bench:
-    return bench.receive(WORLD, Invoke(wish))
+def asked(bench: Bench, request: Message) -> Bench:
+    return bench.receive(WORLD, Invoke(request))
 
 
 def changed(voters: tuple[str, ...], **options: Any) -> Entry:
@@ -68,8 +68,8 @@ def changed(voters: tuple[str, ...], **options: Any) -> Entry:
 
 
 def answer(bench: Bench) -> tuple[str, Any]:
-    (told,) = [m for m in bench.told_world() if isinstance(m, Returned)]
-    return told.outcome, told.value
+    (returned,) = [m for m in bench.sent_to_user() if isinstance(m, Returned)]
+    return returned.outcome, returned.value
 
 
 def reason(bench: Bench) -> str:
@@ -138,7 +138,7 @@ def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wish", "outcome", "why"),
+    ("request", "outcome", "why"),
     [
         (AddServer("n9"), "fail", "unknown server n9"),
         (AddLearner("n9"), "fail", "unknown server n9"),
@@ -149,9 +149,9 @@ def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
     ],
 )
 def test_an_invalid_or_redundant_change_has_no_effect(
-    wish: Message, outcome: str, why: str
+    request: Message, outcome: str, why: str
 ) -> None:
-    bench = asked(established(), wish)
+    bench = asked(established(), request)
     assert answer(bench)[0] == outcome
     assert why in str(answer(bench)[1])
     assert (bench.node.config, len(bench.node.log)) == (Configuration(THREE), 1)

@@ -61,11 +61,11 @@ def test_the_least_recently_used_session_expires() -> None:
 def test_a_request_from_an_earlier_session_is_not_applied_in_the_current_one() -> None:
     """Else what came late or twice would be done twice."""
     bench = single_server(sessions_max=1)
-    wish = Request(2, InSession(opened(bench, "c1"), put(1)))
-    bench.receive("c1", wish)
+    request = Request(2, InSession(opened(bench, "c1"), put(1)))
+    bench.receive("c1", request)
     opened(bench, "c2")
     opened(bench, "c1")  # the request that opened the first session comes once more
-    bench.receive("c1", wish)
+    bench.receive("c1", request)
     assert bench.only(SessionExpired) == SessionExpired(2)
 
 

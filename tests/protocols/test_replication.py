@@ -267,8 +267,8 @@ def test_a_follower_uses_epochs_to_truncate_records_that_the_leader_lacks() -> N
     answer = first.receive("n2", AskEnd(3, 1)).only(EndOf)
     assert answer == EndOf(3, asked=1, found=1, length=1)
     assert follower.receive("n1", answer).only(Fetch) == Fetch(3, 1)
-    told = first.receive("n2", Fetch(3, 1)).only(Fetched)
-    assert follower.receive("n1", told).node.log == first.node.log
+    reply = first.receive("n2", Fetch(3, 1)).only(Fetched)
+    assert follower.receive("n1", reply).node.log == first.node.log
 
 
 def test_a_follower_retries_with_an_earlier_epoch_if_the_leader_lacks_its_last_one() -> None:

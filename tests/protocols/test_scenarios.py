@@ -64,9 +64,9 @@ def test_each_golden_scenario_matches_its_stored_output(
         play_scenario("\n".join(blocks[:count]), nodes).trace for count in range(1, len(blocks) + 1)
     ]
     story = explain_run(traces[-1], nodes).sentences
-    told, begin = [], 0
+    text_lines, begin = [], 0
     for block, trace in zip(blocks, traces, strict=True):
         outcome = [one.text for one in story if begin <= one.seq < len(trace)]
-        told.append("\n".join([block, "----", *outcome]))
+        text_lines.append("\n".join([block, "----", *outcome]))
         begin = len(trace)
-    golden(path, "\n\n".join(told) + "\n")
+    golden(path, "\n\n".join(text_lines) + "\n")

@@ -35,7 +35,7 @@ from clusterlab.protocols.shared_storage import (
 from tests.protocols.bench import Bench
 
 OLD, NEW = Record(1, "c1", 1, Put("x", 1)), Record(2, "c2", 1, Put("x", 2))
-WISH = Request(1, Put("x", 1))
+REQUEST = Request(1, Put("x", 1))
 
 
 def server(number: int = 1) -> Bench:
@@ -72,7 +72,7 @@ def test_a_fenced_disk_rejects_an_old_token_and_a_second_user_of_the_same_token(
 
 
 def test_a_record_commits_when_both_of_its_blocks_are_on_disk() -> None:
-    primary = serving().receive("c1", WISH)
+    primary = serving().receive("c1", REQUEST)
     assert primary.only(WriteBlock) == WriteBlock(0, OLD, 1)
     assert primary.fire(DiskSilent()).only(WriteBlock) == WriteBlock(0, OLD, 1), "said again"
     assert primary.receive("disk", BlockWritten(0, 1)).sent(Reply) == []
@@ -85,19 +85,19 @@ def test_a_record_commits_when_both_of_its_blocks_are_on_disk() -> None:
 def test_an_incomplete_last_record_is_unacknowledged_and_overwritten() -> None:
     primary = serving(OLD, OLD, NEW)
     assert primary.node.log == (OLD,)
-    assert primary.receive("c1", WISH).only(Reply).serial == 1, "it is done"
+    assert primary.receive("c1", REQUEST).only(Reply).serial == 1, "it is done"
     assert primary.receive("c3", Request(1, Put("y", 1))).only(WriteBlock).block == 2
 
 
 def test_a_fenced_server_steps_down() -> None:
-    primary = serving().receive("c1", WISH).receive("disk", Fenced(3))
+    primary = serving().receive("c1", REQUEST).receive("disk", Fenced(3))
     assert (primary.node.role, primary.node.epoch) == (BACKUP, 3)
     assert primary.only(NotLeader).leader == "n2"
 
 
 def test_the_lower_id_wins_between_two_primaries_of_one_epoch() -> None:
     assert serving().receive("n2", Alive(1)).node.role == PRIMARY
-    late = serving(number=2).receive("c1", WISH).receive("n1", Alive(1))
+    late = serving(number=2).receive("c1", REQUEST).receive("n1", Alive(1))
     assert late.node.role == BACKUP
     # Well meant, since half a record is of no use; a pause makes it dangerous.
     assert late.receive("disk", BlockWritten(0, 1)).only(WriteBlock).block == 1

@@ -101,12 +101,12 @@ class FakeApi:
 
     def __init__(self) -> None:
         self.cut = False
-        self.said: list[tuple[str, Any]] = []
+        self.reports: list[tuple[str, Any]] = []
 
     def _record(self, *report: Any) -> None:
         if self.cut:
             raise TimeoutError
-        self.said.append(report)  # type: ignore[arg-type]
+        self.reports.append(report)  # type: ignore[arg-type]
 
     def patch(self, _: str, name: str, change: Any, *__: Any, **___: Any) -> None:
         self._record(name, change["status"]["conditions"][0]["status"])
@@ -127,7 +127,7 @@ def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
     (first,) = machine.pods.values()
     wait_for(lambda: first.ready, "its start")
     machine.report()
-    assert api.said == [("db-0", "True")]
+    assert api.reports == [("db-0", "True")]
     api.cut = True
     assert first.process is not None
     first.process.kill()
@@ -140,7 +140,7 @@ def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
     second = machine.pods["second"]
     wait_for(lambda: second.ready, "the new one")
     machine.report()
-    assert api.said[1:] == [("db-0", 0), ("db-0", "True")]
+    assert api.reports[1:] == [("db-0", 0), ("db-0", "True")]
     assert list(machine.pods) == ["second"]
     second.end(0)
     second.join(LIMIT_S)

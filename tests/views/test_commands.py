@@ -71,28 +71,28 @@ def test_undo_restores_the_network(
         sim.link("a", "b", delay_ms=(1, 2))
         sim.isolate("c")
     before = network(sim)
-    deeds = UndoStack(sim)
-    deeds.plan(COMMANDS[command["do"]](command))()
+    undo_stack = UndoStack(sim)
+    undo_stack.plan(COMMANDS[command["do"]](command))()
     assert network(sim) != before or (command["do"] == "heal" and not cut_before)
-    deeds.plan_undo()[1]()
+    undo_stack.plan_undo()[1]()
     assert network(sim) == before
 
 
 def test_undo_reverts_commands_in_reverse_order(sim: Simulation) -> None:
-    deeds = UndoStack(sim)
+    undo_stack = UndoStack(sim)
     for command in (
         {"do": "kill", "node": "a"},
         {"do": "pause", "node": "b"},
         {"do": "skew", "node": "c", "offset_ms": 50},
         {"do": "skew", "node": "c", "offset_ms": 70},
     ):
-        assert deeds.plan(COMMANDS[str(command["do"])](command))()
-    assert [deeds.plan_undo()[1]() for _ in range(5)] == [
+        assert undo_stack.plan(COMMANDS[str(command["do"])](command))()
+    assert [undo_stack.plan_undo()[1]() for _ in range(5)] == [
         "skew c was undone", "skew c was undone", "pause b was undone", "kill a was undone",
         "there is nothing to undo",
     ]  # fmt: skip
-    assert not deeds.plan(COMMANDS["resume"]({"node": "a"}))()
-    assert deeds.plan_undo()[1]() == "there is nothing to undo", "it changed nothing"
+    assert not undo_stack.plan(COMMANDS["resume"]({"node": "a"}))()
+    assert undo_stack.plan_undo()[1]() == "there is nothing to undo", "it changed nothing"
     assert [sim.health(name) for name in NAMES] == ["up"] * 3
     assert [event.data["offset_ms"] for event in sim.trace.of("skew")] == [50, 70, 50, 0]
 
@@ -100,8 +100,8 @@ def test_undo_reverts_commands_in_reverse_order(sim: Simulation) -> None:
 def test_undo_releases_a_held_message_but_not_a_dropped_one(
     sim: Simulation,
 ) -> None:
-    deeds, seq = UndoStack(sim), sim.trace.of("send")[0].seq
-    deeds.plan((HoldMessage(seq),))()
-    assert deeds.plan_undo()[1]() == "hold message was undone"
-    deeds.plan((DropMessage(seq),))()
-    assert deeds.plan_undo()[1]() == "there is nothing to undo"
+    undo_stack, seq = UndoStack(sim), sim.trace.of("send")[0].seq
+    undo_stack.plan((HoldMessage(seq),))()
+    assert undo_stack.plan_undo()[1]() == "hold message was undone"
+    undo_stack.plan((DropMessage(seq),))()
+    assert undo_stack.plan_undo()[1]() == "there is nothing to undo"

@@ -31,9 +31,9 @@ def lamps(*colors: str, forbidden: str = "") -> Report:
     def allowed(state: GlobalState) -> bool:
         return all(node.colour != forbidden for node in state.nodes)
 
-    wishes = [(name, Turn(color)) for color in colors for name in ("a", "b")]
+    requests = [(name, Turn(color)) for color in colors for name in ("a", "b")]
     property_ = always("no such colour", allowed)
-    return explore([Lamp("a"), Lamp("b")], properties=property_, invoke=wishes, keep_graph=True)
+    return explore([Lamp("a"), Lamp("b")], properties=property_, invoke=requests, keep_graph=True)
 
 
 def grid(*edges: tuple[int, int], depths: tuple[int, ...]) -> StateGraph:

@@ -216,7 +216,7 @@ class PropertyHunt:
             property=report.property,
             explanation=report.explanation,
             trace=report.trace,
-            told=report.story() if report.trace is not None else None,
+            counterexample_story=report.story() if report.trace is not None else None,
         )
 
     def quiz(self) -> Quiz:

@@ -39,7 +39,7 @@ def judge_repair(answer: Any) -> Feedback:
                 report.explanation,
                 trace=report.trace,
                 property=report.property,
-                told=report.story(),
+                counterexample_story=report.story(),
             )
         covered.append(f"{what}: {report.states:,} states")
     failure = next(_wrong_majorities(answer), None)

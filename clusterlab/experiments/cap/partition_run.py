@@ -28,15 +28,16 @@ from clusterlab.protocols.raft.production import LeasedRaft
 KEYS = ("x", "y", "z")
 
 
+@aliases(mended_ms="healed_ms", patience_ms="timeout_ms")
 class PhaseDurations(NamedTuple):
     """The duration of each phase of the run. Stores differ in how fast they detect failures."""
 
     whole_ms: float = 800
     cut_ms: float = 1500
-    mended_ms: float = 1000
+    healed_ms: float = 1000
     lease_ms: float = 300
     """How long into the partition a leader with a lease may still correctly serve reads."""
-    patience_ms: int = 400
+    timeout_ms: int = 400
     """How long a client waits before it considers the store unavailable."""
     every_ms: tuple[int, int] = (10, 30)
     """The minimum and maximum pause before each operation."""
@@ -206,9 +207,9 @@ class PartitionRun(Experiment):
         self.stop_ms = cluster.now_ms
         self.apart = {reader: self._read_all(cluster, reader) for reader in self.readers}
         cluster.heal()
-        cluster.run(pace.mended_ms)
+        cluster.run(pace.healed_ms)
         self._read_all(cluster, first_reader)  # may trigger read repair
-        cluster.run(pace.mended_ms / 3)
+        cluster.run(pace.healed_ms / 3)
         self.healed = {reader: self._read_all(cluster, reader) for reader in self.readers}
         self.measures = self._measure(cluster.history.operations)
         context.say(describe_metrics(self.measures))
@@ -234,15 +235,15 @@ class PartitionRun(Experiment):
             retry_ms = 120
         else:
             # Don't retry on another server, because the write would be applied twice.
-            near, retry_ms = (side[0],), 10 * pace.patience_ms
-        waits: dict[str, Any] = {"every_ms": pace.every_ms, "give_up_ms": pace.patience_ms}
+            near, retry_ms = (side[0],), 10 * pace.timeout_ms
+        waits: dict[str, Any] = {"every_ms": pace.every_ms, "give_up_ms": pace.timeout_ms}
         return Client(name, servers=near, workload=workload, retry_ms=retry_ms, **waits)
 
     def _read_all(self, cluster: BaseCluster, reader: NodeId) -> dict[str, Any]:
         """Read the keys in order and return their values, stopping at the first read that fails."""
         seen = {}
         for key in self.keys:
-            answer = ask(cluster, reader, Get(key), 4 * self.store.pace.patience_ms)
+            answer = ask(cluster, reader, Get(key), 4 * self.store.pace.timeout_ms)
             if answer == UNANSWERED:
                 break
             seen[key] = answer
@@ -277,7 +278,7 @@ class PartitionRun(Experiment):
         # may have been in flight when the client was stopped.
         asked = [op for op in history if op.client == client and self._began(op, whole=False)]
         pace = self.store.pace
-        begin, end = self.cut_ms + pace.lease_ms, self.stop_ms - pace.patience_ms
+        begin, end = self.cut_ms + pace.lease_ms, self.stop_ms - pace.timeout_ms
         asked = [op for op in asked if begin < op.invoked_ms < end]
         return sum(op.outcome == "ok" for op in asked) / max(1, len(asked))
 

@@ -75,6 +75,7 @@ class DetectionRun(Experiment):
         "false accusations a minute": "false positives/min",
     }
 
+    @aliases(deaths="crashes")
     def __init__(
         self,
         name: str,
@@ -82,7 +83,7 @@ class DetectionRun(Experiment):
         *,
         ms: float = MINUTE_MS,
         faults: Sequence[tuple[float, Fault]] = (),
-        deaths: int = 0,
+        crashes: int = 0,
         network: Network | None = None,
         record: bool = False,
         labels: Metrics | None = None,
@@ -93,7 +94,7 @@ class DetectionRun(Experiment):
         self._labels = labels or {}
         self._ms = ms
         self._faults = list(faults)
-        self._deaths = deaths
+        self._crashes = crashes
         self.group = nodes()
 
     def script(self, cluster: BaseCluster, context: RunContext) -> None:
@@ -103,7 +104,7 @@ class DetectionRun(Experiment):
         cluster.run(max(0.0, begin_ms + self._ms - cluster.now_ms))
         self.minutes = (cluster.now_ms - begin_ms) / MINUTE_MS
         end_ms = cluster.now_ms
-        for victim in cluster.servers[: self._deaths]:
+        for victim in cluster.servers[: self._crashes]:
             cluster.kill(victim)
             cluster.run(2_000 + context.random.randrange(100))
             cluster.restart(victim)
@@ -128,7 +129,7 @@ class DetectionRun(Experiment):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         after_ms = self.detection_ms if self.detection_ms < float("inf") else None
-        found = {"a death is found after, ms": after_ms} if self._deaths else {}
+        found = {"a death is found after, ms": after_ms} if self._crashes else {}
         return {
             **self._labels,
             **found,

@@ -45,7 +45,7 @@ class TimeoutTradeoff(Comparison):
                 name,
                 partial(make, SIZE),
                 ms=ms,
-                deaths=crashes,
+                crashes=crashes,
                 network=BUSY,
                 labels={"patience": "my own" if name in self.custom else "fixed"}
                 if self.custom
@@ -91,7 +91,7 @@ class AdaptiveTimeout(Comparison):
         ms, crashes = (10_000, 1) if self.live else (20_000, 4)
         return [
             DetectionRun(
-                f"{name} {when}", partial(make, SIZE), ms=ms, deaths=crashes, network=network
+                f"{name} {when}", partial(make, SIZE), ms=ms, crashes=crashes, network=network
             )
             for name, make in detectors.items()
             for when, network in (("at night", QUIET), ("by day", BUSY))

@@ -126,7 +126,7 @@ class AlertRules(Experiment):
         last = len(self.nights.samples)
         cluster.run_until(lambda: cluster.state("metrics")["sent"] == last, what="the last minute")
         cluster.run(100)
-        self.rung = {name: self._judged(cluster.trace, name) for name in self.rules}
+        self.rung = {name: self._score(cluster.trace, name) for name in self.rules}
         for name, score in self.rung.items():
             context.say(f"{self.labels.get(name, name)}: {len(score.false)} false alarms")
         minute, busy, hour, five = list(self.rung.values())[:4]
@@ -148,7 +148,7 @@ class AlertRules(Experiment):
             false_alarms=len(five.false),
         )
 
-    def _judged(self, trace: Trace, name: str) -> AlertScore:
+    def _score(self, trace: Trace, name: str) -> AlertScore:
         changes = [event.data["data"] for event in trace.of("note", node=name)]
         if len(changes) % 2:
             changes.append(len(self.nights.samples))

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import EngineUnavailable
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Outcome
 from clusterlab.experiments.real.etcd_bug import EtcdLostWrite
@@ -93,13 +94,14 @@ def load_recording(name: str, introduce: Say, say: Say) -> Outcome:
     return Outcome(trace=Trace.parse(recording["trace"], name=str(file)), **recording["outcome"])
 
 
-def save_recording(name: str, outcome: Outcome, said: list[str]) -> Path:
+@aliases(said="progress_lines")
+def save_recording(name: str, outcome: Outcome, progress_lines: list[str]) -> Path:
     """Save a finished run as a recording, and return the file's path."""
     system = name.partition("-")[0]
     software = f"{SYSTEMS.get(system, system)} {_version(name, system)}"
     recording: dict[str, Any] = {
         "of": f"{software} ({datetime.now(UTC):%B %Y})",
-        "said": said,
+        "said": progress_lines,
         "outcome": {
             "experiment": outcome.experiment,
             "engine": "recorded",

@@ -136,13 +136,14 @@ class PausedMoverRun(Experiment):
         context.say("mover-2 completes the move, and the user keeps writing")
         cluster.resume("mover-1")
         cluster.run(1_500)
-        self.told = sum(op.client == "pat" for op in cluster.history.ok())
+        self.acknowledged = sum(op.client == "pat" for op in cluster.history.ok())
         held = dict(cluster.state(plan[0].dst)["values"][plan[0].slot])
         self.there = len(held.get("pat", ""))
         context.say(
-            f"mover-1 resumes; {self.told} entries were acknowledged, and {self.there} are stored"
+            f"mover-1 resumes; {self.acknowledged} entries were acknowledged, and {self.there} are "
+            "stored"
         )
-        yield {"entries acknowledged": self.told, "entries there": self.there}
+        yield {"entries acknowledged": self.acknowledged, "entries there": self.there}
 
 
 class StaleMover(Comparison):
@@ -159,7 +160,7 @@ class StaleMover(Comparison):
     )
 
     def compare(self) -> Iterable[Check]:
-        lost = [run.told - run.there for run in self.runs]
+        lost = [run.acknowledged - run.there for run in self.runs]
         yield Check(
             "without fencing, a stale mover destroys writes",
             lost[0] >= 10,

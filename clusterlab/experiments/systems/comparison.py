@@ -171,10 +171,10 @@ class MongodbRun(RealSystemRun):
         return [cluster.run_until_leader()]
 
 
-SERVERS = PhaseDurations(cut_ms=4000, mended_ms=1500, patience_ms=400)
-MEMBERS = PhaseDurations(whole_ms=2500, cut_ms=4000, mended_ms=1500, patience_ms=400)
+SERVERS = PhaseDurations(cut_ms=4000, healed_ms=1500, timeout_ms=400)
+MEMBERS = PhaseDurations(whole_ms=2500, cut_ms=4000, healed_ms=1500, timeout_ms=400)
 """A slower pace, because MongoDB clients need extra time to connect to every member."""
-NODES = PhaseDurations(4000, 8000, 40_000, patience_ms=1000, every_ms=(50, 150))
+NODES = PhaseDurations(4000, 8000, 40_000, timeout_ms=1000, every_ms=(50, 150))
 """A slower pace, because Cassandra delivers hints only every 10 s."""
 
 

@@ -43,7 +43,7 @@ function render({ model, el }) {
     }),
   );
   const help = arrowsChoose ? null : html("p", { id: `${label}-keys`, class: "cl-option-keys", text: KEYS_HELP });
-  const said = html("div", { "aria-live": "polite" });
+  const feedback = html("div", { "aria-live": "polite" });
   const revealButton = pushButton({ text: "Tell me", class: "cl-tell", onclick: () => model.send({ do: "tell" }) });
   const root = html(
     "div",
@@ -51,7 +51,7 @@ function render({ model, el }) {
     html("p", { id: label }, html("b", { text: model.get("asked") })),
     html("div", { role: "radiogroup", "aria-labelledby": label, "aria-describedby": help?.id }, ...options),
     help,
-    said,
+    feedback,
     revealButton,
   );
   let shown = "";
@@ -62,7 +62,7 @@ function render({ model, el }) {
     // Replacing the text with a copy would make a screen reader read it again.
     if (shown !== model.get("said")) {
       shown = model.get("said");
-      said.innerHTML = shown; // the kernel has escaped all text in this HTML
+      feedback.innerHTML = shown; // the kernel has escaped all text in this HTML
     }
     if (!model.get("hinted") && document.activeElement === revealButton) options[Math.max(chosen, 0)].focus();
     revealButton.hidden = !model.get("hinted");

@@ -72,7 +72,7 @@ def _check_quiz(quiz: Quiz, source: Source) -> dict[str, Any]:
         problem = sandbox.nondeterminism() if feedback.ok else ""
     if problem:
         return failed(problem)
-    story = feedback.told
+    story = feedback.counterexample_story
     return {
         "passed": feedback.ok,
         "sentence": feedback.sentence,

@@ -17,7 +17,7 @@ export class StatePanel {
     this.drawnAt = -Infinity;
     this.cost = 0; // the duration of the last redraw, in ms
     this.active = null; // the [row, column] of the cell with the keyboard focus
-    this.said = html("output", { class: "cl-whole", "aria-live": "off" });
+    this.fullValue = html("output", { class: "cl-whole", "aria-live": "off" });
     this.note = html("span", { class: "cl-caption cl-statenote" });
     this.pin = pushButton({
       class: "cl-button cl-small",
@@ -65,7 +65,7 @@ export class StatePanel {
         button("svg-state", "SVG", "Save the node state as SVG", () => view.saveSvg("state")),
       ),
       this.body,
-      this.said,
+      this.fullValue,
     );
   }
 
@@ -310,7 +310,7 @@ export class StatePanel {
 
   showFullValue(target) {
     const cell = target.closest?.("td");
-    if (cell?.words) putText(this.said, cell.words);
+    if (cell?.words) putText(this.fullValue, cell.words);
   }
 
   // Keep exactly one cell in the tab order: the one that last had the focus.

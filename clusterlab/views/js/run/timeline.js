@@ -12,7 +12,7 @@ export class Timeline {
     this.dropped = 0; // how many old records have been discarded
     this.count = 0; // the number of records up to the cursor
     this.folds = new Set();
-    this.said = new Map();
+    this.lastOnLink = new Map();
   }
 
   // Add new records, skipping any that arrive twice.
@@ -32,8 +32,8 @@ export class Timeline {
   compare(r) {
     const { dst, type, text } = r.data;
     const key = `${r.node}\u0000${dst}\u0000${type}`;
-    r.data.again = this.said.get(key) === text;
-    if (!r.data.again) this.said.set(key, text);
+    r.data.again = this.lastOnLink.get(key) === text;
+    if (!r.data.again) this.lastOnLink.set(key, text);
   }
 
   forget(number) {
