@@ -112,7 +112,7 @@ def _snapshot(
 ) -> ClusterSnapshot:
     recorded = Trace(**trace.meta)
     recorded.events = past
-    started = list(dict.fromkeys(item.node for item in past if item.kind == "start" and item.node))
+    started = list(dict.fromkeys(e.node for e in past if e.kind == "start" and e.node))
     clients = [name for name in trace.meta.get("clients", ()) if name in started]
     servers = trace.meta.get("servers") or [name for name in started if name not in clients]
     servers = [n for n in servers if n in started or n not in trace.meta.get("joined", ())]
@@ -132,11 +132,11 @@ def _snapshot(
     reader = _TraceReader(past)
     now_ms = max(reader.now_ms, event.at_ms)
     timers = [
-        reader.timers[name, item] for name, pending in replayed.timers.items() for item in pending
+        reader.timers[name, timer] for name, pending in replayed.timers.items() for timer in pending
     ]
     if by_hand:
         timers = [
-            item._replace(due_ms=now_ms + reader.timer_delays_ms[item.cause]) for item in timers
+            timer._replace(due_ms=now_ms + reader.timer_delays_ms[timer.cause]) for timer in timers
         ]
     return ClusterSnapshot(
         now_ms=now_ms,
@@ -146,7 +146,7 @@ def _snapshot(
         dead=frozenset(reader.dead),
         paused=frozenset(reader.paused),
         in_flight=list(reader.in_flight.values()),
-        timers=sorted(timers, key=lambda item: (item.due_ms, item.cause)),
+        timers=sorted(timers, key=lambda timer: (timer.due_ms, timer.cause)),
         clocks=reader.clocks,
         faults=reader.faults,
         statuses=reader.statuses,

@@ -116,6 +116,10 @@ Trigger: TypeAlias = "int | Timer | None"
     deaths="crash_outcomes",
     runs="run_with_all_choices",
     died="crash_violation",
+    cut_by_bound="steps_beyond_bound",
+    bare="initial_nodes",
+    letters="messages",
+    hears_notes="keeps_notes",
 )
 class StepTable:
     """Tables of every node's local states, all messages, and the cached outcomes of each step."""

@@ -151,6 +151,12 @@ def _describe_swap(names: Mapping[NodeId, NodeId]) -> str:
     return " from ".join(moved[:2]) if len(moved) == 2 else " and ".join(moved)
 
 
+@aliases(
+    renaming="permutations",
+    letter_at="renamed_message",
+    local_at="renamed_state",
+    last_deaths="crashes_after_broadcast",
+)
 class SymmetricStepTable(StepTable):
     """A StepTable that verifies each step under every permutation of the nodes."""
 

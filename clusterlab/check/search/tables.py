@@ -181,9 +181,8 @@ class TransitionTables:
         cell = self.cells[i][cell_id]
         local = self.step_table.states[i][cell.local]
         if local.up:
-            yield from self._crash_moves(
-                i, cell, budget
-            )  # first, so that paths prefer it to equivalent moves
+            # A crash comes first, so that paths prefer it to equivalent moves.
+            yield from self._crash_moves(i, cell, budget)
             yield from self._delivery_moves(i, cell, budget)
             yield from self._request_moves(i, cell, budget)
             yield from self._timer_moves(i, cell, budget)
