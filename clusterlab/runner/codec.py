@@ -196,11 +196,13 @@ class _LoadedNames(dict[str, Any]):
 
     def __missing__(self, origin: str) -> list[Any]:
         module, _, name = origin.rpartition(":")
+        found: list[Any]
         try:
             found = [reduce(getattr, name.split("."), sys.modules[module])]
         except (LookupError, AttributeError):  # such as a class that a function defines
             found = [cls for cls in _subclasses(object) if cls.__qualname__ == name][::-1]
-        return self.setdefault(origin, found)
+        self[origin] = found
+        return found
 
     def get(self, origin: str, _default: Any = None, /) -> Any:
         return self[origin]

@@ -84,7 +84,8 @@ def _discard_diagnostics() -> None:
     They would otherwise read the clock, open files or trigger a forbidden audit event.
     """
     sys.stdout = sys.stderr = DiscardedOutput()
-    sys.unraisablehook = sys.excepthook = lambda *_: None
+    sys.unraisablehook = lambda _: None
+    sys.excepthook = lambda *_: None
     warnings.simplefilter("ignore")
     logging.Logger.isEnabledFor = lambda *_: False  # type: ignore[method-assign]
     logging.FileHandler._open = lambda _: DiscardedOutput()  # type: ignore[method-assign,assignment,return-value]

@@ -148,7 +148,8 @@ def _describe_class(answer: type[Any], base: type[Node], names: dict[str, Any]) 
         for field in dataclasses.fields(answer)
         if field is not base.__dataclass_fields__.get(field.name)
     }
-    messages = [list(describe(cls)) for cls in _own_classes(names) if issubclass(cls, Message)]
+    classes: list[Any] = [cls for cls in _own_classes(names) if issubclass(cls, Message)]
+    messages = [list(describe(cls)) for cls in classes]
     return {"name": answer.__name__, "methods": methods, "fields": fields, "messages": messages}
 
 

@@ -93,7 +93,7 @@ class AnswerSandbox(Sandbox):
     @property
     def load_problem(self) -> str | None:
         """The text of the exception that kept the answer from loading, if there was one."""
-        return self.load_error and self.load_error.text[:ERROR_LENGTH_MAX]
+        return None if self.load_error is None else self.load_error.text[:ERROR_LENGTH_MAX]
 
     def class_proxy(self, base: type[Node]) -> type[Any]:
         """Build a proxy for the student's class.
@@ -234,14 +234,16 @@ def _config_and_fields(node: Node, cls: type[Node]) -> tuple[dict[str, Any], dic
 
 def _snapshot(state: GlobalState | NodeView) -> list[Any]:
     """Return each node's class, settings and fields, and which nodes of a cluster are up."""
-    is_cluster = isinstance(state, GlobalState)
+    views, up = (
+        (state.nodes, sorted(state.up)) if isinstance(state, GlobalState) else ((state,), None)
+    )
     nodes = []
-    for view in state.nodes if is_cluster else (state,):
+    for view in views:
         node = view._node
         provided = (cls for cls in type(node).__mro__ if is_protocol_module(cls.__module__))
         cls = next(provided, type(node))
         nodes.append([cls.__module__, cls.__name__, *_config_and_fields(node, cls)])
-    return [nodes, sorted(state.up) if is_cluster else None]
+    return [nodes, up]
 
 
 def _apply(node: Node, reply: Any) -> Any:
