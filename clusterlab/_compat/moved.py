@@ -217,6 +217,7 @@ MOVED = {
     "check.shuffle": "check.orders",
     "check.shrink": "fuzz.shrink",
     "check.story": "replay.story fuzz.reduction",
+    "check.story:by_node": "fuzz.shrinker.passes:sort_by_owner",
     "core.damage": "core.faults",
     "core.errors:UnknownNode": "core.errors:UnknownName",
     "core.effects": "core.effects core.delays",

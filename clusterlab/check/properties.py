@@ -344,7 +344,7 @@ def explain_violation(
         prop.name, prop.predicate, GlobalState(views, state.up, lambda: state.messages, state.ghost)
     )
     if prop.ghost is not None:
-        values_read["state", "ghost"] = state.ghost
+        values_read["world", "ghost"] = state.ghost  # the label that explanations have always used
     return format_values(values_read.items())
 
 

@@ -198,7 +198,7 @@ def test_a_ghost_records_notes_and_client_operations() -> None:
     )
     report = explore(relays(), properties=never_returns, invoke=[("a", Bump())], timers=0)
     assert (
-        report.explanation == "state.ghost = (('a', 'invoke', Bump()), ('a', 'return', ('ok', 0)))"
+        report.explanation == "world.ghost = (('a', 'invoke', Bump()), ('a', 'return', ('ok', 0)))"
     )
 
 

@@ -228,7 +228,7 @@ HIGHEST_BEAT = Ghost(
 
 
 @pytest.mark.parametrize(
-    ("broken", "beats_noted", "at_ms"),
+    ("broken", "explanation", "at_ms"),
     [
         (
             always("Noted", lambda state: state.ghost < 6, ghost=HIGHEST_BEAT),
@@ -248,9 +248,9 @@ HIGHEST_BEAT = Ghost(
     ],
     ids=str,
 )
-def test_properties_can_inspect_notes_steps_and_messages(broken, beats_noted, at_ms):
+def test_properties_can_inspect_notes_steps_and_messages(broken, explanation, at_ms):
     (violation,) = run_seed(heartbeaters, seed=1, properties=broken, schedule=[]).violations
-    assert violation == (broken.name, beats_noted, at_ms)
+    assert violation == (broken.name, explanation, at_ms)
 
 
 @pytest.mark.parametrize("across", [True, False])

@@ -256,7 +256,7 @@ class Shrinker:
                 self.best.steps, used, group_size_max=group_size_max, tries_max=EVENT_TRIES_MAX
             )
             result = self._reproduce(shrunk)
-            assert result is not None, "shrink has verified it"
+            assert result is not None, "delta_debug has verified it"
             self.best = result
             self.swap_nodes()
         self._remove_idle_nodes()
