@@ -53,7 +53,7 @@ class MessageCopy(NamedTuple):
     reordered: bool
 
 
-@aliases(cut="block_reason", fate="transmit")
+@aliases(cut="block_reason", fate="transmit", plain="healthy_delays")
 class Switch:
     """The current state of every link in a cluster, including active faults.
 
@@ -75,7 +75,7 @@ class Switch:
         self._links: dict[tuple[NodeId, NodeId], Network] = {}
         # Cached because every message needs it and only faults change it.
         self._link_cache: dict[tuple[NodeId, NodeId], tuple[str | None, Network]] = {}
-        self.plain: dict[tuple[NodeId, NodeId], faults.Range] = {}
+        self.healthy_delays: dict[tuple[NodeId, NodeId], faults.Range] = {}
         """A fast path for engines: the delay of each fault-free link, as (low, high - low).
 
         Links are added when they are first used, and every fault clears the table.
@@ -84,7 +84,7 @@ class Switch:
     def apply(self, fault: faults.Fault) -> None:
         """Update the links for a fault. Node faults don't affect the links."""
         self._link_cache.clear()
-        self.plain.clear()
+        self.healthy_delays.clear()
         self.faults.append(fault)
         if isinstance(fault, faults.Partition):
             self._groups = {name: i for i, group in enumerate(fault.groups) for name in group}
@@ -115,7 +115,7 @@ class Switch:
             delay_ms = link.delay_ms
             is_faulty = reason is not None or link.loss or link.duplicate or link.reorder
             if not is_faulty and not isinstance(delay_ms, Distribution):
-                self.plain[src, dst] = (delay_ms[0], delay_ms[1] - delay_ms[0])
+                self.healthy_delays[src, dst] = (delay_ms[0], delay_ms[1] - delay_ms[0])
         return cached
 
     def block_reason(self, src: NodeId, dst: NodeId) -> str | None:

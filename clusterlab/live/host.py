@@ -420,7 +420,7 @@ class Host:
             if host.alive:
                 self._run_step(host, src, msg, (r.SUBMITTED, msg) if self._record else _SILENT)
             return
-        if not host.alive or (src, host.id) not in self._outbox.switch.plain:
+        if not host.alive or (src, host.id) not in self._outbox.switch.healthy_delays:
             reason = self._outbox.switch.block_reason(src, host.id) if host.alive else "dead"
             if reason is not None:
                 self._record_drop(host.id, name, reason)

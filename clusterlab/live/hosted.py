@@ -89,7 +89,7 @@ class WaitingCall(Call):
 class Channel:
     """The link from one node to another. It is cached until the network changes."""
 
-    __slots__ = ("last_due_ms", "plain", "switch", "target")
+    __slots__ = ("delay_range", "last_due_ms", "switch", "target")
 
     def __init__(self, target: HostName) -> None:
         self.target = target
@@ -97,8 +97,8 @@ class Channel:
         self.last_due_ms = 0.0
         """The arrival time of the latest message, used to keep the link in FIFO order."""
         self.switch: Switch | None = None
-        self.plain: Range | None = None
-        """If the link has no faults in `switch`, its delay as given by `Switch.plain`."""
+        self.delay_range: Range | None = None
+        """If the link has no faults in `switch`, its delay as given by `Switch.healthy_delays`."""
 
 
 class HostedNode:

@@ -149,8 +149,8 @@ class Outbox:
                 self._to_world(host, dst, msg)
                 return
             channel = self._channel_to(host, dst)
-        if channel.plain is not None:
-            delay, spread_ms = channel.plain
+        if channel.delay_range is not None:
+            delay, spread_ms = channel.delay_range
             if spread_ms:
                 delay += host.random.random() * spread_ms
             self._add_copy(r.SEND, host.id, channel, dst, msg, at_ms, delay, False)
@@ -170,7 +170,7 @@ class Outbox:
         channel = host.channels.setdefault(dst, Channel(self.where[dst]))
         channel.switch = self.switch
         self.switch.link(host.id, dst)
-        channel.plain = self.switch.plain.get((host.id, dst))
+        channel.delay_range = self.switch.healthy_delays.get((host.id, dst))
         return channel
 
     def _add_copy(

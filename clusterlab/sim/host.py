@@ -43,15 +43,15 @@ class HostEnv(Env):
 class Channel:
     """The engine's state for a one-way link between two nodes."""
 
-    __slots__ = ("last_due_ms", "plain", "src", "target")
+    __slots__ = ("delay_range", "last_due_ms", "src", "target")
 
     def __init__(self, src: NodeId, target: Host) -> None:
         self.src = src
         self.target = target
         self.last_due_ms = 0.0
         """The arrival time of the last message sent on this link."""
-        self.plain: Range | None = None
-        """The cached delay range of a fault-free link (see `Switch.plain`), or None."""
+        self.delay_range: Range | None = None
+        """The cached delay range of a fault-free link (see `Switch.healthy_delays`), or None."""
 
 
 class Host:

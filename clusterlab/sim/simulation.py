@@ -151,7 +151,8 @@ class Simulation(BaseCluster):
         return Host(self._cluster_time, node.copy(), self._random, record=self._record)
 
     def _host(self, node: NodeId) -> Host:
-        check_name(node, self._hosts)
+        if type(node) is not str or node not in self._hosts:
+            check_name(node, self._hosts)
         return self._hosts[node]
 
     def _add_client(self, node: Node) -> None:
@@ -637,7 +638,7 @@ class Simulation(BaseCluster):
                 self._now = due_ms
             if host.paused:
                 host.held.append(entry)
-            elif channel is not None and (channel.plain is None or not host.alive):
+            elif channel is not None and (channel.delay_range is None or not host.alive):
                 self._arrive(host, channel, m, cause)
             else:
                 seq = None
@@ -661,7 +662,7 @@ class Simulation(BaseCluster):
         self._run_step(host, None, timer, seq)
 
     def _arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
-        if not host.alive or channel.plain is None:
+        if not host.alive or channel.delay_range is None:
             reason = self._drop_reason(host, channel)
             if reason is not None:
                 if channel.src == WORLD:
@@ -681,7 +682,7 @@ class Simulation(BaseCluster):
         if channel.src == WORLD:
             return None
         reason = self._switch.block_reason(channel.src, host.id)
-        channel.plain = self._switch.plain.get((channel.src, host.id))
+        channel.delay_range = self._switch.healthy_delays.get((channel.src, host.id))
         return reason
 
     def _start(self, host: Host, cause: int | None) -> None:
@@ -736,8 +737,8 @@ class Simulation(BaseCluster):
             if kind is Send:
                 _, dst, msg = effect
                 channel = host.channels.get(dst)
-                if channel is not None and channel.plain is not None:
-                    low_ms, spread_ms = channel.plain
+                if channel is not None and channel.delay_range is not None:
+                    low_ms, spread_ms = channel.delay_range
                     self._schedule(channel.target, channel, msg, low_ms + self._draw() * spread_ms)
                 elif dst == WORLD:
                     self._send_to_world(host, msg, cause)
@@ -787,9 +788,11 @@ class Simulation(BaseCluster):
             problem = f"{host.node} sends {msg!r} to {dst!r}, but there is no such node"
             self._fail(host, NodeError(f"{problem}. Send to one of {names}."), cause)
         channel = self._channel(host.id, dst)
-        channel.plain = plain = self._switch.plain.get((host.id, dst))
-        if plain is not None:
-            self._schedule(channel.target, channel, msg, plain[0] + self._draw() * plain[1])
+        channel.delay_range = delay_range = self._switch.healthy_delays.get((host.id, dst))
+        if delay_range is not None:
+            self._schedule(
+                channel.target, channel, msg, delay_range[0] + self._draw() * delay_range[1]
+            )
             return
         copies = self._switch.transmit(host.id, dst, self._draw)
         if isinstance(copies, str):
@@ -838,7 +841,7 @@ class Simulation(BaseCluster):
         self._switch.apply(fault)
         for host in self._hosts.values():
             for channel in host.channels.values():
-                channel.plain = None
+                channel.delay_range = None
 
     def _send_to_world(self, host: Host, msg: Message, cause: int | None) -> None:
         """Record the start or result of an operation, and notify the operation's caller."""

@@ -102,4 +102,4 @@ def test_link_lookups_between_faults_change_nothing(faults: list[Fault]) -> None
         for dst in NODES
         if asked.block_reason(src, dst) is None and not asked.link(src, dst)[1].loss
     ]
-    assert sorted(asked.plain) == sorted(plain)
+    assert sorted(asked.healthy_delays) == sorted(plain)

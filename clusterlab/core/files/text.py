@@ -57,10 +57,10 @@ def file_name(text: str) -> str:
     return f"{name[: FILE_NAME_CHARS_MAX - 9]}-{zlib.crc32(text.encode(errors='replace')):08x}"
 
 
-@aliases(better="alternative")
+@aliases(what="description", better="alternative")
 @contextmanager
 def explain_write_errors(
-    what: str,
+    description: str,
     target: str | Path,
     error: type[ClusterlabError] = ScenarioError,
     alternative: str = "a file in a folder",
@@ -68,7 +68,7 @@ def explain_write_errors(
     """Convert an OSError raised while writing to `target` into an error that suggests a fix.
 
     Args:
-        what: A description of the data, such as "the trace".
+        description: A description of the data, such as "the trace".
         target: The path being written.
         error: The exception class to raise.
         alternative: The kind of path to suggest instead, such as "a folder".
@@ -80,12 +80,13 @@ def explain_write_errors(
         if os_error.errno in (errno.ENOSPC, errno.EDQUOT):
             fix = OS_ERROR_FIXES[os_error.errno]
         raise error(
-            f"Cannot write {what} to {target}: {os_error.strerror}. To fix this, {fix}."
+            f"Cannot write {description} to {target}: {os_error.strerror}. To fix this, {fix}."
         ) from os_error
 
 
+@aliases(what="description")
 def save_text(
-    what: str,
+    description: str,
     path: str | Path,
     text: Iterable[str],
     error: type[ClusterlabError] = ScenarioError,
@@ -97,7 +98,7 @@ def save_text(
     as an escape sequence, which JSON can read back.
 
     Args:
-        what: A description of the data, for error messages.
+        description: A description of the data, for error messages.
         path: The file to write.
         text: The strings to write.
         error: The exception class to raise if writing fails.
@@ -107,18 +108,18 @@ def save_text(
         The file's path.
     """
     target = Path(path)
-    is_plain = not target.is_symlink() and (target.is_file() or not target.exists())
-    temporary = target.with_name(f"{target.name}.part") if is_plain else target
-    with explain_write_errors(what, target, error):
+    is_regular_file = not target.is_symlink() and (target.is_file() or not target.exists())
+    temporary = target.with_name(f"{target.name}.part") if is_regular_file else target
+    with explain_write_errors(description, target, error):
         try:
             with temporary.open(
                 "w", encoding=encoding, errors="backslashreplace", newline=""
             ) as file:
                 file.writelines(text)
-            if is_plain:
+            if is_regular_file:
                 temporary.replace(target)
         finally:
-            if is_plain:
+            if is_regular_file:
                 temporary.unlink(missing_ok=True)
     return target
 

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import TypeVar
 
 from clusterlab.core.errors import ScenarioError, UnknownName
+from clusterlab.core.naming.aliases import aliases
 
 T = TypeVar("T")
 
@@ -12,22 +13,26 @@ LISTED_NAMES_MAX = 20
 """The maximum number of names that an error message lists in full."""
 
 
-def check_name(name: str, known: Iterable[str], what: str = "node") -> None:
+@aliases(what="description")
+def check_name(name: str, known: Iterable[str], description: str = "node") -> None:
     """Raise UnknownName unless `name` is one of `known`."""
     known = list(known)
     if name not in known:
         matches = difflib.get_close_matches(str(name), known, n=1)
         hint = f" Did you mean {matches[0]}?" if matches else ""
         listed = known if len(known) <= LISTED_NAMES_MAX else [*known[:5], f"{len(known) - 5} more"]
-        raise UnknownName(f"There is no {what} {name!r}. Choose from: {', '.join(listed)}.{hint}")
+        raise UnknownName(
+            f"There is no {description} {name!r}. Choose from: {', '.join(listed)}.{hint}"
+        )
 
 
-def by_name(named: Iterable[tuple[str, T]], what: str) -> dict[str, T]:
+@aliases(what="description")
+def by_name(named: Iterable[tuple[str, T]], description: str) -> dict[str, T]:
     """Build a dict from (name, item) pairs. Raise ScenarioError if two items share a name."""
     items: dict[str, T] = {}
     for name, item in named:
         if items.setdefault(name, item) is not item:
             raise ScenarioError(
-                f"There is already a {what} named {name!r}. Choose a different name."
+                f"There is already a {description} named {name!r}. Choose a different name."
             )
     return items
