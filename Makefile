@@ -87,7 +87,7 @@ answers: setup  ## test the exercises with hundreds of correct and incorrect ans
 	@$(PY) -m clusterlab._authoring.answers $(ARGS)
 
 planted-bugs: setup  ## check that every planted bug is found (ARGS="R1 R2" selects some; ARGS="--traces FOLDER" saves the counterexamples)
-	@$(PY) -m clusterlab._authoring.zoo $(ARGS)
+	@$(PY) -m clusterlab._authoring.planted_bugs $(ARGS)
 
 hunts: setup  ## confirm every bug of the personal bug hunts (ARGS="--add paxos" searches for more)
 	@$(PY) -m clusterlab._authoring.hunt_bugs $(ARGS)

@@ -27,7 +27,7 @@ from clusterlab.core.history import Operation
 from clusterlab.core.result import Result, Violation, ok_or_unknown
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.core.trace import Trace
-from clusterlab.course.planted_bugs.hunts import by_model
+from clusterlab.course.planted_bugs.searches import by_model
 from clusterlab.exercises.exercise import CheckResult
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.labeling import LabelFeedback

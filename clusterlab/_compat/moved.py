@@ -4,6 +4,7 @@ When you move or rename something importable, add a line to `MOVED`. The tests i
 report missing lines, and `import_hook.py` applies the table.
 """
 
+# ruff: noqa: E501
 # All names omit the leading "clusterlab.". A target may itself be redirected by another line.
 #
 #   "old.module": "new.module"           The module moved. A package takes its submodules along.
@@ -12,6 +13,54 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "course.planted_bugs.hunts": "course.planted_bugs.searches",
+    "course.lab_21_bug_hunt.hunting": "course.lab_21_bug_hunt.property_checks",
+    "_authoring.zoo": "_authoring.planted_bugs",
+    "course.planted_bugs.multi_paxos:leased": "course.planted_bugs.multi_paxos:leased_replicas",
+    "course.planted_bugs.multi_paxos:stays_small": "course.planted_bugs.multi_paxos:within_bounds",
+    "course.planted_bugs.multi_paxos:few_in_a_snapshot": "course.planted_bugs.multi_paxos:small_snapshot_model",
+    "course.planted_bugs.multi_paxos:WRITE_ANSWERED": "course.planted_bugs.multi_paxos:WRITE_ACKNOWLEDGED",
+    "course.planted_bugs.paxos:would_agree": "course.planted_bugs.paxos:learner_agreement",
+    "course.planted_bugs.paxos:events": "course.planted_bugs.paxos:count_paxos_events",
+    "course.planted_bugs.primary_backup:readers": "course.planted_bugs.primary_backup:two_readers",
+    "course.planted_bugs.primary_backup:reads_too_early": "course.planted_bugs.primary_backup:is_read_concurrent",
+    "course.planted_bugs.raft_election:PARTLY_CUT": "course.planted_bugs.raft_election:PARTIAL_PARTITION_LINKS",
+    "course.planted_bugs.raft_election:CUT_MS": "course.planted_bugs.raft_election:PARTITION_MS",
+    "course.planted_bugs.raft_election:PATIENCE_MS": "course.planted_bugs.raft_election:CLIENT_TIMEOUT_MS",
+    "course.planted_bugs.raft_election:partly_cut": "course.planted_bugs.raft_election:partial_partition_model",
+    "course.planted_bugs.raft_election:deaf": "course.planted_bugs.raft_election:one_way_partition_model",
+    "course.planted_bugs.raft_election:calm": "course.planted_bugs.raft_election:fault_free_model",
+    "course.planted_bugs.raft_election:COMPLETE": "course.planted_bugs.raft_election:COMPLETENESS_PROPERTIES",
+    "course.planted_bugs.raft_election:TERMS_STAND_STILL": "course.planted_bugs.raft_election:TERMS_ARE_STABLE",
+    "course.planted_bugs.raft_election:NOBODY_GIVES_UP": "course.planted_bugs.raft_election:NO_CLIENT_TIMEOUT",
+    "course.planted_bugs.raft_membership:R38_WISH": "course.planted_bugs.raft_membership:R38_REQUEST",
+    "course.planted_bugs.raft_membership:ENOUGH": "course.planted_bugs.raft_membership:MEMBERSHIP_STATES_MAX",
+    "course.planted_bugs.raft_reads:cut_off_and_slow": "course.planted_bugs.raft_reads:isolate_and_skew",
+    "course.planted_bugs.raft_reads:cut_off_bit_by_bit": "course.planted_bugs.raft_reads:isolate_gradually",
+    "course.planted_bugs.raft_reads:leases": "course.planted_bugs.raft_reads:lease_model",
+    "course.planted_bugs.raft_reads:QUICK": "course.planted_bugs.raft_reads:FAST_NETWORK",
+    "course.planted_bugs.raft_reads:HANDED_OVER": "course.planted_bugs.raft_reads:LEADERSHIP_TRANSFER",
+    "course.planted_bugs.raft_replication:storm_and_peace": "course.planted_bugs.raft_replication:recovery_model",
+    "course.planted_bugs.raft_snapshots:HAPPENS": "course.planted_bugs.raft_snapshots:REACHABLE",
+    "course.planted_bugs.raft_snapshots:ASKED": "course.planted_bugs.raft_snapshots:CLIENT_REQUEST",
+    "course.planted_bugs.raft_snapshots:hears_of": "course.planted_bugs.raft_snapshots:probe_n3",
+    "course.planted_bugs.raft_snapshots:counting": "course.planted_bugs.raft_snapshots:counter_model",
+    "course.planted_bugs.raft_snapshots:LATE": "course.planted_bugs.raft_snapshots:LATE_SNAPSHOT_PREFIX",
+    "course.planted_bugs.raft_snapshots:CONTRADICTED": "course.planted_bugs.raft_snapshots:CONFLICT_PREFIX",
+    "course.planted_bugs.services:storm": "course.planted_bugs.services:quorum_store_model",
+    "course.planted_bugs.services:AHEAD_MS": "course.planted_bugs.services:CLOCK_SKEW_MS",
+    "course.planted_bugs.services:with_a_clock_ahead": "course.planted_bugs.services:skewed_candidates",
+    "course.planted_bugs.hunts:Caught": "course.planted_bugs.searches:SearchResult",
+    "course.planted_bugs.hunts:COMMITS": "course.planted_bugs.registry:COMMITS",
+    "course.planted_bugs.hunts:Mutant": "course.planted_bugs.registry:PlantedBug",
+    "course.planted_bugs.hunts:PLANTED": "course.planted_bugs.registry:PLANTED",
+    "course.planted_bugs.hunts:bug": "course.planted_bugs.registry:bug",
+    "course.planted_bugs.hunts:Wrong": "course.planted_bugs.registry:BrokenNode",
+    "course.planted_bugs.hunts:Hunt": "course.planted_bugs.searches:BugSearch",
+    "course.planted_bugs.hunts:by_storm": "course.planted_bugs.searches:by_fuzz_target",
+    "course.planted_bugs.hunts:teller": "course.planted_bugs.searches:progress_forwarder",
+    "course.planted_bugs.hunts:told": "course.planted_bugs.searches:result_of",
+    "course.planted_bugs.hunts:events": "course.planted_bugs.searches:count_events",
     "exercises.steps": "exercises.unit_tests",
     "exercises.wants": "exercises.assertions",
     "exercises.classifying": "exercises.labeling",

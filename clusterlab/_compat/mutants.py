@@ -2,10 +2,10 @@
 
 from importlib import import_module
 
-from clusterlab.course.planted_bugs.hunts import PLANTED, Mutant
+from clusterlab.course.planted_bugs.registry import PLANTED, PlantedBug
 
 
-def _planted_in(name: str) -> tuple[Mutant, ...]:
+def _planted_in(name: str) -> tuple[PlantedBug, ...]:
     module = import_module(f"clusterlab.course.planted_bugs.{name}")
     return tuple(bug for bug in PLANTED if bug.broken.__module__ == module.__name__)
 

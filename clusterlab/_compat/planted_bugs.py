@@ -10,8 +10,9 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.core.faults import Schedule
 from clusterlab.core.node import Node, NodeId
-from clusterlab.course.planted_bugs.hunts import COMMITS, Hunt, bug, by_model
-from clusterlab.course.planted_bugs.paxos import paxos_hunt
+from clusterlab.course.planted_bugs.paxos import paxos_search
+from clusterlab.course.planted_bugs.registry import COMMITS, bug
+from clusterlab.course.planted_bugs.searches import BugSearch, by_model
 from clusterlab.experiments.bounded_model import BoundedModel, ClusterFactory
 from clusterlab.experiments.paxos.models import duel
 from clusterlab.experiments.raft.models import STATES_MAX, timer_limits, up_to
@@ -20,14 +21,16 @@ from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.trial import Trial
 
 
-def by_search(nodes: ClusterFactory, *, after: Iterable[Move | str] = (), **world: Any) -> Hunt:
+def by_search(
+    nodes: ClusterFactory, *, after: Iterable[Move | str] = (), **world: Any
+) -> BugSearch:
     """Call `by_model` with the model that these nodes and keywords describe."""
     keywords = {**world, "after": tuple(after)}
     allow_vacuous = options_in(world).get("allow_vacuous", False)
     return by_model(lambda server: model_of(nodes(server), keywords), allow_vacuous=allow_vacuous)
 
 
-def by_world(world: BoundedModel, nodes: ClusterFactory | None = None, **others: Any) -> Hunt:
+def by_world(world: BoundedModel, nodes: ClusterFactory | None = None, **others: Any) -> BugSearch:
     """Build a hunt from an experiment's bounded model, optionally with other nodes or bounds."""
     return by_search(nodes or world.nodes, **{**world.bounds, **others})
 
@@ -42,8 +45,8 @@ def searched(
     **world: Any,
 ) -> Callable[[Any], Any]:
     """Register a bug that `by_search` finds."""
-    hunt = by_search(nodes, properties=(caught_by, *happens), **world)
-    return bug(name, source, caught_by, hunt, depth)
+    search = by_search(nodes, properties=(caught_by, *happens), **world)
+    return bug(name, source, caught_by, search, depth)
 
 
 def searched_raft(
@@ -69,13 +72,13 @@ def hunting(
     *,
     after: Iterable[str] = (),
     **world: Any,
-) -> Hunt:
-    """Call `paxos_hunt` with the faults and bounds that these keywords describe."""
+) -> BugSearch:
+    """Call `paxos_search` with the faults and bounds that these keywords describe."""
     prefix = tuple(after)
 
-    def hunt(role: type[Node], progress: Any = None) -> Any:
+    def search(role: type[Node], progress: Any = None) -> Any:
         model = model_of(duel(role, ballots, acceptors, others), {**world, "after": prefix})
-        return paxos_hunt(
+        return paxos_search(
             ballots,
             acceptors,
             others,
@@ -84,7 +87,7 @@ def hunting(
             bounds=model.bounds,
         )(role, progress)
 
-    return hunt
+    return search
 
 
 @dataclass(frozen=True)

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from clusterlab import Deliver, Node, protocols, step
-from clusterlab._authoring.zoo import find_mutants
 from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
+from clusterlab.course.planted_bugs.registry import all_bugs
 from clusterlab.fuzz.builtin_models import target
 from clusterlab.fuzz.builtin_models.raft import lease_read_model
 from clusterlab.fuzz.fuzzer import fuzz_model
@@ -60,7 +60,7 @@ def test_every_protocol_has_a_target() -> None:
     """
     tried = {name for one in TARGETS.values() for t in one.trials() for name in _modules_in(t)}
     tried |= {wrong.__module__ for _, wrong, _ in BUGGY_NODES}
-    tried |= {mutant.broken.__module__ for mutant in find_mutants().values()}
+    tried |= {mutant.broken.__module__ for mutant in all_bugs().values()}
     missing = []
     for module in walk_packages(protocols.__path__, f"{protocols.__name__}."):
         defined = vars(import_module(module.name)).values()

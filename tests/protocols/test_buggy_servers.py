@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from clusterlab._authoring.zoo import find_mutants
 from clusterlab.core.errors import HandlerRaised
 from clusterlab.core.node import Node, NodeId, volatile
+from clusterlab.course.planted_bugs.registry import all_bugs
 from clusterlab.protocols.paxos import Acceptor, Learner, Promise, Proposer
 from clusterlab.protocols.raft import Command, Entry, Raft
 from tests.protocols import bench, test_paxos_paper, test_raft_paper
@@ -39,7 +39,7 @@ ALL: dict[type[Node], ModuleType] = {
     Raft: test_raft_paper,
     **dict.fromkeys((Acceptor, Proposer, Learner), test_paxos_paper),
 }
-PLANTED = [one.broken for one in find_mutants().values() if one.healthy in ALL]
+PLANTED = [one.broken for one in all_bugs().values() if one.correct in ALL]
 WRONG = [ForgetsItsLog, ExecutesRepetitions, ReportsNothing, *dict.fromkeys(PLANTED)]
 
 

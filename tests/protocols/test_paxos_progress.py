@@ -10,7 +10,7 @@ import pytest
 
 from clusterlab import WORLD, Invoke, Invoked, Returned
 from clusterlab.core.quorum import Flexible
-from clusterlab.course.planted_bugs.paxos import paxos_hunt
+from clusterlab.course.planted_bugs.paxos import paxos_search
 from clusterlab.protocols.distinguished_proposer import (
     Alive,
     Distinguished,
@@ -132,5 +132,5 @@ def test_only_one_value_is_chosen_if_the_quorums_of_the_two_phases_intersect(
     class Chosen(Proposer):
         quorums: Flexible | None = rules
 
-    silence = paxos_hunt()(Chosen, None)
+    silence = paxos_search()(Chosen, None)
     assert (silence.property, silence.covered.endswith("the whole model")) == (None, True)

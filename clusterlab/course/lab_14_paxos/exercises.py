@@ -17,7 +17,7 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
-from clusterlab.course.planted_bugs.paxos import would_agree
+from clusterlab.course.planted_bugs.paxos import learner_agreement
 from clusterlab.exercises.assertions import Assertion, has, keeps, same, sends, sends_no, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import (
@@ -87,7 +87,7 @@ def every_ballot(
         )
         learner: Any = nodes[-1]
         assert isinstance(learner, Learner)
-        agreement = would_agree(learner)
+        agreement = learner_agreement(learner)
         model = Model(
             nodes,
             properties=(agreement, PROMISED_COVERS_ACCEPTED, _can_be_chosen(learner)),

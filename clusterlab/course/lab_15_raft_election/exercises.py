@@ -11,7 +11,7 @@ from clusterlab.check.search.moves import delivery_move
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.raft_election import COMPLETE, R8_PREFIX, R9_PREFIX
+from clusterlab.course.planted_bugs.raft_election import COMPLETENESS_PROPERTIES, R8_PREFIX, R9_PREFIX
 from clusterlab.exercises.assertions import has, keeps, same, sends, sets
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -60,7 +60,7 @@ LACKS_AN_ENTRY = ModelCheck(
     "elections after an entry has reached two of three servers",
     lambda answer: Model(
         answer.group(3),
-        properties=COMPLETE,
+        properties=COMPLETENESS_PROPERTIES,
         bounds=Bounds(
             after=COMMITTED, constraint=up_to(2, 2), timers=timer_limits(1), states_max=10_000
         ),
@@ -308,7 +308,7 @@ RESTRICTION = Exercise(
             "elections in which the longest log doesn't have the latest term",
             lambda answer: Model(
                 servers_and_a_client(answer),
-                properties=COMPLETE,
+                properties=COMPLETENESS_PROPERTIES,
                 invoke=WRITE,
                 bounds=Bounds(
                     after=R8_PREFIX,
@@ -323,7 +323,7 @@ RESTRICTION = Exercise(
             "elections in which two logs end in the same term",
             lambda answer: Model(
                 servers_and_a_client(answer),
-                properties=COMPLETE,
+                properties=COMPLETENESS_PROPERTIES,
                 invoke=WRITE,
                 bounds=Bounds(
                     after=R9_PREFIX,

@@ -1,8 +1,4 @@
-"""The bugs in this lab, each with a bounded model that exposes it.
-
-Each bug cites a source, which is either a report of that bug in a real system or the rule that the
-bug violates.
-"""
+"""The planted bugs that this lab uses, each with a small model for quick feedback."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -11,7 +7,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Invocation, Model, ModelFactory
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import Node, NodeId
-from clusterlab.course.lab_21_bug_hunt.hunting import Bug
+from clusterlab.course.lab_21_bug_hunt.property_checks import BugExample
 from clusterlab.course.planted_bugs import paxos
 from clusterlab.course.planted_bugs import raft_election as elections
 from clusterlab.course.planted_bugs import raft_replication as replication
@@ -31,17 +27,15 @@ from clusterlab.experiments.raft.models import (
     timer_limits,
     up_to,
 )
-from clusterlab.protocols.paxos import Accept, Acceptor, Ballot, Prepare, Promise, Proposal
+from clusterlab.protocols.paxos import Accept, Ballot, Prepare, Promise, Proposal
 from clusterlab.protocols.raft import AppendEntries, HeartbeatDue, Raft, RequestVote, VoteReply
-from clusterlab.protocols.raft.async_disk import AsyncDisk
-from clusterlab.protocols.raft.snapshots import Snapshots
 
 
-def rafts(
+def raft_model(
     nodes: int | ClusterFactory,
     limits: tuple[int, int],
     timers: tuple[int, ...],
-    most: int = 2_000,
+    states_max: int = 2_000,
     *,
     invoke: Sequence[Invocation] = (),
     bounds: Bounds = Bounds(),  # noqa: B008 - immutable
@@ -58,7 +52,7 @@ def rafts(
     """
     make_nodes = servers(nodes) if isinstance(nodes, int) else nodes
     bounds = replace(
-        bounds, constraint=up_to(*limits), timers=timer_limits(*timers), states_max=most
+        bounds, constraint=up_to(*limits), timers=timer_limits(*timers), states_max=states_max
     )
     return lambda server: Model(make_nodes(server), invoke=invoke, bounds=bounds)
 
@@ -68,120 +62,103 @@ def _figure_8(server: type[Raft]) -> Model:
     return replace(model, bounds=replace(model.bounds, states_max=10_000))
 
 
-PAPER = "Ongaro and Ousterhout 2014, Figure 2"
-LED = elect("n1", "n2", 1)
+N1_LEADS = elect("n1", "n2", 1)
 """A common prefix: n1 is the leader of term 1, with an entry that it hasn't replicated yet."""
-A_DEATH = rafts(3, (1, 1), (1,), bounds=Bounds(after=LED, crashes=1))
+ONE_CRASH = raft_model(3, (1, 1), (1,), bounds=Bounds(after=N1_LEADS, crashes=1))
 
-FORGETS = Bug(
-    "the vote isn't persisted to disk",
-    "akka-raft, issue 62",
-    elections.ForgetsItsVote,
-    A_DEATH,
+FORGETS_VOTE = BugExample(elections.ForgetsItsVote, "the vote isn't persisted to disk", ONE_CRASH)
+FORGETS_TERM = BugExample(elections.ForgetsItsTerm, "the term isn't persisted to disk", ONE_CRASH)
+VOTES_FOR_ALL = BugExample(
+    elections.VotesForAll, "a server can vote more than once per term", raft_model(3, (1, 1), (2,))
 )
-FORGETS_TERM = Bug(
-    "the term isn't persisted to disk",
-    "a deliberate counterexample in raft.tla, commit 496c0a5",
-    elections.ForgetsItsTerm,
-    A_DEATH,
-)
-VOTES_FOR_ALL = Bug(
-    "a server can vote more than once per term",
-    "kerala, issue 18",
-    elections.VotesForAll,
-    rafts(3, (1, 1), (2,)),
-)
-HALF = Bug(
-    "half of the servers count as a majority",
-    "a classic mistake, like setting Elasticsearch's minimum_master_nodes too low",
+HALF_IS_MAJORITY = BugExample(
     elections.NeedsHalf,
-    rafts(4, (1, 1), (2,), 3_000),
+    "half of the servers count as a majority",
+    raft_model(4, (1, 1), (2,), 3_000),
 )
-OLD_REPLIES = Bug(
-    "votes from an earlier term are counted in the current term",
-    "Xraft, issue 33",
+OLD_REPLIES = BugExample(
     elections.CountsOldReplies,
-    rafts(3, (2, 1), (2,), 3_000, bounds=Bounds(after=LED[:2])),
+    "votes from an earlier term are counted in the current term",
+    raft_model(3, (2, 1), (2,), 3_000, bounds=Bounds(after=N1_LEADS[:2])),
 )
-LEADS_ON = Bug(
-    "a leader adopts a higher term without stepping down",
-    PAPER,
+NEVER_STEPS_DOWN = BugExample(
     elections.LeadsOnInAHigherTerm,
-    rafts(2, (2, 2), (2,)),
+    "a leader adopts a higher term without stepping down",
+    raft_model(2, (2, 2), (2,)),
 )
-FREES = Bug(
-    "a server clears its vote when it hears from the leader",
-    "akka-raft, issue 56",
+CLEARS_VOTE = BugExample(
     elections.FreesItsVote,
-    rafts(3, (1, 1), (1, 1), bounds=Bounds(after=LED)),
+    "a server clears its vote when it hears from the leader",
+    raft_model(3, (1, 1), (1, 1), bounds=Bounds(after=N1_LEADS)),
 )
-ELECTIONS = (FORGETS, FORGETS_TERM, VOTES_FOR_ALL, HALF, OLD_REPLIES, LEADS_ON, FREES)
+ELECTIONS = (
+    FORGETS_VOTE,
+    FORGETS_TERM,
+    VOTES_FOR_ALL,
+    HALF_IS_MAJORITY,
+    OLD_REPLIES,
+    NEVER_STEPS_DOWN,
+    CLEARS_VOTE,
+)
 
-ELECTING = {
-    "two candidates and a crash": rafts(3, (1, 1), (2,), 8_000, bounds=Bounds(crashes=1)),
-    "four servers": rafts(4, (1, 1), (2,), 3_000),
-    "three elections": rafts(3, (2, 1), (3,), 8_000),
-    "two candidates with heartbeats": rafts(3, (1, 1), (2, 1), 3_000),
+ELECTION_MODELS = {
+    "two candidates and a crash": raft_model(3, (1, 1), (2,), 8_000, bounds=Bounds(crashes=1)),
+    "four servers": raft_model(4, (1, 1), (2,), 3_000),
+    "three elections": raft_model(3, (2, 1), (3,), 8_000),
+    "two candidates with heartbeats": raft_model(3, (1, 1), (2, 1), 3_000),
 }
 """The models used to check a repaired server. Each one starts from the initial state."""
 
-ANOTHER_LEADER = rafts(3, (2, 2), (0, 1), bounds=Bounds(after=(*LED, *elect("n2", "n3", 2))))
+ANOTHER_LEADER = raft_model(
+    3, (2, 2), (0, 1), bounds=Bounds(after=(*N1_LEADS, *elect("n2", "n3", 2)))
+)
 ALL_VOTED = (
     delivery_move("n1", "n3", RequestVote(1, 0, 0)),
     delivery_move("n3", "n1", VoteReply(1, True)),
 )
-COPIES = (
-    Bug(
-        "a server accepts entries from a deposed leader",
-        PAPER,
+REPLICATION = (
+    BugExample(
         replication.ObeysOldLeaders,
+        "a server accepts entries from a deposed leader",
         ANOTHER_LEADER,
     ),
-    Bug(
-        "a server truncates its log after the entries it receives, even if the message is stale",
-        "RaftOS, issue 26",
+    BugExample(
         replication.AlwaysTruncates,
-        rafts(
+        "a server truncates its log after the entries it receives, even if the message is stale",
+        raft_model(
             5,
             (1, 1),
             (0, 1),
-            bounds=Bounds(after=(*LED, *ALL_VOTED, *append_exchange("n2", "n1", FIRST_APPEND, 1))),
+            bounds=Bounds(after=(*N1_LEADS, *ALL_VOTED, *append_exchange("n2", "n1", FIRST_APPEND, 1))),
         ),
     ),
-    Bug(
-        "a server keeps entries that conflict with the leader's and appends after them",
-        PAPER,
+    BugExample(
         replication.NeverTruncates,
+        "a server keeps entries that conflict with the leader's and appends after them",
         ANOTHER_LEADER,
     ),
-    Bug(
-        "a server acknowledges its whole log instead of only the entries it received",
-        "CCF, pull request 6001",
+    BugExample(
         replication.AcknowledgesItsOwnLog,
+        "a server acknowledges its whole log instead of only the entries it received",
         ANOTHER_LEADER,
     ),
-    Bug(
-        "a server acknowledges entries before writing them to disk",
-        "Jepsen, NATS 2.12.1",
+    BugExample(
         AcknowledgesUnwritten,
-        rafts(3, (1, 1), (1,), bounds=Bounds(crashes=1)),
-        AsyncDisk,
+        "a server acknowledges entries before writing them to disk",
+        raft_model(3, (1, 1), (1,), bounds=Bounds(crashes=1)),
     ),
 )
 
-VOTED_FOR = "Ongaro and Ousterhout 2014, section 5.4.1"
 COMMITS = (
-    Bug(
-        "a server votes without checking the candidate's log",
-        VOTED_FOR,
+    BugExample(
         elections.IgnoresTheLog,
-        rafts(3, (2, 2), (2,), 6_000),
+        "a server votes without checking the candidate's log",
+        raft_model(3, (2, 2), (2,), 6_000),
     ),
-    Bug(
-        "a server compares the logs' last terms but not their lengths",
-        VOTED_FOR,
+    BugExample(
         elections.ComparesTerms,
-        rafts(
+        "a server compares the logs' last terms but not their lengths",
+        raft_model(
             servers_and_a_client,
             (2, 2),
             (1,),
@@ -190,26 +167,23 @@ COMMITS = (
             bounds=Bounds(after=elections.R9_PREFIX),
         ),
     ),
-    Bug(
-        "a leader commits an entry from an earlier term as soon as a majority has it",
-        "LogCabin, issue 44",
+    BugExample(
         CountsCopies,
+        "a leader commits an entry from an earlier term as soon as a majority has it",
         _figure_8,
     ),
 )
 
-RETURNS = (
-    Bug(
-        "a follower adopts the leader's commit index even if it is lower than its own",
-        "PySyncObj, issue 166",
+MONOTONICITY = (
+    BugExample(
         replication.LetsTheCommitIndexFall,
-        rafts(2, (2, 2), (2, 2)),
+        "a follower adopts the leader's commit index even if it is lower than its own",
+        raft_model(2, (2, 2), (2, 2)),
     ),
-    Bug(
-        "a server that installs a snapshot sets its term to that of the snapshot's last entry",
-        "WRaft, pull request 118",
+    BugExample(
         snapshots.TakesOverTheTerm,
-        rafts(
+        "a server that installs a snapshot sets its term to that of the snapshot's last entry",
+        raft_model(
             snapshots.servers(3),
             (2, 2),
             (2, 1),
@@ -222,22 +196,19 @@ RETURNS = (
                 )
             ),
         ),
-        Snapshots,
     ),
-    Bug(
-        "a server installs a snapshot that is older than its own state",
-        "Ongaro and Ousterhout 2014, section 7",
+    BugExample(
         snapshots.TakesAnySnapshot,
-        rafts(
+        "a server installs a snapshot that is older than its own state",
+        raft_model(
             snapshots.servers(3, "n1"),
             (1, 2),
             (1, 2),
             invoke=WRITE,
-            bounds=Bounds(after=snapshots.LATE),
+            bounds=Bounds(after=snapshots.LATE_SNAPSHOT_PREFIX),
         ),
-        Snapshots,
     ),
-    FREES,
+    CLEARS_VOTE,
 )
 
 
@@ -300,27 +271,20 @@ def four_ballots(role: type[Node]) -> Model:
 The acceptances are in different ballots, so neither value is chosen.
 """
 
-LAMPORT = "Lamport 2001, section 2.2"
-CHOICES = (
-    Bug(
-        "an acceptor accepts every proposal, regardless of its promise",
-        LAMPORT,
+PAXOS = (
+    BugExample(
         paxos.IgnoresItsPromise,
+        "an acceptor accepts every proposal, regardless of its promise",
         two_proposals,
-        Acceptor,
     ),
-    Bug(
-        "a proposer uses its own value, even if a promise reports an accepted one",
-        LAMPORT,
+    BugExample(
         paxos.PrefersItsOwnValue,
+        "a proposer uses its own value, even if a promise reports an accepted one",
         two_proposals,
-        Acceptor,
     ),
-    Bug(
-        "an acceptor checks a proposal against its accepted ballot instead of its promised ballot",
-        LAMPORT,
+    BugExample(
         paxos.ComparesWithWhatItAccepted,
+        "an acceptor checks a proposal against its accepted ballot instead of its promised ballot",
         two_proposals,
-        Acceptor,
     ),
 )

@@ -19,8 +19,8 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.quorum import majority
 from clusterlab.core.trace import Trace
 from clusterlab.course.lab_21_bug_hunt import bugs, models
-from clusterlab.course.lab_21_bug_hunt.hunting import Bug, PropertyHunt
-from clusterlab.course.lab_21_bug_hunt.repair import judge_repair
+from clusterlab.course.lab_21_bug_hunt.property_checks import BugExample, PropertyExercise
+from clusterlab.course.lab_21_bug_hunt.repair import check_repair
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
@@ -36,13 +36,13 @@ from clusterlab.protocols.raft import VoteReply
 class Run:
     """A bug's shortest counterexample, displayed without revealing the bug."""
 
-    bug: Bug
+    bug: BugExample
 
     @cached_property
     def trace(self) -> Trace:
         """The trace up to the point at which one term has two leaders."""
         found = self.bug.search(ELECTION_SAFETY).trace
-        assert found is not None, f"no counterexample was found for: {self.bug.changes}"
+        assert found is not None, f"no counterexample was found for: {self.bug.description}"
         del found.meta["property"]  # otherwise the player's explanation reveals the bug
         return found
 
@@ -80,7 +80,7 @@ def _describe(message: Any) -> str:
     return f"{type(message).__name__} for term {message.term}"
 
 
-CHANGES = tuple(bug.changes for bug in bugs.ELECTIONS)
+DESCRIPTIONS = tuple(bug.description for bug in bugs.ELECTIONS)
 """Descriptions of the bugs to choose from."""
 
 _ALIASES = (
@@ -92,19 +92,19 @@ _ALIASES = (
     "a leader that hears of a higher term takes the term over, and goes on leading",
     "a server is free to vote again when it has heard the leader",
 )
-"""The wording of `CHANGES` in earlier releases, which saved answers may still use."""
+"""The wording of `DESCRIPTIONS` in earlier releases, which saved answers may still use."""
 
 RUNS: Mapping[str, Run] = {
-    "A": Run(bugs.HALF),
+    "A": Run(bugs.HALF_IS_MAJORITY),
     "B": Run(bugs.VOTES_FOR_ALL),
-    "C": Run(bugs.FREES),
-    "D": Run(bugs.FORGETS),
+    "C": Run(bugs.CLEARS_VOTE),
+    "D": Run(bugs.FORGETS_VOTE),
     "E": Run(bugs.OLD_REPLIES),
 }
 
 
-def _not_that(run: Run, word: str) -> tuple[str, None] | None:
-    if run.bug.changes == word:
+def _objection(run: Run, word: str) -> tuple[str, None] | None:
+    if run.bug.description == word:
         return None
     return f"doesn't show that {word}. Trace each vote from its request to its reply.", None
 
@@ -113,21 +113,21 @@ READ_RUNS = LabelingQuiz(
     "21/runs",
     RUNS,
     "bug",
-    CHANGES,
-    _not_that,
+    DESCRIPTIONS,
+    _objection,
     verb="shows that",
-    label_format=f"a number from 1 to {len(CHANGES)}",
+    label_format=f"a number from 1 to {len(DESCRIPTIONS)}",
 )
 
 
-def _read(answers: Any) -> Feedback:
+def _check_labels(answers: Any) -> Feedback:
     """Check the answers, each of which is a bug's number or its description."""
     if not isinstance(answers, Mapping):
         raise ScenarioError('Pass a dict with a bug number for each run, such as {"A": 1, ...}.')
     for run in answers:
         check_name(run, tuple(RUNS), "run")
-    labels = {str(number): change for number, change in enumerate(CHANGES, 1)}
-    labels |= dict(zip(_ALIASES, CHANGES, strict=True))
+    labels = {str(number): change for number, change in enumerate(DESCRIPTIONS, 1)}
+    labels |= dict(zip(_ALIASES, DESCRIPTIONS, strict=True))
     typed = {run: " ".join(str(answer).split()) for run, answer in answers.items()}
     return READ_RUNS.check({run: labels.get(text.casefold(), text) for run, text in typed.items()})
 
@@ -135,11 +135,14 @@ def _read(answers: Any) -> Feedback:
 class Runs(dict[str, Run]):
     """The quiz's runs, keyed by name. The repr lists the bugs to choose from."""
 
-    changes = CHANGES
+    changes = DESCRIPTIONS
 
     def __repr__(self) -> str:
         return "\n".join(
-            ["Each run was caused by one of these bugs:", *map("{}  {}".format, count(1), CHANGES)]
+            [
+                "Each run was caused by one of these bugs:",
+                *map("{}  {}".format, count(1), DESCRIPTIONS),
+            ]
         )
 
 
@@ -150,7 +153,7 @@ def _is_on_a_majority(state: GlobalState) -> PredicateResult:
     servers = state.having("log", "commit_index")
     for server in servers:
         committed = server.log[: server.commit_index]
-        holders = [one.id for one in servers if one.log[: len(committed)] == committed]
+        holders = [item.id for item in servers if item.log[: len(committed)] == committed]
         if len(holders) < majority(len(servers)):
             return (
                 f"{server.id} has committed entry {server.commit_index}, but only {len(holders)} "
@@ -159,7 +162,7 @@ def _is_on_a_majority(state: GlobalState) -> PredicateResult:
     return True
 
 
-LEADERS = PropertyHunt(
+LEADERS = PropertyExercise(
     "21/leaders",
     "def holds(state): ...  # False if two leaders exist when only one is allowed",
     MORE_THAN_ONE_LEADER,
@@ -167,15 +170,15 @@ LEADERS = PropertyHunt(
     models.CORRECT,
     models.TWO_LEADERS,
 )
-COPIES = PropertyHunt(
+REPLICATION = PropertyExercise(
     "21/copies",
     "def holds(state): ...  # False if a committed entry could still be lost",
     always("CommittedIsOnAMajority", _is_on_a_majority),
-    bugs.COPIES,
+    bugs.REPLICATION,
     models.CORRECT,
-    models.TOO_FEW_COPIES,
+    models.TOO_FEW_REPLICAS,
 )
-COMMITTED = PropertyHunt(
+COMMITTED = PropertyExercise(
     "21/committed",
     "def holds(state): ...  # False if a leader is missing a previously committed entry",
     LEADER_COMPLETENESS,
@@ -184,7 +187,7 @@ COMMITTED = PropertyHunt(
 )
 
 
-def _takes_nothing_back(before: NodeView, after: NodeView) -> PredicateResult:
+def _is_monotonic(before: NodeView, after: NodeView) -> PredicateResult:
     for name in ("current_term", "commit_index"):
         old, new = getattr(before, name, 0), getattr(after, name, 0)
         if new < old:
@@ -195,20 +198,20 @@ def _takes_nothing_back(before: NodeView, after: NodeView) -> PredicateResult:
     return f"{after.id} withdraws its vote for {vote} in term {term}"
 
 
-RETURNS = PropertyHunt(
+MONOTONICITY = PropertyExercise(
     "21/steps",
     "def holds(before, after): ...  # False if a server undoes something that others rely on",
-    always_step("NothingIsTakenBack", _takes_nothing_back),
-    bugs.RETURNS,
+    always_step("NothingIsTakenBack", _is_monotonic),
+    bugs.MONOTONICITY,
     models.CORRECT,
-    models.TAKEN_BACK,
+    models.REGRESSIONS,
 )
 
-CHOSEN = PropertyHunt(
+CHOSEN = PropertyExercise(
     "21/chosen",
     "def holds(state): ...  # False if two different values have been chosen",
     CHOSEN_AGREEMENT,
-    bugs.CHOICES,
+    bugs.PAXOS,
     ((bugs.four_ballots, Acceptor),),
 )
 
@@ -230,8 +233,8 @@ def _votes_and_leaders(trace: Trace) -> str:
         if event.kind == "note" and event.data["name"] == "leader":
             facts.append(f"{event.node} became leader of term {event.data['data']}")
         elif event.kind == "send" and isinstance(reply := event.data["msg"], VoteReply):
-            does = "voted for" if reply.granted else "rejected"
-            facts.append(f"{event.node} {does} {event.data['dst']} in term {reply.term}")
+            action = "voted for" if reply.granted else "rejected"
+            facts.append(f"{event.node} {action} {event.data['dst']} in term {reply.term}")
             has_rejection |= not reply.granted
             if reply.granted:
                 granted.setdefault((event.node, reply.term), set()).add(event.data["dst"])
@@ -252,7 +255,7 @@ def _votes_and_leaders(trace: Trace) -> str:
     return f"{summary} For two leaders, some server must vote twice in one term."
 
 
-def _provoke(scenario: Any) -> Feedback:
+def _check_scenario(scenario: Any) -> Feedback:
     """Check that a scenario makes servers that forget their votes elect two leaders in one term."""
     if not isinstance(scenario, str):
         raise ScenarioError("Pass the scenario as a string, with one event per line.")
@@ -261,36 +264,36 @@ def _provoke(scenario: Any) -> Feedback:
         raise ScenarioError(f"The scenario has {len(names)} servers. Use at most {SERVERS_MAX}.")
     servers = [FreesItsVote(name, members=names) for name in names]
     played = play_scenario(scenario, servers, ELECTION_SAFETY)
-    took = len(played.path)
+    event_count = len(played.path)
     if played.violation is None:
         summary = _votes_and_leaders(played.trace)
         message = f"Your scenario ends without two leaders in one term. {summary}"
         return Feedback("21/provoke", False, message, trace=played.trace)
     if played.violation.property != ELECTION_SAFETY.name:
         return Feedback("21/provoke", False, played.violation.explanation, trace=played.trace)
-    length = f"{took} events" + (
-        f" (the minimum is {SHORTEST})" if took > SHORTEST else " (the minimum)"
+    length = f"{event_count} events" + (
+        f" (the minimum is {SHORTEST})" if event_count > SHORTEST else " (the minimum)"
     )
     return Feedback("21/provoke", True, "", (played.violation.explanation, length))
 
 
-PROVOKE = Quiz(
+TRIGGER = Quiz(
     "21/provoke",
     lambda: "A string such as:\nnodes n1 n2 n3\nfire n1 ElectionTimeout\ndeliver n1 n2 RequestVote",
-    _provoke,
+    _check_scenario,
 )
 
 # --- fixing a server -----------------------------------------------------------------------------
 
-MEND = Quiz("21/mend", lambda: "class Mended(Raft): ...", judge_repair)
+REPAIR = Quiz("21/mend", lambda: "class Mended(Raft): ...", check_repair)
 
 EXERCISES = (
-    Quiz(READ_RUNS.name, lambda: Runs(RUNS), _read),
+    Quiz(READ_RUNS.name, lambda: Runs(RUNS), _check_labels),
     LEADERS.quiz(),
-    COPIES.quiz(),
+    REPLICATION.quiz(),
     COMMITTED.quiz(),
-    RETURNS.quiz(),
+    MONOTONICITY.quiz(),
     CHOSEN.quiz(),
-    PROVOKE,
-    MEND,
+    TRIGGER,
+    REPAIR,
 )

@@ -11,8 +11,8 @@ from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.search.moves import Move, delivery_move, timer_move
 from clusterlab.core.node import NodeId
 from clusterlab.course.lab_21_bug_hunt import bugs
-from clusterlab.course.lab_21_bug_hunt.bugs import LED, rafts
-from clusterlab.course.lab_21_bug_hunt.hunting import Bug
+from clusterlab.course.lab_21_bug_hunt.bugs import N1_LEADS, raft_model
+from clusterlab.course.lab_21_bug_hunt.property_checks import BugExample
 from clusterlab.course.planted_bugs.raft_election import NeedsHalf, VotesForAll
 from clusterlab.course.planted_bugs.raft_replication import AlwaysTruncates
 from clusterlab.experiments.raft.models import (
@@ -48,12 +48,12 @@ def _committed(*followers: NodeId) -> Iterator[Move]:
 
 def _after(size: int, *moves: Move) -> ModelFactory:
     """Build a model that starts after these moves. Its only events are message deliveries."""
-    return rafts(size, (4, 2), (0,), 100, bounds=Bounds(after=moves))
+    return raft_model(size, (4, 2), (0,), 100, bounds=Bounds(after=moves))
 
 
 def _exactly(size: int, *moves: Move) -> ModelFactory:
     """Build a model that consists of exactly these moves."""
-    return rafts(size, (4, 2), (0,), bounds=Bounds(after=moves, depth_max=0))
+    return raft_model(size, (4, 2), (0,), bounds=Bounds(after=moves, depth_max=0))
 
 
 def _stale_leaders(size: int) -> ModelFactory:
@@ -67,7 +67,7 @@ def _stale_leaders(size: int) -> ModelFactory:
 CORRECT = tuple(
     (model_for, Raft)
     for model_for in (
-        rafts(
+        raft_model(
             servers_and_a_client,
             (1, 2),
             (0, 1),
@@ -85,16 +85,14 @@ CORRECT = tuple(
 """Correct clusters of three to seven servers, with a client's write and with deposed leaders."""
 
 TWO_LEADERS = (
-    Bug(
-        "two of five servers are leaders in the same term",
-        "",
+    BugExample(
         VotesForAll,
+        "two of five servers are leaders in the same term",
         _exactly(5, *_elected("n3", ("n1", "n2")), *_elected("n5", ("n1", "n2"))),
     ),
-    Bug(
-        "two servers are leaders in the same term, while a third is the leader of a later term",
-        "",
+    BugExample(
         VotesForAll,
+        "two servers are leaders in the same term, while a third is the leader of a later term",
         _exactly(
             5,
             *_elected("n1", ("n4", "n5"), 2),
@@ -104,12 +102,13 @@ TWO_LEADERS = (
     ),
 )
 
-TOO_FEW_COPIES = (
-    Bug("two of four servers count as a majority", "", NeedsHalf, _exactly(4, *_committed("n2"))),
-    Bug(
-        "a committed entry is truncated after its leader has crashed",
-        "",
+TOO_FEW_REPLICAS = (
+    BugExample(
+        NeedsHalf, "two of four servers count as a majority", _exactly(4, *_committed("n2"))
+    ),
+    BugExample(
         AlwaysTruncates,
+        "a committed entry is truncated after its leader has crashed",
         _exactly(
             5,
             *_elected("n1", ("n2", "n3")),
@@ -143,11 +142,11 @@ class ForgetsCommitsAsCandidate(Raft):
         super().campaign()
 
 
-_NEXT_TERM = rafts(
-    2, (2, 2), (1, 1), bounds=Bounds(after=(*LED, *append_exchange("n2", "n1", FIRST_APPEND, 1)))
+_NEXT_TERM = raft_model(
+    2, (2, 2), (1, 1), bounds=Bounds(after=(*N1_LEADS, *append_exchange("n2", "n1", FIRST_APPEND, 1)))
 )
-TAKEN_BACK = (
-    Bug("the commit index decreases in a new term", "", ForgetsCommitsInANewTerm, _NEXT_TERM),
-    Bug("a candidate's commit index decreases", "", ForgetsCommitsAsCandidate, _NEXT_TERM),
+REGRESSIONS = (
+    BugExample(ForgetsCommitsInANewTerm, "the commit index decreases in a new term", _NEXT_TERM),
+    BugExample(ForgetsCommitsAsCandidate, "a candidate's commit index decreases", _NEXT_TERM),
     bugs.VOTES_FOR_ALL,
 )

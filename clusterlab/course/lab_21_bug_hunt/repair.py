@@ -9,7 +9,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Send, restart, step
 from clusterlab.core.quorum import majority
 from clusterlab.course.lab_21_bug_hunt import bugs
-from clusterlab.course.lab_21_bug_hunt.hunting import search
+from clusterlab.course.lab_21_bug_hunt.property_checks import search
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.experiments.raft.models import server_with
 from clusterlab.fuzz.scenario import play_scenario
@@ -18,14 +18,14 @@ from clusterlab.protocols.raft import Raft, RequestVote, VoteReply
 NAME = "21/mend"
 SIZES = range(2, 10)
 SEARCHES = (
-    *((what, model_for, ELECTION_SAFETY) for what, model_for in bugs.ELECTING.items()),
+    *((what, model_for, ELECTION_SAFETY) for what, model_for in bugs.ELECTION_MODELS.items()),
     ("an election after a commit", bugs.COMMITS[0].model_for, LEADER_COMPLETENESS),
 )
 VOTER_LOG = (1, 2)
 """The term of each entry in the voter's log. The voter is in term 4."""
 
 
-def judge_repair(answer: Any) -> Feedback:
+def check_repair(answer: Any) -> Feedback:
     """Model-check a learner's Raft class, and then test its quorums and its voting rules."""
     if not isinstance(answer, type) or not issubclass(answer, Raft):
         raise ScenarioError(f"{answer!r} is not a Raft class. Write `class Mended(Raft): ...`.")
@@ -66,7 +66,7 @@ def _wrong_majorities(answer: type[Raft]) -> Iterator[Feedback]:
             for line in (f"deliver n1 {name} RequestVote", f"deliver {name} n1 VoteReply")
         ]
         stages = (("leader", "becomes leader", ()), ("commit", "commits its entry", (*all_votes,)))
-        for note, does, before in stages:
+        for note, action, before in stages:
             lines = [f"nodes {' '.join(names)}", "fire n1 ElectionTimeout", *before]
             text = "\n".join([*lines, f"settle {' '.join(reachable)}"])
             played = play_scenario(text, answer.group(size))
@@ -74,9 +74,9 @@ def _wrong_majorities(answer: type[Raft]) -> Iterator[Feedback]:
                 yield Feedback(NAME, False, played.violation.explanation, trace=played.trace)
             elif bool(played.trace.notes(note)) != is_enough:
                 problem = (
-                    f"That is a majority, but n1 never {does}"
+                    f"That is a majority, but n1 never {action}"
                     if is_enough
-                    else f"That is not a majority, but n1 {does}"
+                    else f"That is not a majority, but n1 {action}"
                 )
                 setting = f"n1 can reach {len(reachable)} of {size} servers, counting itself"
                 yield Feedback(NAME, False, f"{setting}. {problem}.", trace=played.trace)
@@ -114,5 +114,7 @@ def _grants(server: type[Raft], earlier: RequestVote | None, request: RequestVot
     node = server_with(VOTER_LOG, term=4)(server)
     if earlier is not None:
         node = restart(step(node, Deliver("n2", earlier)).node)
-    sent = (one.msg for one in step(node, Deliver("n3", request)).effects if isinstance(one, Send))
+    sent = (
+        item.msg for item in step(node, Deliver("n3", request)).effects if isinstance(item, Send)
+    )
     return any(isinstance(message, VoteReply) and message.granted for message in sent)

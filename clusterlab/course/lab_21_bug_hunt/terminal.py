@@ -7,7 +7,7 @@ from rich.table import Table
 from rich.text import Text
 
 from clusterlab.check.invariants.raft import ELECTION_SAFETY
-from clusterlab.course.lab_21_bug_hunt.exercises import CHANGES, READ_RUNS, RUNS, Run
+from clusterlab.course.lab_21_bug_hunt.exercises import DESCRIPTIONS, READ_RUNS, RUNS, Run
 from clusterlab.workspace import progress
 
 
@@ -17,7 +17,7 @@ def play(console: Console) -> None:
         "Each run ends with two leaders in one term, because of a one-line bug in Raft.\n"
         "Enter the bug's number, or an empty line to stop. Your progress is saved."
     )
-    found = _found()
+    found = _attempts_by_run()
     left = [name for name in RUNS if name not in found]
     if found:
         console.print(_score(found) + ("" if left else " Here they are again."))
@@ -27,7 +27,7 @@ def play(console: Console) -> None:
                 break
     except (KeyboardInterrupt, EOFError):
         console.print()
-    found = _found()
+    found = _attempts_by_run()
     console.print(f"\n{_score(found)}")
     if len(found) == len(RUNS):
         console.print("To continue with lab 21, run `clusterlab lab 21`.", markup=False)
@@ -41,23 +41,25 @@ def _ask(console: Console, name: str, run: Run) -> bool:
     console.print(f"\n[bold]Run {name}[/] ({len(found.nodes)} servers)")
     console.print(_numbered(found.path))
     console.print("\nWhich bug caused this?")
-    console.print(_numbered(CHANGES))
+    console.print(_numbered(DESCRIPTIONS))
     tries = 0
     while True:
         text = console.input("Number: ").strip()
         if not text:
             return False
-        if not text.isdecimal() or not 1 <= int(text) <= len(CHANGES):
-            console.print(f"Enter a number from 1 to {len(CHANGES)}, or an empty line to stop.")
+        if not text.isdecimal() or not 1 <= int(text) <= len(DESCRIPTIONS):
+            console.print(
+                f"Enter a number from 1 to {len(DESCRIPTIONS)}, or an empty line to stop."
+            )
             continue
         tries += 1
-        if CHANGES[int(text) - 1] == run.bug.changes:
+        if DESCRIPTIONS[int(text) - 1] == run.bug.description:
             break
         console.print(
             "That is incorrect. Trace each vote from request to reply. Which vote shouldn't count?"
         )
     console.print(f"Correct. Source: {run.bug.source}.", markup=False)
-    if name not in _found():
+    if name not in _attempts_by_run():
         progress.add_record("passed", f"{READ_RUNS.name}/{name}", tries)
     return True
 
@@ -71,7 +73,7 @@ def _numbered(lines: Iterable[object]) -> Table:
     return table
 
 
-def _found() -> dict[str, int]:
+def _attempts_by_run() -> dict[str, int]:
     """Return the number of attempts for each solved run."""
     passed = progress.latest_values("passed")
     names = {name: f"{READ_RUNS.name}/{name}" for name in RUNS}

@@ -1,9 +1,11 @@
-"""The bug zoo: deliberately broken protocols, used to test the checkers.
+"""Deliberately broken protocols, used to test the checkers. `make planted-bugs` searches for them.
 
-Each planted bug (a mutant) is a subclass that overrides a line or two of a correct protocol. Each
-bug lists a source, the property that must catch the bug, and a hunt that finds it. A hunt is an
-exhaustive search, a search that starts after a scripted prefix, or a series of fuzz runs. The same
-hunt, with the same budget, must find nothing in the correct class.
+Each planted bug is a subclass that overrides a line or two of a correct protocol. Its decorator
+(see `registry.py`) gives a source, the property that must catch the bug, and a search that finds
+it. That is an exhaustive search, a search that starts after a scripted prefix, or a series of fuzz
+runs (see `searches.py`). The same search, with the same budget, must find nothing in the correct
+class.
 
-Some sources report the bug in a real system. Others state the rule that the bug violates.
+Some sources report the bug in a real system. Others state the rule that the bug violates. Traces
+record the names of these classes, so they can't be renamed.
 """

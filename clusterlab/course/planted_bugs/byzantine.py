@@ -17,7 +17,8 @@ from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
-from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, by_storm
+from clusterlab.course.planted_bugs.registry import bug
+from clusterlab.course.planted_bugs.searches import by_fuzz_target, by_model, by_seeds
 from clusterlab.experiments.byzantine.checks import prepare_phase_model
 from clusterlab.fuzz.builtin_models.byzantine import pbft_models
 from clusterlab.protocols.byzantine import (
@@ -96,7 +97,9 @@ class ForgetsPreparedRequests(PBFT):
         return ()
 
 
-@bug("Y5", f"{CASTRO}, section 4.1", LINEARIZABLE, by_storm("pbft-client", 3, shrink_tries=10))
+@bug(
+    "Y5", f"{CASTRO}, section 4.1", LINEARIZABLE, by_fuzz_target("pbft-client", 3, shrink_tries=10)
+)
 class TrustsTheFirstReply(PBFTClient):
     """Accepts a result that only f replicas have reported."""
 
@@ -104,7 +107,7 @@ class TrustsTheFirstReply(PBFTClient):
         return list(replies.values()).count(result) >= self.f
 
 
-@bug("Y6", f"{LAMPORT}, section 6", LOYAL_LIEUTENANTS_AGREE, by_storm("signed-generals", 500))
+@bug("Y6", f"{LAMPORT}, section 6", LOYAL_LIEUTENANTS_AGREE, by_fuzz_target("signed-generals", 500))
 class AcceptsLateOrders(SignedGeneral):
     """Accepts an order from the commander in the last round, when it is too late to forward it."""
 

@@ -18,8 +18,9 @@ from clusterlab.check.search.moves import Move, delivery_move, timer_move
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Read, Register, Write
-from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, checked_bug
-from clusterlab.course.planted_bugs.paxos import first_phase_done, paxos_hunt
+from clusterlab.course.planted_bugs.paxos import first_phase_done, paxos_search
+from clusterlab.course.planted_bugs.registry import bug, checked_bug
+from clusterlab.course.planted_bugs.searches import by_model, by_seeds
 from clusterlab.experiments.paxos.models import (
     elections,
     two_slots,
@@ -62,7 +63,7 @@ LEASE_PREFIX = (
 )
 
 
-def leased(server: type[Any]) -> list[Node]:
+def leased_replicas(server: type[Any]) -> list[Node]:
     """Create three register replicas with leases, client c1 for n2, and client c2 for n1."""
     return [
         *server.group(3, spec=Register(), lease_ms=LEASE_MS, clock_ratio=1),
@@ -71,12 +72,12 @@ def leased(server: type[Any]) -> list[Node]:
     ]
 
 
-def stays_small(node: NodeView) -> bool:
+def within_bounds(node: NodeView) -> bool:
     """Bound the search so that clients contact only their configured servers."""
     return bool(getattr(node, "server", None) in (None, *getattr(node, "servers", ())))
 
 
-WRITE_ANSWERED = sometimes(
+WRITE_ACKNOWLEDGED = sometimes(
     "the write is answered",
     lambda state: len(history(state.ghost).ok()) > 0,
     ghost=HISTORY,
@@ -84,7 +85,7 @@ WRITE_ANSWERED = sometimes(
 )
 
 
-def few_in_a_snapshot(server: type[Any]) -> Model:
+def small_snapshot_model(server: type[Any]) -> Model:
     """Return the `clusterlab check multipaxos` model that uses small snapshots."""
     return TARGETS["multipaxos"].models(server)[0]
 
@@ -106,7 +107,7 @@ class ExecutesPastAGap(MultiPaxos):
     "P14",
     "DSLabs, PaxosTest, old commands garbage collected",
     CAUGHT_UP,
-    by_seeds(few_in_a_snapshot, range(20)),
+    by_seeds(small_snapshot_model, range(20)),
 )
 class KeepsItsSnapshot(MultiPaxos):
     """Discards slots that a lagging replica needs, and doesn't send it a snapshot."""
@@ -131,7 +132,7 @@ class Recovered(Message):
     "P15",
     "Michael et al. 2017, Recovering Shared Objects Without Stable Storage",
     AGREEMENT,
-    paxos_hunt(
+    paxos_search(
         faults=Faults(crashable=("a1",)), bounds=Bounds(crashes=1, after=tuple(first_phase_done(2)))
     ),
 )
@@ -175,8 +176,8 @@ class RecoversFromAMajority(Acceptor):
             self.heard[src] = m
             if len(self.heard) >= majority(3):
                 self.recovering = False
-                self.promised = max(one.promised for one in self.heard.values())
-                found = [one.accepted for one in self.heard.values() if one.accepted is not None]
+                self.promised = max(item.promised for item in self.heard.values())
+                found = [item.accepted for item in self.heard.values() if item.accepted is not None]
                 self.accepted = max(found, default=None)
 
     def on_prepare(self, src: NodeId, m: PrepareOne) -> None:
@@ -194,8 +195,8 @@ class RecoversFromAMajority(Acceptor):
     "P16",
     "Chandra, Griesemer and Redstone 2007, Paxos Made Live, master leases",
     linearizable(Register()),
-    leased,
-    (WRITE_ANSWERED,),
+    leased_replicas,
+    (WRITE_ACKNOWLEDGED,),
     invoke=(("c1", Write(1)), ("c2", Read())),
     bounds=Bounds(
         after=LEASE_PREFIX,
@@ -203,7 +204,7 @@ class RecoversFromAMajority(Acceptor):
         timers=elections(0),
         ticks=1,
         tick_ms=LEASE_MS,
-        constraint=stays_small,
+        constraint=within_bounds,
         prune=read_starts_early,
     ),
 )

@@ -12,9 +12,10 @@ and the acceptors' state. Its events are starting a ballot (1a), promising (1b),
 (2a), accepting (2b) and restarting an acceptor. Its proposers are stateless, and a value counts as
 learned once a majority has accepted it.
 
-To make depths comparable, `events` counts the distinct events of that model in a counterexample.
-The delivery of a promise isn't counted separately from the 2a that it leads to. A ballot counts
-once, even if two proposers start it. A ballot that no acceptor receives isn't counted.
+To make depths comparable, `count_paxos_events` counts the distinct events of that model in a
+counterexample. The delivery of a promise isn't counted separately from the 2a that it leads to. A
+ballot counts once, even if two proposers start it. A ballot that no acceptor receives isn't
+counted.
 """
 
 import time
@@ -32,7 +33,14 @@ from clusterlab.check.model.model import Invocation, Model
 from clusterlab.check.properties import PredicateResult, Property, always
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Deliver, Node, NodeId, Note, step, volatile
-from clusterlab.course.planted_bugs.hunts import Caught, Hunt, Progress, Wrong, bug, teller, told
+from clusterlab.course.planted_bugs.registry import BrokenNode, bug
+from clusterlab.course.planted_bugs.searches import (
+    BugSearch,
+    Progress,
+    SearchResult,
+    progress_forwarder,
+    result_of,
+)
 from clusterlab.experiments.paxos.models import duel, has_no_votes, proposal_requests
 from clusterlab.protocols.paxos import (
     ZERO,
@@ -69,7 +77,7 @@ class Forgetful(Proposer):
             self.promises = {}
 
 
-def events(report: Report) -> int:
+def count_paxos_events(report: Report) -> int:
     """Count a counterexample's events as described in the module docstring."""
     found: set[Any] = set()
     restarts = 0
@@ -83,7 +91,7 @@ def events(report: Report) -> int:
     return len(found) + restarts
 
 
-def would_agree(learner: Learner) -> Property:
+def learner_agreement(learner: Learner) -> Property:
     """Build the invariant that a learner would learn at most one value if it saw every acceptance.
 
     Delivering an acceptance to a learner doesn't affect any other node, so the search doesn't need
@@ -103,7 +111,7 @@ def would_agree(learner: Learner) -> Property:
     return always(AGREEMENT.name, one_value, reads=(), messages=("Accepted",))
 
 
-def paxos_hunt(
+def paxos_search(
     ballots: int = 2,
     acceptors: int = 3,
     others: Sequence[type[Node]] = (),
@@ -111,8 +119,8 @@ def paxos_hunt(
     invoke: Sequence[Invocation] | None = None,
     faults: Faults = Faults(),  # noqa: B008 - immutable
     bounds: Bounds = Bounds(),  # noqa: B008 - immutable
-) -> Hunt:
-    """Build a hunt over every interleaving of the given number of ballots.
+) -> BugSearch:
+    """Build a search over every interleaving of the given number of ballots.
 
     If two values could be learned, a second search extends the run until both values are learned.
     Acceptors don't send rejections. Omitting rejections doesn't affect safety, and it reduces the
@@ -120,10 +128,10 @@ def paxos_hunt(
     """
     bounds = replace(bounds, timers=bounds.timers or 0)
 
-    def hunt(role: type[Node], progress: Progress | None = None) -> Caught:
-        begun = time.process_time()
+    def search(role: type[Node], progress: Progress | None = None) -> SearchResult:
+        started_s = time.process_time()
         nodes = duel(role, ballots, acceptors, others)
-        agreement = would_agree(cast(Learner, nodes[-1]))
+        agreement = learner_agreement(cast(Learner, nodes[-1]))
         model = Model(
             nodes,
             properties=agreement,
@@ -131,14 +139,14 @@ def paxos_hunt(
             faults=faults,
             bounds=replace(bounds, constraint=has_no_votes),
         )
-        found = explore(model, progress=teller(progress))
+        found = explore(model, progress=progress_forwarder(progress))
         if found.property == agreement.name:
             rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
             heard = explore(rest)
             found = replace(heard, states=found.states)
-        return told(found, nodes, begun, len(bounds.after), events)
+        return result_of(found, nodes, started_s, len(bounds.after), count_paxos_events)
 
-    return hunt
+    return search
 
 
 def first_phase_done(ballots: int) -> Iterable[str]:
@@ -158,8 +166,8 @@ def first_phase_done(ballots: int) -> Iterable[str]:
 
 
 # The acceptors are symmetric, so it is enough to crash a1.
-_RESTART = paxos_hunt(faults=Faults(crashable=("a1",)), bounds=Bounds(crashes=1))
-_PROPOSES_TWICE = paxos_hunt(
+_RESTART = paxos_search(faults=Faults(crashable=("a1",)), bounds=Bounds(crashes=1))
+_PROPOSES_TWICE = paxos_search(
     1,
     invoke=[("p1", Propose("x")), ("p1", Propose("y"))],
     faults=Faults(crashable=("p1",)),
@@ -167,21 +175,25 @@ _PROPOSES_TWICE = paxos_hunt(
 )
 
 
-_UNLESS = '§2.2, "unless it has already responded to a prepare request having a number greater"'
-_HIGHEST = '§2.2, "the value of the highest-numbered proposal among the responses"'
-_MAJORITY = '§2.2, "a response to its prepare requests (numbered n) from a majority"'
-_IN_COMMON = '§2.2, "any two majorities have at least one acceptor in common"'
-_ONLY = '§2.2, "to remember only the highest-numbered proposal that it has ever accepted"'
-_ACCEPTED = '§2.3, "a proposal has been accepted by a majority of acceptors"'
-_DISJOINT = '§2.5, "choose their numbers from disjoint sets of numbers"'
-_REMEMBER = '§2.2, "must remember this information even if it fails and then restarts"'
+_UNLESS = (
+    'section 2.2; "unless it has already responded to a prepare request having a number greater"'
+)
+_HIGHEST = 'section 2.2; "the value of the highest-numbered proposal among the responses"'
+_MAJORITY = 'section 2.2; "a response to its prepare requests (numbered n) from a majority"'
+_IN_COMMON = 'section 2.2; "any two majorities have at least one acceptor in common"'
+_ONLY = 'section 2.2; "to remember only the highest-numbered proposal that it has ever accepted"'
+_ACCEPTED = 'section 2.3; "a proposal has been accepted by a majority of acceptors"'
+_DISJOINT = 'section 2.5; "choose their numbers from disjoint sets of numbers"'
+_REMEMBER = 'section 2.2; "must remember this information even if it fails and then restarts"'
 
 
-def _paper(name: str, quotation: str, hunt: Hunt, depth: int) -> Callable[[Wrong], Wrong]:
-    return bug(name, f"Lamport 2001, {quotation}", AGREEMENT, hunt, depth)
+def _paper(
+    name: str, quotation: str, search: BugSearch, depth: int
+) -> Callable[[BrokenNode], BrokenNode]:
+    return bug(name, f"Lamport 2001, {quotation}", AGREEMENT, search, depth)
 
 
-@_paper("P1", _UNLESS, paxos_hunt(), 12)
+@_paper("P1", _UNLESS, paxos_search(), 12)
 class IgnoresItsPromise(Acceptor):
     """Accepts ballots lower than the one it promised."""
 
@@ -189,7 +201,7 @@ class IgnoresItsPromise(Acceptor):
         return True
 
 
-@_paper("P2", _HIGHEST, paxos_hunt(), 12)
+@_paper("P2", _HIGHEST, paxos_search(), 12)
 class PrefersItsOwnValue(Proposer):
     """Proposes its own value even if a promise reports an accepted one."""
 
@@ -207,7 +219,7 @@ class CountsPromisesOfOtherBallots(Proposer):
             super().on_promise(src, Promise(self.ballot, m.accepted))
 
 
-@_paper("P4", _DISJOINT, paxos_hunt(others=(AnswersAgain,)), 9)
+@_paper("P4", _DISJOINT, paxos_search(others=(AnswersAgain,)), 9)
 class SharesItsNumbers(Proposer):
     """Omits its ID from its ballots, so two proposers can use the same ballot."""
 
@@ -237,7 +249,7 @@ class ForgetsEverything(Acceptor):
     accepted: Proposal | None = volatile(None)
 
 
-@_paper("P6", _IN_COMMON, paxos_hunt(acceptors=4), 12)
+@_paper("P6", _IN_COMMON, paxos_search(acceptors=4), 12)
 class IsContentWithHalf(Proposer):
     """Treats two of four acceptors as a quorum, both for promises and for acceptances."""
 
@@ -245,7 +257,7 @@ class IsContentWithHalf(Proposer):
         return len(votes) >= len(self.acceptors) // 2
 
 
-@_paper("P7", _UNLESS, paxos_hunt(), 12)
+@_paper("P7", _UNLESS, paxos_search(), 12)
 class ComparesWithWhatItAccepted(Acceptor):
     """Checks a proposal against its accepted ballot instead of its promised ballot."""
 
@@ -253,7 +265,7 @@ class ComparesWithWhatItAccepted(Acceptor):
         return self.accepted is None or ballot >= self.accepted.ballot
 
 
-@_paper("P8", _HIGHEST, paxos_hunt(3), 17)
+@_paper("P8", _HIGHEST, paxos_search(3), 17)
 class PicksTheLowestBallot(Proposer):
     """Picks the reported proposal with the lowest ballot."""
 
@@ -262,7 +274,7 @@ class PicksTheLowestBallot(Proposer):
         return min(reported).value if reported else super().pick_value()
 
 
-@_paper("P9", _HIGHEST, paxos_hunt(3), 17)
+@_paper("P9", _HIGHEST, paxos_search(3), 17)
 class PicksTheMostFrequentValue(Proposer):
     """Picks the most common value among the reported proposals."""
 
@@ -271,7 +283,7 @@ class PicksTheMostFrequentValue(Proposer):
         return Counter(reported).most_common(1)[0][0] if reported else super().pick_value()
 
 
-@bug("P10", "MIT 6.824, paxos-code.html, line 20", AGREEMENT, paxos_hunt(3), 17)
+@bug("P10", "MIT 6.824, paxos-code.html, line 20", AGREEMENT, paxos_search(3), 17)
 class AcceptsWithoutPromising(Acceptor):
     """Accepts a ballot without raising its promise to that ballot."""
 
@@ -281,7 +293,7 @@ class AcceptsWithoutPromising(Acceptor):
         self.promised = before
 
 
-@_paper("P11", _ONLY, paxos_hunt(3), 17)
+@_paper("P11", _ONLY, paxos_search(3), 17)
 class KeepsItsFirstValue(Acceptor):
     """Keeps reporting the first proposal that it accepted."""
 
@@ -294,7 +306,7 @@ class KeepsItsFirstValue(Acceptor):
 @_paper(
     "P12",
     _ACCEPTED,
-    paxos_hunt(4, bounds=Bounds(after=tuple(first_phase_done(4))), others=(Forgetful,)),
+    paxos_search(4, bounds=Bounds(after=tuple(first_phase_done(4))), others=(Forgetful,)),
     20,
 )
 class AddsUpBallots(Learner):

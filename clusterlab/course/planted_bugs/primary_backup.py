@@ -19,7 +19,8 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
-from clusterlab.course.planted_bugs.hunts import bug, by_model, checked_bug
+from clusterlab.course.planted_bugs.registry import bug, checked_bug
+from clusterlab.course.planted_bugs.searches import by_model
 from clusterlab.experiments.split_brain.models import (
     ACKED,
     FAILOVER_HAPPENS,
@@ -144,7 +145,7 @@ class PicksTheFirst(Controller):
         return next(node for node in self.members if node in self.ends)
 
 
-def _items_stay(state: GlobalState) -> PredicateResult:
+def _no_item_lost(state: GlobalState) -> PredicateResult:
     stored = {item for node in state.having("items") for item in node.items}
     for client, operation in sorted(state.ghost.acked, key=repr):
         if operation.item not in stored:
@@ -152,11 +153,11 @@ def _items_stay(state: GlobalState) -> PredicateResult:
     return True
 
 
-NOTHING_VANISHES = always("NothingVanishes", _items_stay, ghost=ACKNOWLEDGED, reads=("items",))
+NOTHING_VANISHES = always("NothingVanishes", _no_item_lost, ghost=ACKNOWLEDGED, reads=("items",))
 """Every acknowledged item is on some server, so no merge has silently discarded a write."""
 
 
-def readers(server: type[ViewServer]) -> list[Node]:
+def two_readers(server: type[ViewServer]) -> list[Node]:
     """Create two servers and two clients. c1 and c2 use different servers."""
     clients = [Client(f"c{number}", servers=(f"n{number}",)) for number in (1, 2)]
     return [*server.group(2, spec=Register()), *clients]
@@ -187,7 +188,7 @@ def views_up_to(number: int) -> Any:
     return bound
 
 
-def reads_too_early(state: GlobalState) -> bool:
+def is_read_concurrent(state: GlobalState) -> bool:
     """Prune runs in which c1 starts its read before c2's write has completed."""
     writer, reader = state["c2"], state["c1"]
     return bool(reader.reserved and (writer.operation is not None or not writer.reserved))
@@ -197,14 +198,14 @@ def reads_too_early(state: GlobalState) -> bool:
     "B5",
     "DSLabs, lab 2",
     linearizable(Register()),
-    readers,
+    two_readers,
     (ALL_ANSWERED,),
     invoke=(("c2", Write(1)), ("c1", Read())),
     bounds=Bounds(
         network="fifo",
         timers={"ServerSilent": 1, "ViewPingDue": 2, **NO_CLIENT_TIMERS},
         constraint=views_up_to(3),
-        prune=reads_too_early,
+        prune=is_read_concurrent,
     ),
 )
 class ReadsWithoutItsBackup(ViewServer):

@@ -25,15 +25,8 @@ from clusterlab.check.properties import Ghost, PredicateResult, always, always_s
 from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
 from clusterlab.core.faults import Link
 from clusterlab.core.node import Node, NodeId, volatile
-from clusterlab.course.planted_bugs.hunts import (
-    PLANTED,
-    Mutant,
-    ScriptedModel,
-    bug,
-    by_seeds,
-    checked_bug,
-    raft_bug,
-)
+from clusterlab.course.planted_bugs.registry import PLANTED, PlantedBug, bug, checked_bug, raft_bug
+from clusterlab.course.planted_bugs.searches import ScriptedModel, by_seeds
 from clusterlab.experiments.raft.models import (
     OPERATION,
     WRITE,
@@ -106,13 +99,20 @@ R9_PREFIX = (
     delivery_move("c1", "n1", Request(1, OPERATION)),
 )
 
-COMPLETE = (LEADER_COMPLETENESS, LEADER_ELECTED, ENTRY_COMMITTED)
+COMPLETENESS_PROPERTIES = (LEADER_COMPLETENESS, LEADER_ELECTED, ENTRY_COMMITTED)
 
-in_elections = partial(raft_bug, happens=(LEADER_ELECTED,))
+election_bug = partial(raft_bug, reachable=(LEADER_ELECTED,))
 
 
-@in_elections(
-    "R1", "akka-raft #62", ELECTION_SAFETY, 3, (1, 1), (2, 0), bounds=Bounds(crashes=1), depth=7
+@election_bug(
+    "R1",
+    "akka-raft, issue 62",
+    ELECTION_SAFETY,
+    3,
+    (1, 1),
+    (2, 0),
+    bounds=Bounds(crashes=1),
+    depth=7,
 )
 class ForgetsItsVote(Raft):
     """Doesn't persist its vote."""
@@ -120,9 +120,9 @@ class ForgetsItsVote(Raft):
     voted_for: NodeId | None = volatile(None)
 
 
-@in_elections(
+@election_bug(
     "R2",
-    "raft.tla, commit 496c0a5 (Raft_Term_Not_Persisted)",
+    "a deliberate counterexample in raft.tla, commit 496c0a5; Raft_Term_Not_Persisted",
     ELECTION_SAFETY,
     3,
     (1, 1),
@@ -136,7 +136,9 @@ class ForgetsItsTerm(Raft):
     current_term: int = volatile(0)
 
 
-@in_elections("R3", "Xraft #33; SandTable Xraft#1", ELECTION_SAFETY, 3, (2, 1), (3, 0), depth=7)
+@election_bug(
+    "R3", "Xraft, issue 33; SandTable Xraft#1", ELECTION_SAFETY, 3, (2, 1), (3, 0), depth=7
+)
 class CountsOldReplies(Raft):
     """Counts replies from an earlier term in the current term."""
 
@@ -144,7 +146,9 @@ class CountsOldReplies(Raft):
         return True
 
 
-@in_elections("R4", "Raft Fig. 2", MORE_THAN_ONE_LEADER, 2, (2, 2), (2, 0), depth=7)
+@election_bug(
+    "R4", "Ongaro and Ousterhout 2014, Figure 2", MORE_THAN_ONE_LEADER, 2, (2, 2), (2, 0), depth=7
+)
 class LeadsOnInAHigherTerm(Raft):
     """A leader adopts a higher term without stepping down."""
 
@@ -153,7 +157,7 @@ class LeadsOnInAHigherTerm(Raft):
         self.voted_for = None
 
 
-@in_elections("R5", "kerala #18", ELECTION_SAFETY, 3, (1, 1), (2, 0), depth=6)
+@election_bug("R5", "kerala, issue 18", ELECTION_SAFETY, 3, (1, 1), (2, 0), depth=6)
 class VotesForAll(Raft):
     """Votes more than once per term."""
 
@@ -161,8 +165,14 @@ class VotesForAll(Raft):
         return m.term >= self.current_term and self.is_up_to_date(m)
 
 
-@in_elections(
-    "R6", "classic; Elasticsearch minimum_master_nodes", ELECTION_SAFETY, 4, (1, 1), (2, 0), depth=6
+@election_bug(
+    "R6",
+    "a classic mistake, like setting Elasticsearch's minimum_master_nodes too low",
+    ELECTION_SAFETY,
+    4,
+    (1, 1),
+    (2, 0),
+    depth=6,
 )
 class NeedsHalf(Raft):
     """Treats half of the servers as a quorum."""
@@ -172,7 +182,15 @@ class NeedsHalf(Raft):
         return len(self.members) // 2
 
 
-@raft_bug("R7", "Raft §5.4.1", LEADER_COMPLETENESS, 3, (2, 2), (2, 0), depth=14)
+@raft_bug(
+    "R7",
+    "Ongaro and Ousterhout 2014, section 5.4.1",
+    LEADER_COMPLETENESS,
+    3,
+    (2, 2),
+    (2, 0),
+    depth=14,
+)
 class IgnoresTheLog(Raft):
     """Votes without checking the candidate's log."""
 
@@ -182,7 +200,7 @@ class IgnoresTheLog(Raft):
 
 @raft_bug(
     "R8",
-    "Raft §5.4.1",
+    "Ongaro and Ousterhout 2014, section 5.4.1",
     LEADER_COMPLETENESS,
     servers_and_a_client,
     (3, 3),
@@ -200,7 +218,7 @@ class ComparesLengths(Raft):
 
 @raft_bug(
     "R9",
-    "Raft §5.4.1",
+    "Ongaro and Ousterhout 2014, section 5.4.1",
     LEADER_COMPLETENESS,
     servers_and_a_client,
     (2, 2),
@@ -215,7 +233,9 @@ class ComparesTerms(Raft):
         return m.last_log_term >= self.term_at(self.last_log_index)
 
 
-@in_elections("R10", "akka-raft #56; camunda #5356", ELECTION_SAFETY, 3, (1, 1), (2, 1), depth=8)
+@election_bug(
+    "R10", "akka-raft, issue 56; camunda #5356", ELECTION_SAFETY, 3, (1, 1), (2, 1), depth=8
+)
 class FreesItsVote(Raft):
     """Clears its vote when it hears from the leader."""
 
@@ -224,7 +244,7 @@ class FreesItsVote(Raft):
         self.voted_for = None
 
 
-@in_elections("R11", "nebula PR #2419", VOTE_IDEMPOTENT, 2, (3, 1), (4, 0))
+@election_bug("R11", "nebula PR #2419", VOTE_IDEMPOTENT, 2, (3, 1), (4, 0))
 class RefusesARepeatedRequest(Raft):
     """Rejects a duplicate of a vote request that it has granted."""
 
@@ -232,35 +252,35 @@ class RefusesARepeatedRequest(Raft):
         return self.voted_for is None and super().grants_vote(candidate, m)
 
 
-PARTLY_CUT = (("n1", "n4"), ("n1", "n5"), ("n2", "n5"), ("n3", "n4"), ("n4", "n5"))
+PARTIAL_PARTITION_LINKS = (("n1", "n4"), ("n1", "n5"), ("n2", "n5"), ("n3", "n4"), ("n4", "n5"))
 """The blocked links.
 
 n1, n2 and n3 are fully connected. n4 can reach only n2, and n5 can reach only n3.
 """
 
-CUT_MS = 5_000.0
+PARTITION_MS = 5_000.0
 TERM_MAX = 12
 """The highest term that split votes at startup can explain.
 
 A higher term means that leadership is unstable.
 """
-PATIENCE_MS = 2_000
+CLIENT_TIMEOUT_MS = 2_000
 
 
 def one_client(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
     """Create a client that keeps writing and gives up on a request after two seconds."""
-    timeouts = {"retry_ms": 200, "give_up_ms": PATIENCE_MS}
+    timeouts = {"retry_ms": 200, "give_up_ms": CLIENT_TIMEOUT_MS}
     return [Client("c1", servers=servers, workload=counting_writes(), every_ms=20, **timeouts)]
 
 
-def _terms_stand_still(state: GlobalState) -> PredicateResult:
+def _terms_are_stable(state: GlobalState) -> PredicateResult:
     for server in servers_of(state):
         if server.current_term > TERM_MAX:
             return f"{server.id} has reached term {server.current_term}, so leadership isn't stable"
     return True
 
 
-TERMS_STAND_STILL = always("TermsStandStill", _terms_stand_still, reads=("current_term", "log"))
+TERMS_ARE_STABLE = always("TermsStandStill", _terms_are_stable, reads=("current_term", "log"))
 """If a majority of the servers is connected, one of them should become leader and stay leader."""
 
 
@@ -268,16 +288,19 @@ def _remember_info(ghost: int, _node: NodeId, name: str, data: Any) -> int:
     return ghost + (name == "return" and data[0] == "info")
 
 
-def _nobody_gave_up(state: GlobalState) -> PredicateResult:
+def _no_client_timed_out(state: GlobalState) -> PredicateResult:
     if not state.ghost:
         return True
     leaders = [server.id for server in servers_of(state) if server.role == LEADER]
-    return f"a client got no reply for {PATIENCE_MS} ms (leader: {' and '.join(leaders) or 'none'})"
+    return (
+        f"a client got no reply for {CLIENT_TIMEOUT_MS} ms (leader: "
+        f"{' and '.join(leaders) or 'none'})"
+    )
 
 
-NOBODY_GIVES_UP = always(
+NO_CLIENT_TIMEOUT = always(
     "NobodyGivesUp",
-    _nobody_gave_up,
+    _no_client_timed_out,
     ghost=Ghost(0, _remember_info),
     reads=("current_term", "log", "role"),
 )
@@ -302,19 +325,23 @@ The only exception is a leadership transfer, which the leader itself requests.
 """
 
 
-def partly_cut(server: type[Raft]) -> Model:
+def partial_partition_model(server: type[Raft]) -> Model:
     """Build a model with five servers, two of which can each reach only one other server."""
     return ScriptedModel(
         Model(
             partial(server.group, 5),
-            properties=(TERMS_STAND_STILL, LEADER_ELECTED, ENTRY_COMMITTED),
-            faults=Faults(fault_phase_ms=CUT_MS),
+            properties=(TERMS_ARE_STABLE, LEADER_ELECTED, ENTRY_COMMITTED),
+            faults=Faults(fault_phase_ms=PARTITION_MS),
         ),
-        lambda *_: [(0, Link(*way, block=True)) for a, b in PARTLY_CUT for way in ((a, b), (b, a))],
+        lambda *_: [
+            (0, Link(*way, block=True))
+            for a, b in PARTIAL_PARTITION_LINKS
+            for way in ((a, b), (b, a))
+        ],
     )
 
 
-def deaf(server: type[Raft]) -> Model:
+def one_way_partition_model(server: type[Raft]) -> Model:
     """Build a model in which n1 stops receiving messages after one second, but can still send.
 
     n1 may be the leader.
@@ -323,20 +350,20 @@ def deaf(server: type[Raft]) -> Model:
         Model(
             partial(server.group, 3),
             clients=one_client,
-            properties=(NOBODY_GIVES_UP, LEADER_ELECTED, ENTRY_COMMITTED),
-            faults=Faults(fault_phase_ms=CUT_MS),
+            properties=(NO_CLIENT_TIMEOUT, LEADER_ELECTED, ENTRY_COMMITTED),
+            faults=Faults(fault_phase_ms=PARTITION_MS),
         ),
         lambda *_: [(1_000, Link(peer, "n1", block=True)) for peer in ("n2", "n3")],
     )
 
 
-def calm(server: type[Raft]) -> Model:
+def fault_free_model(server: type[Raft]) -> Model:
     """Build a model with three servers and no faults."""
     return ScriptedModel(
         Model(
             partial(server.group, 3),
-            properties=(TERMS_STAND_STILL, LEADER_ELECTED),
-            faults=Faults(fault_phase_ms=CUT_MS),
+            properties=(TERMS_ARE_STABLE, LEADER_ELECTED),
+            faults=Faults(fault_phase_ms=PARTITION_MS),
         ),
         lambda *_: [],
     )
@@ -365,8 +392,8 @@ class VotesWhileItLeads(CheckQuorum):
 @bug(
     "R14b",
     "Raft §5.6, the timing requirement; DaosRaft #70",
-    TERMS_STAND_STILL,
-    by_seeds(calm, range(20)),
+    TERMS_ARE_STABLE,
+    by_seeds(fault_free_model, range(20)),
 )
 class BeatsTooSlowly(ProductionRaft):
     """Uses a heartbeat interval that is longer than the election timeout."""
@@ -375,22 +402,22 @@ class BeatsTooSlowly(ProductionRaft):
 
 
 PLANTED += (
-    Mutant(
+    PlantedBug(
         "R12",
         "Without pre-vote or CheckQuorum, terms increase without bound",
         "decentralizedthoughts 2020-12-12, on the Cloudflare outage",
         Raft,
         ProductionRaft,
-        TERMS_STAND_STILL.name,
-        by_seeds(partly_cut, range(20)),
+        TERMS_ARE_STABLE.name,
+        by_seeds(partial_partition_model, range(20)),
     ),
-    Mutant(
+    PlantedBug(
         "R13",
         "With pre-vote but no CheckQuorum, a leader that can't receive messages is never replaced",
         "decentralizedthoughts 2020-12-12; TigerBeetle 2023-07-06",
         PreVote,
         ProductionRaft,
-        NOBODY_GIVES_UP.name,
-        by_seeds(deaf, range(20)),
+        NO_CLIENT_TIMEOUT.name,
+        by_seeds(one_way_partition_model, range(20)),
     ),
 )

@@ -1,7 +1,7 @@
 """Planted bugs R34 to R39: Raft membership changes.
 
 To expose two disjoint majorities, each majority has to hold an election. That takes too many steps
-for a search from the initial state. Every hunt except R37's therefore starts with a scripted
+for a search from the initial state. Every search except R37's therefore starts with a scripted
 prefix.
 """
 
@@ -18,7 +18,8 @@ from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
-from clusterlab.course.planted_bugs.hunts import bug, by_model, raft_bug
+from clusterlab.course.planted_bugs.registry import bug, raft_bug
+from clusterlab.course.planted_bugs.searches import by_model
 from clusterlab.experiments.raft.membership import ChangesInOneStep
 from clusterlab.experiments.raft.models import (
     NOOP,
@@ -113,13 +114,13 @@ R36_PREFIX = (
     delivery_move("n1", "n3", RequestVote(3, 2, 2)),
 )
 
-R38_WISH = ("n1", AddServer("n3"))
+R38_REQUEST = ("n1", AddServer("n3"))
 R38_PREFIX = (
     # n1 and n2 are the voters. n3 is being added. It has every entry except the configuration
     # change that adds it.
     *elect("n1", "n2", 1),
     *append_exchange("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
-    invoke_move(*R38_WISH),
+    invoke_move(*R38_REQUEST),
     timer_move("n1", HeartbeatDue()),
     *catches_up("n3"),
     delivery_move(
@@ -129,13 +130,13 @@ R38_PREFIX = (
     ),
 )
 
-ENOUGH = 100_000
+MEMBERSHIP_STATES_MAX = 100_000
 """The maximum number of states to explore. Each bug is found in fewer than 20,000."""
-ONE_ELECTION = Bounds(timers={**timer_limits(1), "RoundDue": 0}, states_max=ENOUGH)
-changing = partial(raft_bug, happens=(LEADER_ELECTED,), bounds=ONE_ELECTION)
+ONE_ELECTION = Bounds(timers={**timer_limits(1), "RoundDue": 0}, states_max=MEMBERSHIP_STATES_MAX)
+membership_bug = partial(raft_bug, reachable=(LEADER_ELECTED,), bounds=ONE_ELECTION)
 
 
-@changing(
+@membership_bug(
     "R34",
     "Ongaro, raft-dev, July 2015: bug in single-server membership changes",
     LEADER_COMPLETENESS,
@@ -152,7 +153,7 @@ class ChangesAtOnce(Membership):
         return True
 
 
-@changing(
+@membership_bug(
     "R36",
     "canonical/raft #250",
     LEADER_COMPLETENESS,
@@ -172,7 +173,7 @@ class KeepsWhatWasTaken(Membership):
             self.config = last
 
 
-@changing(
+@membership_bug(
     "R37",
     "etcd testdata/confchange_v1_remove_leader.txt",
     COMMITTED_HELD_BY_QUORUM,
@@ -191,14 +192,14 @@ class CountsItself(Membership):
         return held[majority(len(self.config.voters)) - 1]
 
 
-@changing(
+@membership_bug(
     "R38",
     "etcd PR #10998, testdata/campaign_learner_must_vote.txt",
     VOTES_WHEN_ASKED,
     servers(3, voters=("n1", "n2")),
     (2, 3),
     (1, 0),
-    invoke=(R38_WISH,),
+    invoke=(R38_REQUEST,),
     bounds=replace(ONE_ELECTION, after=R38_PREFIX),
 )
 class VotesOnlyAsAMember(Membership):

@@ -19,13 +19,12 @@ from clusterlab.core.faults import Heal, Link, Partition, Schedule, Skew
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Counter, Read, Register
-from clusterlab.course.planted_bugs.hunts import (
+from clusterlab.course.planted_bugs.registry import bug, checked_bug
+from clusterlab.course.planted_bugs.searches import (
     ScriptedModel,
-    bug,
+    by_fuzz_target,
     by_model,
     by_seeds,
-    by_storm,
-    checked_bug,
 )
 from clusterlab.experiments.raft.models import reads, timer_limits
 from clusterlab.experiments.raft.reads import ReadsLocally
@@ -41,11 +40,11 @@ from clusterlab.protocols.raft.transfer import TimeoutNow, TransferOverdue
 Storm: TypeAlias = Callable[[Random, Sequence[NodeId]], Schedule]
 
 ATTEMPTS = 6
-QUICK = Network(delay_ms=(1.0, 3.0))
+FAST_NETWORK = Network(delay_ms=(1.0, 3.0))
 """A fast network, because each fault has to take effect within a short lease."""
 
 
-def cut_off_and_slow(random: Random, servers: Sequence[NodeId]) -> Schedule:
+def isolate_and_skew(random: Random, servers: Sequence[NodeId]) -> Schedule:
     """Isolate one server, slow down its clock, and speed up the other servers' clocks."""
     faults: Schedule = []
     for attempt in range(ATTEMPTS):
@@ -59,7 +58,7 @@ def cut_off_and_slow(random: Random, servers: Sequence[NodeId]) -> Schedule:
     return faults
 
 
-def cut_off_bit_by_bit(random: Random, servers: Sequence[NodeId]) -> Schedule:
+def isolate_gradually(random: Random, servers: Sequence[NodeId]) -> Schedule:
     """Disconnect a server from one peer and the writer, and soon afterward from the rest."""
     faults: Schedule = []
     for attempt in range(ATTEMPTS):
@@ -74,7 +73,7 @@ def cut_off_bit_by_bit(random: Random, servers: Sequence[NodeId]) -> Schedule:
     return faults
 
 
-def leases(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
+def lease_model(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
     """Return a model factory for three servers that assume clock drift is limited by `bound`."""
 
     def model(server: type[LeaseReads]) -> Model:
@@ -83,7 +82,7 @@ def leases(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
                 partial(server.group, 3, spec=Register(), clock_rate_bound=bound),
                 clients=writer_and_readers,
                 spec=Register(),
-                network=QUICK,
+                network=FAST_NETWORK,
                 faults=Faults(fault_phase_ms=800.0 * ATTEMPTS),
             ),
             storm,
@@ -119,7 +118,7 @@ class ReadsWithoutARound(ReadIndex):
     "R45",
     "Ongaro's dissertation, section 6.4.1; armon on Consul's ?consistent",
     LINEARIZABLE,
-    by_seeds(leases(SKEW_MAX, cut_off_and_slow), range(60)),
+    by_seeds(lease_model(SKEW_MAX, isolate_and_skew), range(60)),
 )
 class LeaseWithoutMargin(LeaseReads):
     """Uses the whole election timeout as its lease, with no margin for clock drift."""
@@ -133,7 +132,7 @@ class LeaseWithoutMargin(LeaseReads):
     "R45b",
     "Ongaro's dissertation, section 6.4.1",
     LINEARIZABLE,
-    by_seeds(leases(1.25, cut_off_bit_by_bit), range(60)),
+    by_seeds(lease_model(1.25, isolate_gradually), range(60)),
 )
 class VotesDuringTheLease(LeaseReads):
     """Followers grant votes while the leader's lease is still valid."""
@@ -144,11 +143,11 @@ class VotesDuringTheLease(LeaseReads):
         super().on_message(src, m)
 
 
-HANDED_OVER = by_storm("raft-membership", 20, 3, shrink_tries=60)
+LEADERSHIP_TRANSFER = by_fuzz_target("raft-membership", 20, 3, shrink_tries=60)
 LEASE_SOURCE = "Ongaro's dissertation, sections 3.10 and 6.4.1"
 
 
-@bug("R48", LEASE_SOURCE, LEASE_IS_PROMISED, HANDED_OVER)
+@bug("R48", LEASE_SOURCE, LEASE_IS_PROMISED, LEADERSHIP_TRANSFER)
 class KeepsItsLease(LeasedRaft):
     """A re-elected leader keeps using the lease from its earlier term."""
 
@@ -158,7 +157,7 @@ class KeepsItsLease(LeasedRaft):
         self.leased, self.lease_began_ms = lease
 
 
-@bug("R48b", LEASE_SOURCE, LEASE_IS_PROMISED, HANDED_OVER)
+@bug("R48b", LEASE_SOURCE, LEASE_IS_PROMISED, LEADERSHIP_TRANSFER)
 class LeasesAgain(LeasedRaft):
     """A leader trusts its lease after aborting a transfer, although TimeoutNow may still arrive."""
 
@@ -167,7 +166,7 @@ class LeasesAgain(LeasedRaft):
         self.released_term = 0
 
 
-@bug("R49", LEASE_SOURCE, LEASE_IS_PROMISED, HANDED_OVER)
+@bug("R49", LEASE_SOURCE, LEASE_IS_PROMISED, LEADERSHIP_TRANSFER)
 class ObeysOldLeaders(LeasedRaft):
     """Starts an election on a TimeoutNow from an earlier term."""
 
@@ -176,7 +175,7 @@ class ObeysOldLeaders(LeasedRaft):
             self.become_candidate(CalledElection)
 
 
-@bug("R50", LEASE_SOURCE, LEASE_IS_PROMISED, HANDED_OVER)
+@bug("R50", LEASE_SOURCE, LEASE_IS_PROMISED, LEADERSHIP_TRANSFER)
 class ForgetsItsPromise(LeasedRaft):
     """Votes immediately after a restart, although it may have granted a lease."""
 
@@ -185,7 +184,7 @@ class ForgetsItsPromise(LeasedRaft):
         self.in_contact = False
 
 
-@bug("R51", LEASE_SOURCE, LEASE_IS_PROMISED, HANDED_OVER)
+@bug("R51", LEASE_SOURCE, LEASE_IS_PROMISED, LEADERSHIP_TRANSFER)
 class VotesWhenAsked(LeasedRaft):
     """Grants a vote after a successful pre-vote, even if it has since heard from the leader."""
 
@@ -195,7 +194,7 @@ class VotesWhenAsked(LeasedRaft):
         super().on_message(src, m)
 
 
-@bug("R52", LEASE_SOURCE, LEASE_IS_EXCLUSIVE, HANDED_OVER)
+@bug("R52", LEASE_SOURCE, LEASE_IS_EXCLUSIVE, LEADERSHIP_TRANSFER)
 class CountsOldAnswers(LeasedRaft):
     """A leader counts replies to an earlier heartbeat round toward the current one."""
 

@@ -19,15 +19,8 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
-from clusterlab.course.planted_bugs.hunts import (
-    COMMITS,
-    bug,
-    by_model,
-    by_seeds,
-    by_storm,
-    checked_bug,
-    raft_bug,
-)
+from clusterlab.course.planted_bugs.registry import COMMITS, bug, checked_bug, raft_bug
+from clusterlab.course.planted_bugs.searches import by_fuzz_target, by_model, by_seeds
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import (
     ACKNOWLEDGED_IS_KEPT,
@@ -43,7 +36,7 @@ from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
 
 
-def _what_counts_is_committed(state: GlobalState) -> PredicateResult:
+def _majority_entries_are_committed(state: GlobalState) -> PredicateResult:
     everyone = servers_of(state)
     for leader in everyone:
         if leader.role != LEADER:
@@ -60,7 +53,7 @@ def _what_counts_is_committed(state: GlobalState) -> PredicateResult:
 
 COMMITS_WHAT_A_MAJORITY_HOLDS = always(
     "CommitsWhatAMajorityHolds",
-    _what_counts_is_committed,
+    _majority_entries_are_committed,
     reads=("current_term", "role", "log", "commit_index", "match_index"),
 )
 """A leader commits every entry that it is allowed to commit.
@@ -71,7 +64,7 @@ it stops making progress.
 """
 
 
-def storm_and_peace(server: type[Raft]) -> Model:
+def recovery_model(server: type[Raft]) -> Model:
     """Build a model with one second of faults, after which all three servers must converge."""
     return Model(
         partial(server.group, 3),
@@ -80,7 +73,9 @@ def storm_and_peace(server: type[Raft]) -> Model:
     )
 
 
-@raft_bug("R16", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=14)
+@raft_bug(
+    "R16", "Ongaro and Ousterhout 2014, Figure 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=14
+)
 class ObeysOldLeaders(Raft):
     """Accepts entries from the leader of an earlier term."""
 
@@ -91,7 +86,7 @@ class ObeysOldLeaders(Raft):
         super().on_append_entries(src, m)
 
 
-@raft_bug("R17", "RaftOS #26", QUORUM_LOG_INV, 3, (1, 1), (1, 1), depth=9)
+@raft_bug("R17", "RaftOS, issue 26", QUORUM_LOG_INV, 3, (1, 1), (1, 1), depth=9)
 class AlwaysTruncates(Raft):
     """Truncates its log after the entries it receives, even without a conflict."""
 
@@ -100,7 +95,9 @@ class AlwaysTruncates(Raft):
         self.log += entries
 
 
-@raft_bug("R18", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=13)
+@raft_bug(
+    "R18", "Ongaro and Ousterhout 2014, Figure 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=13
+)
 class NeverTruncates(Raft):
     """Keeps conflicting entries and appends after them."""
 
@@ -124,7 +121,7 @@ class TrustsLeaderCommit(Raft):
         super().adopt_leader_commit(leader_commit, self.last_log_index)
 
 
-@raft_bug("R20", "PySyncObj #166", MONOTONIC, 2, (2, 2), (2, 2), depth=13)
+@raft_bug("R20", "PySyncObj, issue 166", MONOTONIC, 2, (2, 2), (2, 2), depth=13)
 class LetsTheCommitIndexFall(Raft):
     """Adopts the leader's commit index even if it is lower than its own."""
 
@@ -143,7 +140,15 @@ class BelievesTheLastReply(Raft):
         self.next_index[peer] = index + 1
 
 
-@raft_bug("R22", "CCF PR #6001, #6016", QUORUM_LOG_INV, 3, (2, 2), (2, 1), depth=11)
+@raft_bug(
+    "R22",
+    "CCF, pull request 6001; CCF, pull request 6016",
+    QUORUM_LOG_INV,
+    3,
+    (2, 2),
+    (2, 1),
+    depth=11,
+)
 class AcknowledgesItsOwnLog(Raft):
     """Acknowledges its whole log instead of only the entries it received."""
 
@@ -179,7 +184,7 @@ class GoesBackForEachRefusal(Raft):
     bounds=Bounds(crashes=1),
     depth=31,
 )
-@bug("R24b", "RaftOS #30", CONVERGES, by_seeds(storm_and_peace, range(100)))
+@bug("R24b", "RaftOS #30", CONVERGES, by_seeds(recovery_model, range(100)))
 class StopsAtAnOldTerm(Raft):
     """Stops advancing the commit index at the first entry from an earlier term."""
 
@@ -193,7 +198,7 @@ class StopsAtAnOldTerm(Raft):
 
 bug(
     "R15",
-    "Raft Figure 8; LogCabin #44, PySyncObj #169",
+    "LogCabin, issue 44; PySyncObj #169; Raft Figure 8",
     LEADER_COMPLETENESS,
     by_model(figure_8(Raft).model_for),
     depth=28,
@@ -202,7 +207,7 @@ bug(
 
 @raft_bug(
     "R31",
-    "RaftFsync.tla; Jepsen: NATS 2.12.1",
+    "Jepsen, NATS 2.12.1; RaftFsync.tla",
     QUORUM_LOG_INV,
     3,
     (1, 1),
@@ -243,7 +248,12 @@ class CommitsAlone(AsyncDisk):
         return self.last_log_index if self.quorum == 1 else super().quorum_match_index()
 
 
-@bug("R47", "Ongaro's dissertation, section 10.2.1", QUORUM_LOG_INV, by_storm("raft-disk", 10, 1))
+@bug(
+    "R47",
+    "Ongaro's dissertation, section 10.2.1",
+    QUORUM_LOG_INV,
+    by_fuzz_target("raft-disk", 10, 1),
+)
 class CountsTheNewestWrite(DiskQueue):
     """Acknowledges a completed disk write while an earlier one is still in flight."""
 
@@ -255,7 +265,7 @@ class CountsTheNewestWrite(DiskQueue):
 
     def acknowledge(self, leader: NodeId, last_new: int) -> None:
         super().acknowledge(leader, last_new)
-        done = max((one.last for one in self.in_flight if one.done), default=0)
+        done = max((item.last for item in self.in_flight if item.done), default=0)
         if done:
             self.send(leader, AppendReply(self.current_term, True, min(last_new, done)))
 

@@ -17,7 +17,8 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Counter
-from clusterlab.course.planted_bugs.hunts import bug, by_seeds, checked_bug, raft_bug
+from clusterlab.course.planted_bugs.registry import bug, checked_bug, raft_bug
+from clusterlab.course.planted_bugs.searches import by_seeds
 from clusterlab.experiments.bounded_model import ClusterFactory
 from clusterlab.experiments.raft.models import (
     OPERATION,
@@ -32,7 +33,7 @@ from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Command, Entry, HeartbeatDue, Raft
 from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, Snapshots
 
-HAPPENS = (LEADER_ELECTED, ENTRY_COMMITTED, SNAPSHOT_TAKEN)
+REACHABLE = (LEADER_ELECTED, ENTRY_COMMITTED, SNAPSHOT_TAKEN)
 
 
 def servers(size: int, client: NodeId | None = None, **options: Any) -> ClusterFactory:
@@ -58,14 +59,14 @@ def replicate(leader: NodeId, follower: NodeId, m: AppendEntries) -> list[Move]:
 FIRST = AppendEntries(1, 0, 0, (Entry(1),), 0)
 """The no-op entry that the leader of term 1 sends to a follower with an empty log."""
 
-ASKED = (invoke_move("c1", OPERATION), delivery_move("c1", "n1", Request(1, OPERATION)))
+CLIENT_REQUEST = (invoke_move("c1", OPERATION), delivery_move("c1", "n1", Request(1, OPERATION)))
 PUT = Entry(1, Command("c1", 1, OPERATION))
 
 COMMITS_FIRST = (*elect("n1", "n2", 1), *replicate("n1", "n2", FIRST))
 """n1 is the leader and has compacted its first entry. n2 has that entry, and n3's log is empty."""
 
 
-def hears_of(index: int) -> tuple[Move, ...]:
+def probe_n3(index: int) -> tuple[Move, ...]:
     """Return the moves in which n1 probes n3 again and learns that n3's log is empty.
 
     n1 then sends a snapshot that covers the entries up to `index`.
@@ -77,12 +78,12 @@ def hears_of(index: int) -> tuple[Move, ...]:
     )
 
 
-LATE = (
-    *(*COMMITS_FIRST, *hears_of(1), *ASKED),
+LATE_SNAPSHOT_PREFIX = (
+    *(*COMMITS_FIRST, *probe_n3(1), *CLIENT_REQUEST),
     *replicate("n1", "n2", AppendEntries(1, 1, 1, (PUT,), 1)),
 )
 """n3's log is empty. A snapshot is in flight to n3, and newer entries will follow."""
-CONTRADICTED = (
+CONFLICT_PREFIX = (
     *elect("n3", "n1", 1),
     invoke_move("c1", OPERATION),
     delivery_move("c1", "n3", Request(1, OPERATION)),
@@ -93,20 +94,20 @@ CONTRADICTED = (
 """n3 has uncommitted entries from when it was leader. They conflict with n1's snapshot."""
 
 
-def counting(server: type[Snapshots]) -> Model:
+def counter_model(server: type[Snapshots]) -> Model:
     """Build a model with a replicated counter, whose value reveals any request applied twice."""
     return Model(
         partial(server.group, 3, spec=Counter(), snapshot_entries=3),
         clients=counter_clients,
-        properties=HAPPENS,
+        properties=REACHABLE,
         spec=Counter(),
     )
 
 
-in_snapshots = partial(raft_bug, happens=HAPPENS)
+snapshot_bug = partial(raft_bug, reachable=REACHABLE)
 
 
-@in_snapshots(
+@snapshot_bug(
     "R25", "WRaft #118.1", LOG_MATCHING, servers(2, "n1"), (1, 2), (1, 1), invoke=WRITE, depth=22
 )
 class AppendsBehindTheSnapshot(Snapshots):
@@ -117,7 +118,7 @@ class AppendsBehindTheSnapshot(Snapshots):
         super().merge_entries(prev or self.offset, entries)
 
 
-@in_snapshots(
+@snapshot_bug(
     "R26",
     "WRaft #118.2, RedisRaft #47",
     STATE_IS_FOLD,
@@ -125,7 +126,7 @@ class AppendsBehindTheSnapshot(Snapshots):
     (1, 2),
     (1, 2),
     invoke=WRITE,
-    bounds=Bounds(after=(*COMMITS_FIRST, *ASKED)),
+    bounds=Bounds(after=(*COMMITS_FIRST, *CLIENT_REQUEST)),
     depth=20,
 )
 class SendsEntriesThatAreGone(Snapshots):
@@ -138,9 +139,9 @@ class SendsEntriesThatAreGone(Snapshots):
             super().send_append(peer, entries_max)
 
 
-@in_snapshots(
+@snapshot_bug(
     "R27",
-    "WRaft #118.4; jgroups-raft #23",
+    "WRaft, pull request 118; jgroups-raft #23",
     MONOTONIC_ACROSS_RESTARTS,
     servers(3),
     (2, 2),
@@ -164,15 +165,15 @@ class TakesOverTheTerm(Snapshots):
         self.current_term = snapshot.last_term
 
 
-@in_snapshots(
+@snapshot_bug(
     "R28",
-    "Raft §7",
+    "Ongaro and Ousterhout 2014, section 7",
     MONOTONIC_ACROSS_RESTARTS,
     servers(3, "n1"),
     (1, 2),
     (1, 2),
     invoke=WRITE,
-    bounds=Bounds(after=LATE),
+    bounds=Bounds(after=LATE_SNAPSHOT_PREFIX),
 )
 class TakesAnySnapshot(Snapshots):
     """Installs a snapshot that is older than its own state."""
@@ -181,7 +182,7 @@ class TakesAnySnapshot(Snapshots):
         return True
 
 
-@in_snapshots(
+@snapshot_bug(
     "R29",
     "scylladb #9965",
     INDICES_IN_ORDER,
@@ -189,7 +190,7 @@ class TakesAnySnapshot(Snapshots):
     (2, 2),
     (2, 2),
     invoke=WRITE,
-    bounds=Bounds(after=CONTRADICTED),
+    bounds=Bounds(after=CONFLICT_PREFIX),
 )
 class KeepsWhatDiffers(Snapshots):
     """Keeps the entries after a snapshot without checking the snapshot's last term."""
@@ -203,13 +204,13 @@ class KeepsWhatDiffers(Snapshots):
     "Raft §7, Figure 13",
     STATE_IS_FOLD,
     servers(3, "n1", snapshot_entries=2, chunk_pieces=2),
-    HAPPENS,
+    REACHABLE,
     invoke=WRITE,
     bounds=Bounds(
         after=(
-            *(*COMMITS_FIRST, *ASKED),
+            *(*COMMITS_FIRST, *CLIENT_REQUEST),
             *replicate("n1", "n2", AppendEntries(1, 1, 1, (PUT,), 1)),
-            *hears_of(2),
+            *probe_n3(2),
         ),
         constraint=up_to(1, 2),
         timers=timer_limits(1, 2),
@@ -247,7 +248,7 @@ class TrustsASavedIndex(Snapshots):
         self.commit_index = self.last_applied = max(self.commit_saved, self.offset)
 
 
-@bug("R41", "Ongaro's dissertation, chapter 6", LINEARIZABLE, by_seeds(counting, range(60)))
+@bug("R41", "Ongaro's dissertation, chapter 6", LINEARIZABLE, by_seeds(counter_model, range(60)))
 class ForgetsSessions(Snapshots):
     """Leaves the client sessions out of its snapshots."""
 

@@ -19,7 +19,8 @@ from clusterlab.check.invariants.transactions import ALL_OR_NONE
 from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, by_storm, checked_bug
+from clusterlab.course.planted_bugs.registry import bug, checked_bug
+from clusterlab.course.planted_bugs.searches import by_fuzz_target, by_model, by_seeds
 from clusterlab.experiments.cap.models import (
     CONVERGED,
     QUORUM_BOUNDS,
@@ -74,7 +75,7 @@ from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequ
 from clusterlab.protocols.systems.kubernetes import ControlPlane, Workload
 
 
-@bug("M1", "memberlist, issue 311", ACCURACY, by_storm("swim", 20))
+@bug("M1", "memberlist, issue 311", ACCURACY, by_fuzz_target("swim", 20))
 class TellsNoSuspect(Swim):
     """Never tells a member that it is suspected, so it can't refute the suspicion."""
 
@@ -82,7 +83,7 @@ class TellsNoSuspect(Swim):
         return tuple(update for update in super().updates_for(dst) if update.member != dst)
 
 
-@bug("C1", "Akka, issue 22890", READDED_ITEMS_ARE_KEPT, by_storm("sets", 10, 1))
+@bug("C1", "Akka, issue 22890", READDED_ITEMS_ARE_KEPT, by_fuzz_target("sets", 10, 1))
 class SendsTheWholeVector(VectorSet):
     """Sends each delta with the full version vector, which also covers other items."""
 
@@ -91,7 +92,7 @@ class SendsTheWholeVector(VectorSet):
         return (*super().delta_since(before)[:1], tuple(sorted(self.known.items())), ())
 
 
-@bug("C2", "riak_dt, issue 82", STRONG_CONVERGENCE, by_storm("sets", 10))
+@bug("C2", "riak_dt, issue 82", STRONG_CONVERGENCE, by_fuzz_target("sets", 10))
 class KeepsWhatBothHave(VectorSet):
     """A merge keeps an item that both replicas have, although each has removed the other's add."""
 
@@ -104,7 +105,7 @@ class KeepsWhatBothHave(VectorSet):
         self.held |= kept
 
 
-@bug("C3", "riak_kv, issue 679", VECTORS_DIFFER, by_storm("convergent", 90, 1))
+@bug("C3", "riak_kv, issue 679", VECTORS_DIFFER, by_fuzz_target("convergent", 90, 1))
 class CountsFromOneAgain(ConvergentStore):
     """A replica that has lost its disk reuses old version numbers for new writes."""
 
@@ -113,7 +114,7 @@ class CountsFromOneAgain(ConvergentStore):
         self.written = min(self.written, self.now_ms - self.now_ms)
 
 
-@bug("E5", "Kubernetes, issue 23731", AT_MOST_ONE_LEADER, by_storm("lease-election", 30))
+@bug("E5", "Kubernetes, issue 23731", AT_MOST_ONE_LEADER, by_fuzz_target("lease-election", 30))
 class GoesOnLeading(LeaseCandidate):
     """Keeps acting as leader after its lease expires, until it learns of a new leader."""
 
@@ -121,7 +122,7 @@ class GoesOnLeading(LeaseCandidate):
         """Ignore the missed renewal deadline."""
 
 
-@bug("J1", "Spark, SPARK-732", COUNTS_ARE_CORRECT, by_storm("jobs", 10))
+@bug("J1", "Spark, SPARK-732", COUNTS_ARE_CORRECT, by_fuzz_target("jobs", 10))
 class CountsTwice(JobLeader):
     """Adds a task's result again each time a duplicate arrives."""
 
@@ -134,7 +135,7 @@ class CountsTwice(JobLeader):
     "K1",
     "Kubernetes before 1.5; enhancements, pull request 142",
     ONE_POD_PER_NAME,
-    by_storm("kubernetes", 30),
+    by_fuzz_target("kubernetes", 30),
 )
 class CountsTheLeaving(ControlPlane):
     """Treats a terminating pod as gone before its node has confirmed that it stopped."""
@@ -148,7 +149,7 @@ class CountsTheLeaving(ControlPlane):
         self.units += leaving
 
 
-@bug("B14", "Kafka, KAFKA-7235", NEW_EPOCH_AFTER_RESTART, by_storm("shared-disk", 30))
+@bug("B14", "Kafka, KAFKA-7235", NEW_EPOCH_AFTER_RESTART, by_fuzz_target("shared-disk", 30))
 class MountsAgain(Managed):
     """A restarted server reuses the epoch that it had before the crash."""
 
@@ -159,21 +160,21 @@ class MountsAgain(Managed):
         self.send(src, Serving(m.epoch))
 
 
-bug("S1", "MIT 6.5840, lab 5", LINEARIZABLE, by_storm("slots", 10))(Unfenced)
-bug("S2", "MIT 6.5840, lab 5", LINEARIZABLE, by_storm("slots", 30))(ForgetsRequests)
-bug("S3", "MIT 6.824 (2015), lab 4", ONE_OWNER_PER_SLOT, by_storm("slots", 10))(CopiesFirst)
-bug("J2", "Kubeflow Trainer, issue 165", ALL_JOBS_FINISH, by_storm("batch", 10))(OneByOne)
-bug("J3", "NVSHMEM, issue 84", SUMS_ARE_CORRECT, by_storm("all-reduce", 10))(AsTheyCome)
+bug("S1", "MIT 6.5840, lab 5", LINEARIZABLE, by_fuzz_target("slots", 10))(Unfenced)
+bug("S2", "MIT 6.5840, lab 5", LINEARIZABLE, by_fuzz_target("slots", 30))(ForgetsRequests)
+bug("S3", "MIT 6.824 (2015), lab 4", ONE_OWNER_PER_SLOT, by_fuzz_target("slots", 10))(CopiesFirst)
+bug("J2", "Kubeflow Trainer, issue 165", ALL_JOBS_FINISH, by_fuzz_target("batch", 10))(OneByOne)
+bug("J3", "NVSHMEM, issue 84", SUMS_ARE_CORRECT, by_fuzz_target("all-reduce", 10))(AsTheyCome)
 
 
-bug("T1", "Gray and Lamport 2006, section 3", ALL_OR_NONE, by_storm("two-phase-commit", 20))(
+bug("T1", "Gray and Lamport 2006, section 3", ALL_OR_NONE, by_fuzz_target("two-phase-commit", 20))(
     GivesUp
 )
 
-AHEAD_MS = 50
+CLOCK_SKEW_MS = 50
 
 
-def with_a_clock_ahead(candidate: type[Any]) -> list[Node]:
+def skewed_candidates(candidate: type[Any]) -> list[Node]:
     """Create two candidates.
 
     The second candidate's clock is one tick ahead, but its notes in the trace use the true time.
@@ -182,11 +183,11 @@ def with_a_clock_ahead(candidate: type[Any]) -> list[Node]:
     class Ahead(candidate):  # type: ignore[misc]
         @property
         def now_ms(self) -> int:
-            return int(super().now_ms) + AHEAD_MS
+            return int(super().now_ms) + CLOCK_SKEW_MS
 
         def note(self, name: str, data: Any = None) -> None:
             if name == "lease":
-                data = Lease(data.start_ms - AHEAD_MS, data.until_ms - AHEAD_MS)
+                data = Lease(data.start_ms - CLOCK_SKEW_MS, data.until_ms - CLOCK_SKEW_MS)
             super().note(name, data)
 
     first, second, store = two_candidates(candidate)
@@ -239,7 +240,7 @@ class WritesWithoutComparing(LeaseStore):
     "E4",
     "client-go leaderelection.go, on clock skew",
     LEASES_DISJOINT,
-    by_model(lambda candidate: lease_model(with_a_clock_ahead(candidate))),
+    by_model(lambda candidate: lease_model(skewed_candidates(candidate))),
 )
 class BelievesTheRecord(LeaseCandidate):
     """Compares its own clock with the renewal time from the lease holder's clock."""
@@ -248,12 +249,17 @@ class BelievesTheRecord(LeaseCandidate):
         return self.record.name is None or self.now_ms - self.record.renewed_ms >= self.lease_ms
 
 
-def storm(store: type[Any]) -> Model:
+def quorum_store_model(store: type[Any]) -> Model:
     """Build a model with five servers and three replicas per key."""
     return quorum_model(store, 5)
 
 
-@bug("D3", "Kingsbury 2013, The trouble with timestamps", LINEARIZABLE, by_seeds(storm, range(40)))
+@bug(
+    "D3",
+    "Kingsbury 2013, The trouble with timestamps",
+    LINEARIZABLE,
+    by_seeds(quorum_store_model, range(40)),
+)
 class LooksAtTheClock(AtomicStore):
     """Resolves conflicts by last write wins, using the coordinator's wall clock."""
 
@@ -278,7 +284,7 @@ class KeepsItsOwn(QuorumStore):
         super().store_versions(key, newer)
 
 
-@bug("D5", "Dynamo, section 4.6", LINEARIZABLE, by_seeds(storm, range(40)))
+@bug("D5", "Dynamo, section 4.6", LINEARIZABLE, by_seeds(quorum_store_model, range(40)))
 class CountsStandIns(AtomicStore):
     """Uses sloppy quorums, so read and write quorums may not overlap."""
 
@@ -307,7 +313,10 @@ class CallsItFailed(WritesAll):
 
 
 @bug(
-    "D9", "Cassandra's manual, Tombstones: gc_grace_seconds", LINEARIZABLE, by_storm("deletes", 10)
+    "D9",
+    "Cassandra's manual, Tombstones: gc_grace_seconds",
+    LINEARIZABLE,
+    by_fuzz_target("deletes", 10),
 )
 class ThrowsAwayAtOnce(DeletingStore):
     """Purges a tombstone before every replica has received it."""

@@ -18,7 +18,8 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.hunts import Hunt, bug, by_model, by_seeds, by_storm
+from clusterlab.course.planted_bugs.registry import bug
+from clusterlab.course.planted_bugs.searches import BugSearch, by_fuzz_target, by_model, by_seeds
 from clusterlab.experiments.storage.failures import TIMERS, ForgetsVersions, StaleReplica
 from clusterlab.fuzz.builtin_models.storage import file_system_model
 from clusterlab.protocols.storage import (
@@ -37,7 +38,7 @@ RAID = "Patterson et al. 1988, A Case for Redundant Arrays of Inexpensive Disks"
 LEASES = "Gray and Cheriton 1989, Leases"
 
 
-@bug("F1", f"{GFS}, section 3.1", CURRENT_REPLICAS_ARE_FRESH, by_storm("chunk-servers", 5))
+@bug("F1", f"{GFS}, section 3.1", CURRENT_REPLICAS_ARE_FRESH, by_fuzz_target("chunk-servers", 5))
 class AcknowledgesAlone(ChunkServer):
     """Acknowledges a write before the secondaries have stored it."""
 
@@ -45,8 +46,8 @@ class AcknowledgesAlone(ChunkServer):
         super().track(chunk, client, write._replace(missing=frozenset()))
 
 
-def _two_writes(*clients: tuple[str, ...], bounds: Bounds) -> Hunt:
-    """Build a hunt in which each client writes its values to a chunk with two replicas."""
+def _two_writes(*clients: tuple[str, ...], bounds: Bounds) -> BugSearch:
+    """Build a search in which each client writes its values to a chunk with two replicas."""
 
     def nodes(chunk_server: type[Any]) -> list[Node]:
         writers = (
@@ -98,7 +99,7 @@ bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_model(StaleReplica.models[0
     "F5",
     f"{GFS}, section 4.5",
     EVERY_CLIENT_IS_ANSWERED,
-    by_storm("file-system", 5, shrink_tries=20),
+    by_fuzz_target("file-system", 5, shrink_tries=20),
 )
 class RejectsHigherVersions(MetadataServer):
     """Treats a replica whose version is higher than the recorded one as stale."""
@@ -122,7 +123,7 @@ class IgnoresRacks(MetadataServer):
         return sorted(candidates)[:count]
 
 
-@bug("F7", RAID, BLOCKS_ARE_INTACT, by_storm("parity", 10))
+@bug("F7", RAID, BLOCKS_ARE_INTACT, by_fuzz_target("parity", 10))
 class LeavesOutParity(Repairer):
     """Rebuilds a block from the data blocks alone."""
 
@@ -130,7 +131,7 @@ class LeavesOutParity(Repairer):
         return super().rebuild(blocks[:-1])
 
 
-@bug("F8", RAID, STRIPE_IS_REPAIRED, by_storm("parity", 10))
+@bug("F8", RAID, STRIPE_IS_REPAIRED, by_fuzz_target("parity", 10))
 class OnlyReadsDegraded(Repairer):
     """Rebuilds a lost block for every read, but never stores it on the replacement disk."""
 
@@ -138,7 +139,7 @@ class OnlyReadsDegraded(Repairer):
         pass
 
 
-@bug("F9", f"{LEASES}, section 2", LINEARIZABLE, by_storm("file-cache", 10))
+@bug("F9", f"{LEASES}, section 2", LINEARIZABLE, by_fuzz_target("file-cache", 10))
 class DoesNotWaitForCaches(FileServer):
     """Sends the invalidations, but acknowledges the write without waiting for the clients."""
 
@@ -148,7 +149,7 @@ class DoesNotWaitForCaches(FileServer):
         super().finish_writes()
 
 
-@bug("F10", f"{LEASES}, section 2", LINEARIZABLE, by_storm("file-cache", 20, shrink_tries=50))
+@bug("F10", f"{LEASES}, section 2", LINEARIZABLE, by_fuzz_target("file-cache", 20, shrink_tries=50))
 class TrustsOldConfirmation(FileServer):
     """Takes a delayed confirmation to mean that the client has given up its newer lease too."""
 

@@ -9,7 +9,8 @@ from typing import Any
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
 from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId, volatile
-from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm
+from clusterlab.course.planted_bugs.registry import bug
+from clusterlab.course.planted_bugs.searches import by_fuzz_target, by_seeds
 from clusterlab.fuzz.builtin_models.transactions import SAGAS_END, saga_model
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED
 from clusterlab.protocols.transactions import (
@@ -32,7 +33,7 @@ SPANNER = "Corbett et al. 2012, Spanner"
 STRICT = "strict-serializable"
 
 
-@bug("T2", BERENSON, "read-committed", by_storm("read-committed", 20, 1))
+@bug("T2", BERENSON, "read-committed", by_fuzz_target("read-committed", 20, 1))
 class ReadsDirtyData(ReadCommittedStore):
     """Lets a transaction read another transaction's uncommitted writes."""
 
@@ -43,7 +44,7 @@ class ReadsDirtyData(ReadCommittedStore):
         return super().value(txn, key)
 
 
-@bug("T3", "Eswaran et al. 1976", STRICT, by_storm("two-phase-locking", 10))
+@bug("T3", "Eswaran et al. 1976", STRICT, by_fuzz_target("two-phase-locking", 10))
 class ReleasesReadLocks(LockingStore):
     """Releases a shared lock as soon as the read is done."""
 
@@ -55,7 +56,7 @@ class ReleasesReadLocks(LockingStore):
     "T4",
     "Gray 1978, Notes on Data Base Operating Systems",
     ANSWERED,
-    by_storm("two-phase-locking", 10),
+    by_fuzz_target("two-phase-locking", 10),
 )
 class IgnoresDeadlocks(LockingStore):
     """Never looks for cycles in the waits-for graph."""
@@ -64,7 +65,7 @@ class IgnoresDeadlocks(LockingStore):
         return False
 
 
-@bug("T5", BERENSON, "snapshot-isolation", by_storm("snapshot-isolation", 10))
+@bug("T5", BERENSON, "snapshot-isolation", by_fuzz_target("snapshot-isolation", 10))
 class LastCommitterWins(SnapshotStore):
     """Commits without checking for concurrent writes to the same keys."""
 
@@ -72,7 +73,7 @@ class LastCommitterWins(SnapshotStore):
         return True
 
 
-@bug("T6", "Kung and Robinson 1981", "serializable", by_storm("optimistic", 10))
+@bug("T6", "Kung and Robinson 1981", "serializable", by_fuzz_target("optimistic", 10))
 class ValidatesOnlyWrites(OptimisticStore):
     """Validates a transaction's writes but not its reads, which allows write skew."""
 
@@ -80,7 +81,7 @@ class ValidatesOnlyWrites(OptimisticStore):
         return SnapshotStore.may_commit(self, txn)
 
 
-@bug("T7", f"{SPANNER}, section 4.1.2", STRICT, by_storm("sharded-transactions", 30))
+@bug("T7", f"{SPANNER}, section 4.1.2", STRICT, by_fuzz_target("sharded-transactions", 30))
 class SkipsCommitWait(ShardCoordinator):
     """Acknowledges a commit while its timestamp is still in the future on some clocks."""
 
@@ -88,7 +89,7 @@ class SkipsCommitWait(ShardCoordinator):
         return 0
 
 
-@bug("T8", f"{SPANNER}, section 4.2.1", STRICT, by_storm("transaction-shards", 10))
+@bug("T8", f"{SPANNER}, section 4.2.1", STRICT, by_fuzz_target("transaction-shards", 10))
 class PreparesWithoutLocks(Shard):
     """Votes yes although another prepared transaction has locked the key."""
 
@@ -96,7 +97,7 @@ class PreparesWithoutLocks(Shard):
         return False
 
 
-@bug("T9", f"{BERENSON}, section 2.3", ANSWERED, by_storm("transaction-shards", 10))
+@bug("T9", f"{BERENSON}, section 2.3", ANSWERED, by_fuzz_target("transaction-shards", 10))
 class KeepsLocksAfterAbort(Shard):
     """Releases a transaction's locks only if the transaction commits."""
 
@@ -109,7 +110,7 @@ class KeepsLocksAfterAbort(Shard):
     "T10",
     "Richardson 2018, Microservices Patterns, section 3.3.6",
     PLACES_ADD_UP,
-    by_storm("saga", 20),
+    by_fuzz_target("saga", 20),
 )
 class RefundsTwice(SagaService):
     """Frees another place for each duplicate of a cancellation."""
@@ -119,7 +120,7 @@ class RefundsTwice(SagaService):
         super().on_cancel(src, m)
 
 
-@bug("T11", "McCaffrey 2017, Distributed Sagas", SAGA_IS_ATOMIC, by_storm("saga", 60))
+@bug("T11", "McCaffrey 2017, Distributed Sagas", SAGA_IS_ATOMIC, by_fuzz_target("saga", 60))
 class ForgetsCancellations(SagaService):
     """Accepts a delayed booking for a trip that has already been canceled."""
 

@@ -27,20 +27,20 @@ from clusterlab.check.properties import (
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
+from clusterlab.course.planted_bugs.registry import planted_in
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.exercises.stubs import is_empty
-from clusterlab.protocols.raft import Raft
 from clusterlab.runner.output import FirstLines
 
-Holds: TypeAlias = Callable[..., PredicateResult]
-Moment: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
+Predicate: TypeAlias = Callable[..., PredicateResult]
+PropertyArguments: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
 """A property's arguments: either a global state, or one server before and after a step."""
 
 
-def search(model_for: ModelFactory, what: Property, server: type[Node]) -> Report:
+def search(model_for: ModelFactory, prop: Property, server: type[Node]) -> Report:
     """Search for the shortest counterexample to a property, using this server class."""
-    model = replace(model_for(server), properties=(what,))
+    model = replace(model_for(server), properties=(prop,))
     report = explore(model, check_determinism=False, progress=False, allow_vacuous=True)
     if report.interrupted:
         raise KeyboardInterrupt
@@ -48,96 +48,103 @@ def search(model_for: ModelFactory, what: Property, server: type[Node]) -> Repor
 
 
 @dataclass(frozen=True, eq=False)
-class Bug:
-    """A planted bug: a faulty class, and a bounded model that exposes the fault."""
+class BugExample:
+    """A planted bug, with a description for learners and a small model that exposes it."""
 
-    changes: str
-    """A description of the bug, which is revealed once the learner's property detects it."""
-    source: str
     broken: type[Node]
+    description: str
+    """This is revealed once the learner's property detects the bug."""
     model_for: ModelFactory
-    right: type[Node] = Raft
-    """The correct class."""
 
-    def search(self, what: Property, server: type[Node] | None = None) -> Report:
+    @property
+    def correct(self) -> type[Node]:
+        """The class without the bug."""
+        return planted_in(self.broken).correct
+
+    @property
+    def source(self) -> str:
+        """The bug's first citation."""
+        return planted_in(self.broken).source.partition(";")[0]
+
+    def search(self, prop: Property, server: type[Node] | None = None) -> Report:
         """Search for a violation in `server` if it is given, and otherwise in the broken class."""
-        return search(self.model_for, what, server or self.broken)
+        return search(self.model_for, prop, server or self.broken)
 
 
-def _of_worlds(holds: Holds) -> Property:
+def _as_invariant(predicate: Predicate) -> Property:
     """Wrap a learner's function as an invariant that sees the servers but not the clients."""
 
-    def ask(state: GlobalState) -> PredicateResult:
+    def check(state: GlobalState) -> PredicateResult:
         servers = {name: node for name, node in state.items() if not hasattr(node, "workload")}
-        return holds(GlobalState(servers, state.up, lambda: state.messages))
+        return predicate(GlobalState(servers, state.up, lambda: state.messages))
 
-    return always(_name(holds), ask)
-
-
-def _of_steps(holds: Holds) -> Property:
-    def ask(before: NodeView, after: NodeView) -> PredicateResult:
-        return hasattr(before, "workload") or holds(before, after)
-
-    return always_step(_name(holds), ask)
+    return always(_name(predicate), check)
 
 
-def _name(holds: Holds) -> str:
+def _as_step_property(predicate: Predicate) -> Property:
+    def check(before: NodeView, after: NodeView) -> PredicateResult:
+        return hasattr(before, "workload") or predicate(before, after)
+
+    return always_step(_name(predicate), check)
+
+
+def _name(predicate: Predicate) -> str:
     """Return the name of a learner's function, or `yours` for a lambda."""
-    return holds.__name__ if holds.__name__.isidentifier() else "yours"
+    return predicate.__name__ if predicate.__name__.isidentifier() else "yours"
 
 
 @cache
-def _moments(
-    made: Callable[[Holds], Property], model_for: ModelFactory, server: type[Any]
-) -> tuple[Moment, ...]:
+def _recorded_arguments(
+    as_property: Callable[[Predicate], Property], model_for: ModelFactory, server: type[Any]
+) -> tuple[PropertyArguments, ...]:
     """Return every state or step that a search would check. The result is cached."""
     seen: list[Any] = []
 
-    def see(*moment: Any) -> bool:
-        seen.append(moment)
+    def record(*arguments: Any) -> bool:
+        seen.append(arguments)
         return True
 
-    search(model_for, made(see), server)
+    search(model_for, as_property(record), server)
     return tuple(seen)
 
 
 @dataclass(frozen=True)
-class PropertyHunt:
+class PropertyExercise:
     """An exercise that checks a learner's property by the bugs that it detects."""
 
     name: str
-    asks: str
+    signature: str
     """The function's signature, with a comment that describes the required property."""
-    promise: Property
+    reference: Property
     """The reference property, used to find a counterexample for a bug that the learner missed."""
-    bugs: Sequence[Bug]
-    spares: Sequence[tuple[ModelFactory, type[Node]]] = ()
+    bugs: Sequence[BugExample]
+    correct_models: Sequence[tuple[ModelFactory, type[Node]]] = ()
     """Additional correct models. An overly strict property raises a false alarm on them."""
-    variants: Sequence[Bug] = ()
+    variants: Sequence[BugExample] = ()
     """Additional bugs that the property must detect after it has detected all of `bugs`."""
 
-    def judge(self, holds: Holds) -> Feedback:
+    def check(self, predicate: Predicate) -> Feedback:
         """Check the property against the correct classes, and then against each bug.
 
         Raises:
-            ScenarioError: `holds` isn't a function, or doesn't return a valid result.
+            ScenarioError: `predicate` isn't a function, or doesn't return a valid result.
         """
-        if is_empty(holds):
+        if is_empty(predicate):
             message = (
-                f"`{holds.__name__}` is still empty. Write the property at the marked place in "
+                f"`{predicate.__name__}` is still empty. Write the property at the marked place in "
                 "the cell."
             )
             return Feedback(self.name, False, message)
         # Python 3.14 counts a `partial` as a routine, but it has no name to report.
-        if not inspect.isroutine(holds) or not hasattr(holds, "__name__"):
+        if not inspect.isroutine(predicate) or not hasattr(predicate, "__name__"):
             raise ScenarioError(
-                f"{holds!r} is not a function. Write `{self.asks.partition(':')[0]}:`, and pass "
-                "the function's name."
+                f"{predicate!r} is not a function. Write `{self.signature.partition(':')[0]}:`, "
+                "and pass the function's name."
             )
         line, printed = Line(), FirstLines()
         try:
             with redirect_stdout(printed):
-                feedback = self._judge(holds, line)
+                feedback = self._check(predicate, line)
         except KeyboardInterrupt:
             message = "You stopped the check before it finished."
             feedback = Feedback(self.name, False, message, interrupted=True)
@@ -145,9 +152,11 @@ class PropertyHunt:
             line.clear()
         return replace(feedback, printed=tuple(printed.shown()))
 
-    def _judge(self, holds: Holds, line: Line) -> Feedback:
+    def _check(self, predicate: Predicate, line: Line) -> Feedback:
         started = time.monotonic()
-        correct = dict.fromkeys([*((bug.model_for, bug.right) for bug in self.bugs), *self.spares])
+        correct = dict.fromkeys(
+            [*((bug.model_for, bug.correct) for bug in self.bugs), *self.correct_models]
+        )
         steps = len(correct) + len(self.bugs)
 
         def show_progress(step: int) -> None:
@@ -155,26 +164,28 @@ class PropertyHunt:
 
         for step, (model_for, server) in enumerate(correct):
             show_progress(step)
-            if not self._is_true(holds, model_for, server):
+            if not self._holds_in(predicate, model_for, server):
                 message = "Your property is too strict: it rejects this run of a correct protocol."
-                return self._not_yet(message, search(model_for, self._made(holds), server))
+                return self._failure(
+                    message, search(model_for, self._as_property(predicate), server)
+                )
         caught = []
         for step, bug in enumerate(self.bugs, len(correct)):
             show_progress(step)
-            caught.append(not self._is_true(holds, bug.model_for, bug.broken))
+            caught.append(not self._holds_in(predicate, bug.model_for, bug.broken))
         for variant in self.variants if all(caught) else ():
-            if self._is_true(holds, variant.model_for, variant.broken):
+            if self._holds_in(predicate, variant.model_for, variant.broken):
                 message = (
                     f"Your property finds all {len(caught)} bugs, but it is still too weak. It "
-                    f"accepts this run, in which {variant.changes}."
+                    f"accepts this run, in which {variant.description}."
                 )
-                return self._not_yet(message, variant.search(self.promise))
+                return self._failure(message, variant.search(self.reference))
         return self._summary(caught)
 
     def _summary(self, caught: Sequence[bool]) -> Feedback:
         """List the detected bugs, and show a counterexample for the first bug that was missed."""
         table = [
-            f"found: {bug.changes} ({bug.source})"
+            f"found: {bug.description} ({bug.source})"
             if found
             else "missed: a bug (its description appears once your property detects it)"
             for bug, found in zip(self.bugs, caught, strict=True)
@@ -186,28 +197,28 @@ class PropertyHunt:
             f"Your property finds {sum(caught)} of {len(caught)} bugs, but it accepts this faulty "
             "run. What goes wrong in it?"
         )
-        return self._not_yet(message, missed.search(self.promise), table)
+        return self._failure(message, missed.search(self.reference), table)
 
-    def _is_true(self, holds: Holds, model_for: ModelFactory, server: Any) -> bool:
+    def _holds_in(self, predicate: Predicate, model_for: ModelFactory, server: Any) -> bool:
         """Return whether the property holds throughout this model with this server class."""
-        name = _name(holds)
-        for moment in _moments(self._made, model_for, server):
-            answer = call_user_code(name, holds, *moment)
-            seen = moment[0]
+        name = _name(predicate)
+        for arguments in _recorded_arguments(self._as_property, model_for, server):
+            answer = call_user_code(name, predicate, *arguments)
+            seen = arguments[0]
             if isinstance(seen, GlobalState) and seen.messages_were_read:
                 # The recording merges states that differ only in their messages, so a property that
                 # reads messages needs a search of its own.
                 seen.messages_were_read = False
-                return search(model_for, self._made(holds), server).property != name
+                return search(model_for, self._as_property(predicate), server).property != name
             if not is_satisfied(name, answer):
                 return False
         return True
 
     @property
-    def _made(self) -> Callable[[Holds], Property]:
-        return _of_steps if self.promise.kind == "step" else _of_worlds
+    def _as_property(self) -> Callable[[Predicate], Property]:
+        return _as_step_property if self.reference.kind == "step" else _as_invariant
 
-    def _not_yet(self, message: str, report: Report, table: Sequence[str] = ()) -> Feedback:
+    def _failure(self, message: str, report: Report, table: Sequence[str] = ()) -> Feedback:
         return Feedback(
             self.name,
             False,
@@ -221,4 +232,4 @@ class PropertyHunt:
 
     def quiz(self) -> Quiz:
         """Wrap this hunt so that it can be listed in `EXERCISES`."""
-        return Quiz(self.name, lambda: self.asks, self.judge)
+        return Quiz(self.name, lambda: self.signature, self.check)

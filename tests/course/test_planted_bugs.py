@@ -1,6 +1,6 @@
-"""The published bugs of the zoo: quick hunts catch them, and spare the right classes.
+"""The planted bugs that have quick searches are found, and their correct classes pass.
 
-`make planted-bugs` hunts them all, and asks every right class.
+`make planted-bugs` checks all of them.
 """
 
 import inspect
@@ -8,11 +8,12 @@ import inspect
 import pytest
 
 from clusterlab import explore
-from clusterlab._authoring import zoo
+from clusterlab._authoring import planted_bugs
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import linearizable
 from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.spec import Read, Register, Write
+from clusterlab.course.planted_bugs.registry import all_bugs
 from clusterlab.experiments.raft.models import (
     read_starts_early,
     timer_limits,
@@ -21,7 +22,7 @@ from clusterlab.experiments.raft.models import (
 )
 from clusterlab.experiments.raft.reads import ReadsLocally
 
-MUTANTS = zoo.find_mutants()
+BUGS = all_bugs()
 ALL = """
 B1 B2 B3 B4 B5 B6 B7 B8 B13 B14 C1 C2 C3 D1 D2 D3 D4 D5 D8 D9 E1 E2 E3 E4 E5
 F1 F2 F3 F4 F5 F6 F7 F8 F9 F10 J1 J2 J3 K1
@@ -36,44 +37,44 @@ QUICK = """
 B3 B4 B7 B8 B13 C1 C2 D1 D4 E1 E2 E3 J1 P1 P13 R1 R4 R5 R6 R10 R14 R17 R21 R23 R25 R31 R37 R40
 Y2 Y6
 """
-"""Bugs whose hunts take less than half a second."""
+"""Bugs whose searches take less than half a second."""
 SMALL = """
 B4 B13 D4 E2 P1 P15 R1 R4 R5 R14 R17 R25 R31 R37 R40
 """
-"""Bugs in whose worlds the right class has few states."""
-WITHOUT_THE_FIX = {"R12", "R13"}
-"""Bugs whose healthy class is derived from the broken one."""
+"""Bugs whose models have few states with the correct class."""
+FIXED_BY_A_SUBCLASS = {"R12", "R13"}
+"""Bugs whose correct class is derived from the broken one."""
 
 
-def test_every_planted_bug_is_registered() -> None:
-    assert list(MUTANTS) == ALL.split()
+def test_every_bug_is_registered() -> None:
+    assert list(BUGS) == ALL.split()
 
 
 def test_a_mutant_overrides_what_it_breaks_and_copies_nothing() -> None:
-    for name in MUTANTS.keys() - WITHOUT_THE_FIX:
-        broken = MUTANTS[name].broken
-        assert broken.__bases__ == (MUTANTS[name].healthy,), name
+    for name in BUGS.keys() - FIXED_BY_A_SUBCLASS:
+        broken = BUGS[name].broken
+        assert broken.__bases__ == (BUGS[name].correct,), name
         own = {*vars(broken), *inspect.get_annotations(broken)} - aliases_of(broken).keys()
-        most = {"J2": 3, "P5c": 2, "P15": 11, "R33": 3, "R47": 2, "S1": 2}.get(name, 1)
-        assert len({member for member in own if not member.startswith("_")}) == most, name
+        limit = {"J2": 3, "P5c": 2, "P15": 11, "R33": 3, "R47": 2, "S1": 2}.get(name, 1)
+        assert len({member for member in own if not member.startswith("_")}) == limit, name
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", QUICK.split())
 def test_a_buggy_class_is_caught_by_its_property(name: str) -> None:
-    mutant = MUTANTS[name]
-    caught = mutant.hunt(mutant.broken, None)
+    mutant = BUGS[name]
+    caught = mutant.search(mutant.broken, None)
     assert caught.property == mutant.caught_by
     assert caught.trace is not None
-    assert not zoo.is_longer(mutant, caught)
+    assert not planted_bugs.is_longer(mutant, caught)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SMALL.split())
-def test_the_correct_class_passes_the_same_exhaustive_search(name: str) -> None:
-    silence = MUTANTS[name].hunt(MUTANTS[name].healthy, None)
-    assert (silence.property, silence.trace) == (None, None)
-    assert "the whole model" in silence.covered
+def test_the_correct_class_passes_the_same_search(name: str) -> None:
+    correct = BUGS[name].search(BUGS[name].correct, None)
+    assert (correct.property, correct.trace) == (None, None)
+    assert "the whole model" in correct.covered
 
 
 # --- what their runs show ------------------------------------------------------------------------
@@ -101,6 +102,6 @@ def test_a_leader_may_read_too_early_even_without_a_rival() -> None:
     assert [note.data["data"] for note in report.trace.notes("leader")] == [1, 2]
 
 
-def test_each_planted_bugs_docstring_describes_the_bug() -> None:
+def test_the_title_comes_from_the_docstring() -> None:
     title = "Never tells a member that it is suspected, so it can't refute the suspicion"
-    assert (MUTANTS["M1"].title, MUTANTS["M1"].healthy.__name__) == (title, "Swim")
+    assert (BUGS["M1"].title, BUGS["M1"].correct.__name__) == (title, "Swim")

@@ -1,6 +1,6 @@
-"""Tools for registering planted bugs and finding them by model checking or fuzzing.
+"""The searches that find planted bugs, by model checking or by fuzzing.
 
-Budgets are counts of states, steps or seeds, so a hunt gives the same result on every machine.
+Budgets are counts of states, steps or seeds, so a search gives the same result on every machine.
 """
 
 import builtins
@@ -9,14 +9,11 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from random import Random
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
-from clusterlab.check.invariants.raft import ENTRY_COMMITTED, LEADER_ELECTED
-from clusterlab.check.model.bounds import Bounds
-from clusterlab.check.model.model import Invocation, Model, ModelFactory
-from clusterlab.check.properties import Property
+from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Progress as SearchProgress
 from clusterlab.check.search.report import Report
@@ -26,9 +23,6 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.experiments.bounded_model import ClusterFactory
-from clusterlab.experiments.raft.models import STATES_MAX, timer_limits, up_to
-from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner, runner_for
@@ -38,19 +32,16 @@ from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
-Wrong = TypeVar("Wrong", bound=type[Node])
 
 SHRINK_TRIES = 200
-COMMITS = (LEADER_ELECTED, ENTRY_COMMITTED)
-"""The events that must be reachable in a bounded Raft model."""
 
 
 @dataclass(frozen=True)
-class Caught(Result):
-    """The result of running a hunt on one class."""
+class SearchResult(Result):
+    """The result of running a search on one class."""
 
     property: str | None
-    """The name of the violated property, or None if the hunt found nothing."""
+    """The name of the violated property, or None if the search found nothing."""
     explanation: str
     """How the property was violated."""
     checker: CheckerName
@@ -62,91 +53,40 @@ class Caught(Result):
     states: int | None
     """The number of distinct states explored, or None for fuzz runs."""
     seconds: float
-    """The CPU time that the hunt used."""
+    """The CPU time that the search used."""
     trace: Trace | None = field(repr=False)
     """The shrunk counterexample, verified with `check.replay`."""
     covered: str
-    """What the hunt covered, such as "81,234 states, the whole model" or "200 seeds"."""
+    """What the search covered, such as "81,234 states, the whole model" or "200 seeds"."""
     inconclusive: bool = field(default=False, kw_only=True, repr=False)
-    """Whether the hunt found nothing, but stopped at a limit."""
+    """Whether the search found nothing, but stopped at a limit."""
 
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:
-        """Whether the hunt ran to its end and found nothing."""
+        """Whether the search ran to its end and found nothing."""
         return self.property is None and not self.inconclusive
 
     @builtins.property
     def violation(self) -> Violation | None:
-        """The violation that the hunt found."""
+        """The violation that the search found."""
         return None if self.property is None else Violation(self.property, self.explanation)
 
     @builtins.property
     def coverage(self) -> tuple[str, ...]:
-        """What the hunt covered."""
+        """What the search covered."""
         return (self.covered,)
 
 
 Progress: TypeAlias = Callable[[str], object]
 """A callback that receives a progress message about once per second."""
-Hunt: TypeAlias = Callable[[type[Node], Progress | None], Caught]
-
-
-@dataclass(frozen=True)
-class Mutant:
-    """A broken class, with its source and the hunt that catches it."""
-
-    name: str
-    """The bug's ID in the zoo, such as "R1"."""
-    title: str
-    """A short description of the bug."""
-    source: str
-    """A citation: either a report of this bug in a real system, or the rule that it violates."""
-    broken: type[Node]
-    """The class that contains the bug."""
-    healthy: type[Node]
-    """The correct class, in which the same hunt must find nothing."""
-    caught_by: str
-    """The name of the property that must catch the bug."""
-    hunt: Hunt
-    """The search for the bug. The same search runs on the broken class and the correct class."""
-    depth: int | None = None
-    """The length of a reference counterexample. The hunt's counterexample must not be longer."""
-
-
-PLANTED: list[Mutant] = []
-"""The planted bugs from the modules imported so far. `zoo.find_mutants` imports every module."""
-
-
-def bug(
-    name: str, source: str, caught_by: Property | str, hunt: Hunt, depth: int | None = None
-) -> Callable[[Wrong], Wrong]:
-    """Return a class decorator that registers a planted bug.
-
-    The first paragraph of the class's docstring becomes the bug's title. The first base class is
-    used as the correct class.
-
-    Args:
-        name: The bug's ID, such as "R1".
-        source: A report of the bug, or the source of the rule that it violates.
-        caught_by: The property that must catch the bug.
-        hunt: The search that finds the bug.
-        depth: The length of a reference counterexample, in events.
-    """
-
-    def plant(broken: Wrong) -> Wrong:
-        title = " ".join((broken.__doc__ or "").split("\n\n")[0].split()).removesuffix(".")
-        healthy = broken.__bases__[0]
-        PLANTED.append(Mutant(name, title, source, broken, healthy, str(caught_by), hunt, depth))
-        return broken
-
-    return plant
+BugSearch: TypeAlias = Callable[[type[Node], Progress | None], SearchResult]
 
 
 # --- model checking ------------------------------------------------------------------------------
 
 
-def by_model(model_for: ModelFactory, *, allow_vacuous: bool = False) -> Hunt:
-    """Build a hunt that explores every interleaving of a model, within its bounds.
+def by_model(model_for: ModelFactory, *, allow_vacuous: bool = False) -> BugSearch:
+    """Build a search that explores every interleaving of a model, within its bounds.
 
     If a bug is too deep to reach from the initial state, set `Bounds.after`. Those moves must be
     possible for both the broken and the correct class. Unnecessary moves are removed from the
@@ -157,65 +97,15 @@ def by_model(model_for: ModelFactory, *, allow_vacuous: bool = False) -> Hunt:
         allow_vacuous: See `explore`.
     """
 
-    def hunt(server: type[Node], progress: Progress | None = None) -> Caught:
-        begun = time.process_time()
+    def search(server: type[Node], progress: Progress | None = None) -> SearchResult:
+        started_s = time.process_time()
         model = model_for(server)
-        report = explore(model, progress=teller(progress), allow_vacuous=allow_vacuous)
+        report = explore(model, progress=progress_forwarder(progress), allow_vacuous=allow_vacuous)
         if model.bounds.after and report.verdict == "violated":
             report = _without_detours(report, model, allow_vacuous=allow_vacuous)
-        return told(report, chain(*model.cluster()), begun, len(model.bounds.after))
+        return result_of(report, chain(*model.cluster()), started_s, len(model.bounds.after))
 
-    return hunt
-
-
-def checked_bug(
-    name: str,
-    source: str,
-    caught_by: Property,
-    nodes: ClusterFactory,
-    happens: Sequence[Property] = (),
-    *,
-    invoke: Sequence[Invocation] = (),
-    bounds: Bounds,
-    depth: int | None = None,
-) -> Callable[[Wrong], Wrong]:
-    """Register a bug that the model checker finds. Everything in `happens` must be reachable."""
-
-    def model_for(server: type[Node]) -> Model:
-        return Model(nodes(server), properties=(caught_by, *happens), invoke=invoke, bounds=bounds)
-
-    return bug(name, source, caught_by, by_model(model_for), depth)
-
-
-def raft_bug(
-    name: str,
-    source: str,
-    caught_by: Property,
-    servers: int | ClusterFactory,
-    limits: tuple[int, int],
-    timeouts: tuple[int, int],
-    happens: Sequence[Property] = COMMITS,
-    *,
-    invoke: Sequence[Invocation] = (),
-    bounds: Bounds = Bounds(),  # noqa: B008 - immutable
-    depth: int | None = None,
-) -> Callable[[Wrong], Wrong]:
-    """Register a bug that the model checker finds in a Raft cluster.
-
-    `servers` is the cluster size or a function that creates the nodes. `limits` contains the
-    maximum term and the maximum log length. `timeouts` contains the number of election timeouts and
-    the number of heartbeats that can fire. `bounds` has any further bounds.
-    """
-    nodes = raft_servers(servers) if isinstance(servers, int) else servers
-    bounds = replace(
-        bounds,
-        constraint=up_to(*limits),
-        timers=bounds.timers or timer_limits(*timeouts),
-        states_max=bounds.states_max or STATES_MAX,
-    )
-    return checked_bug(
-        name, source, caught_by, nodes, happens, invoke=invoke, bounds=bounds, depth=depth
-    )
+    return search
 
 
 def _without_detours(found: Report, model: Model, *, allow_vacuous: bool) -> Report:
@@ -227,11 +117,11 @@ def _without_detours(found: Report, model: Model, *, allow_vacuous: bool) -> Rep
         bounds = replace(model.bounds, after=tuple(part), depth_max=1)
         return explore(replace(model, bounds=bounds), allow_vacuous=allow_vacuous)
 
-    small = delta_debug(found.path[:-1], lambda part: follow(part).property == found.property)
-    return replace(follow(small), states=found.states)
+    shrunk = delta_debug(found.path[:-1], lambda part: follow(part).property == found.property)
+    return replace(follow(shrunk), states=found.states)
 
 
-def teller(progress: Progress | None) -> Callable[[SearchProgress], None]:
+def progress_forwarder(progress: Progress | None) -> Callable[[SearchProgress], None]:
     """Return a callback that forwards the model checker's progress to `progress`, if set."""
 
     def forward(now: SearchProgress) -> None:
@@ -241,19 +131,19 @@ def teller(progress: Progress | None) -> Callable[[SearchProgress], None]:
     return forward
 
 
-def events(report: Report) -> int:
+def count_events(report: Report) -> int:
     """Count a counterexample's events, treating a crash and its restart as one."""
     return sum(move.kind != "restart" for move in report.path)
 
 
-def told(
+def result_of(
     report: Report,
     nodes: Iterable[Node],
-    begun: float,
+    started_s: float,
     prefix: int = 0,
-    count: Callable[[Report], int] = events,
-) -> Caught:
-    """Convert a model checker report to a `Caught`, replaying any counterexample to verify it.
+    count: Callable[[Report], int] = count_events,
+) -> SearchResult:
+    """Convert a model checker report to a result, replaying any counterexample to verify it.
 
     Args:
         report: The result of the search.
@@ -262,7 +152,7 @@ def told(
         prefix: The number of scripted moves before the search.
         count: A function that returns the length of the counterexample.
     """
-    seconds = time.process_time() - begun
+    seconds = time.process_time() - started_s
     if report.interrupted:
         raise KeyboardInterrupt
     if report.verdict != "violated":
@@ -270,11 +160,11 @@ def told(
     if report.trace is not None:
         check_replay(report.trace, nodes)
     where = f" after a prefix of {prefix} moves" if prefix else ""
-    what = {
+    extent = {
         "violated": "up to the violation",
         "not finished": f"complete up to depth {report.depth}",
     }.get(report.verdict, "the whole model")
-    return Caught(
+    return SearchResult(
         property=report.property,
         explanation=report.explanation,
         checker="prefix" if prefix else "search",
@@ -282,7 +172,7 @@ def told(
         states=report.states,
         seconds=seconds,
         trace=report.trace,
-        covered=f"{report.states:,} states{where}, {what}",
+        covered=f"{report.states:,} states{where}, {extent}",
         inconclusive=report.inconclusive,
     )
 
@@ -299,8 +189,8 @@ def check_replay(trace: Trace, nodes: Iterable[Node]) -> None:
 def _check_happened(never: Iterable[str]) -> None:
     if never:
         raise ScenarioError(
-            f"{', '.join(never)} never happened, so this hunt proves nothing. Add requests to the "
-            "model or raise its bounds."
+            f"{', '.join(never)} never happened, so this search proves nothing. Add requests to "
+            "the model or raise its bounds."
         )
 
 
@@ -336,8 +226,8 @@ class _ScriptRunner(SeedRunner):
 
 def by_seeds(
     make: Callable[[type[Any]], ModelLike], seeds: range, shrink_tries: int = SHRINK_TRIES
-) -> Hunt:
-    """Build a hunt that fuzzes until a run fails, and then shrinks that run's fault schedule.
+) -> BugSearch:
+    """Build a search that fuzzes until a run fails, and then shrinks that run's fault schedule.
 
     Args:
         make: A function that creates the model from the class under test.
@@ -345,8 +235,8 @@ def by_seeds(
         shrink_tries: The maximum number of shrinking attempts. Use fewer for long runs.
     """
 
-    def hunt(server: type[Node], progress: Progress | None = None) -> Caught:
-        begun = time.process_time()
+    def search(server: type[Node], progress: Progress | None = None) -> SearchResult:
+        started_s = time.process_time()
         model = as_model(make(server))
 
         def forward(now: SeedProgress) -> None:
@@ -362,23 +252,25 @@ def by_seeds(
         else:
             run = _with_fewer_faults(model, report.run, shrink_tries)
             broken, explanation = run.violations[0].property, run.violations[0].explanation
-        return Caught(
+        return SearchResult(
             property=broken,
             explanation=explanation,
             checker="history" if broken == LINEARIZABLE else "seeds",
             depth=len(run.trace) if run else None,
             states=None,
-            seconds=time.process_time() - begun,
+            seconds=time.process_time() - started_s,
             trace=run.trace if run else None,
             covered=f"{report.seeds:,} seed{'s' * (report.seeds > 1)}",
             inconclusive=report.inconclusive,
         )
 
-    return hunt
+    return search
 
 
-def by_storm(target: str, seeds: int, which: int = 0, shrink_tries: int = SHRINK_TRIES) -> Hunt:
-    """Build a hunt from one model of a `clusterlab check` target. `which` is the model's number."""
+def by_fuzz_target(
+    target: str, seeds: int, which: int = 0, shrink_tries: int = SHRINK_TRIES
+) -> BugSearch:
+    """Build a search from the model with index `which` of a `clusterlab check` target."""
     check_name(target, TARGETS, "protocol to check")
     return by_seeds(
         lambda server: TARGETS[target].models(server)[which], range(seeds), shrink_tries
@@ -388,13 +280,15 @@ def by_storm(target: str, seeds: int, which: int = 0, shrink_tries: int = SHRINK
 def _with_fewer_faults(model: Model, run: SeedRun, tries_max: int) -> SeedRun:
     """Shrink a failing run's fault schedule, and verify the result by replaying it."""
 
-    def breaks(part: Iterable[Any]) -> SeedRun | None:
-        again = runner_for(model).run(run.seed, list(part))
-        same = again.violations and again.violations[0].property == run.violations[0].property
-        return again if same else None
+    def reproduce(part: Iterable[Any]) -> SeedRun | None:
+        rerun = runner_for(model).run(run.seed, list(part))
+        is_same = rerun.violations and rerun.violations[0].property == run.violations[0].property
+        return rerun if is_same else None
 
-    small = delta_debug(run.schedule, lambda part: breaks(part) is not None, tries_max=tries_max)
-    found = breaks(small)
+    shrunk = delta_debug(
+        run.schedule, lambda part: reproduce(part) is not None, tries_max=tries_max
+    )
+    found = reproduce(shrunk)
     assert found is not None, "shrink only returns schedules that reproduce the violation"
     check_replay(found.trace, runner_for(model).nodes(run.seed))
     return found
