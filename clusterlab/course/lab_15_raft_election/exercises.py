@@ -11,7 +11,11 @@ from clusterlab.check.search.moves import delivery_move
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.raft_election import COMPLETENESS_PROPERTIES, R8_PREFIX, R9_PREFIX
+from clusterlab.course.planted_bugs.raft_election import (
+    COMPLETENESS_PROPERTIES,
+    R8_PREFIX,
+    R9_PREFIX,
+)
 from clusterlab.exercises.assertions import has, keeps, same, sends, sets
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise

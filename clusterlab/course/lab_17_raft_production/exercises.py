@@ -293,10 +293,10 @@ SNAPSHOT = Exercise(
             "runs in which a snapshot is delayed",
             lambda answer: Model(
                 bugs.servers(3, "n1")(answer),
-                properties=(MONOTONIC_ACROSS_RESTARTS, *bugs.HAPPENS),
+                properties=(MONOTONIC_ACROSS_RESTARTS, *bugs.REACHABLE),
                 invoke=models.WRITE,
                 bounds=Bounds(
-                    after=bugs.LATE,
+                    after=bugs.LATE_SNAPSHOT_PREFIX,
                     constraint=models.up_to(1, 2),
                     timers=models.timer_limits(1, 2),
                     states_max=10_000,
@@ -308,10 +308,10 @@ SNAPSHOT = Exercise(
             "runs in which a snapshot conflicts with the follower's log",
             lambda answer: Model(
                 bugs.servers(3, "n3")(answer),
-                properties=(INDICES_IN_ORDER, *bugs.HAPPENS),
+                properties=(INDICES_IN_ORDER, *bugs.REACHABLE),
                 invoke=models.WRITE,
                 bounds=Bounds(
-                    after=bugs.CONTRADICTED,
+                    after=bugs.CONFLICT_PREFIX,
                     constraint=models.up_to(2, 2),
                     timers=models.timer_limits(2, 2),
                     states_max=10_000,
