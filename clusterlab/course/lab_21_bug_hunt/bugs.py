@@ -129,7 +129,9 @@ REPLICATION = (
             5,
             (1, 1),
             (0, 1),
-            bounds=Bounds(after=(*N1_LEADS, *ALL_VOTED, *append_exchange("n2", "n1", FIRST_APPEND, 1))),
+            bounds=Bounds(
+                after=(*N1_LEADS, *ALL_VOTED, *append_exchange("n2", "n1", FIRST_APPEND, 1))
+            ),
         ),
     ),
     BugExample(

@@ -143,7 +143,10 @@ class ForgetsCommitsAsCandidate(Raft):
 
 
 _NEXT_TERM = raft_model(
-    2, (2, 2), (1, 1), bounds=Bounds(after=(*N1_LEADS, *append_exchange("n2", "n1", FIRST_APPEND, 1)))
+    2,
+    (2, 2),
+    (1, 1),
+    bounds=Bounds(after=(*N1_LEADS, *append_exchange("n2", "n1", FIRST_APPEND, 1))),
 )
 REGRESSIONS = (
     BugExample(ForgetsCommitsInANewTerm, "the commit index decreases in a new term", _NEXT_TERM),
