@@ -43,5 +43,6 @@ jobs:
       - run: .venv/bin/clusterlab doctor
       - run: >-
           .venv/bin/python -m pytest -n 3 -m "${{ matrix.markers }} and not long"
-          tests/classroom tests/cli tests/exercises tests/maelstrom tests/project tests/runtime
+          tests/classroom tests/cli tests/exercises tests/maelstrom tests/project tests/runner
+          tests/runtime
           tests/workspace ${{ runner.arch == 'ARM64' && 'tests/live' || '' }}

@@ -14,7 +14,7 @@ from clusterlab.protocols.raft import Raft, RequestVote
 from clusterlab.workspace import progress
 from tests.sample_class import notebook
 
-CHECK = "check_exercise('12/histories', said)"
+CHECK = "check_exercise('12/histories', answer)"
 
 
 def attempts(*cells):
@@ -39,9 +39,9 @@ def test_imports_work_in_every_form():
             import heapq
             log.warning('%s', size); pprint(size); print(size, file=sys.stderr)
             return heapq.nlargest(1, [most(size)])[0]""",
-        "said = (cl.majority(3), majority(5), local(7), floor(1.5), json.dumps(1))",
-        "said += (cl.WORLD == WORLD, clusterlab.protocols.raft.VoteReply.__name__)",
-        "said += (collections.abc.Set.__name__,)",
+        "answer = (cl.majority(3), majority(5), local(7), floor(1.5), json.dumps(1))",
+        "answer += (cl.WORLD == WORLD, clusterlab.protocols.raft.VoteReply.__name__)",
+        "answer += (collections.abc.Set.__name__,)",
         CHECK,
     )
     assert value_in_sandbox(*cells) == {"value": (2, 3, 4, 1, "1", True, "VoteReply", "Set")}
@@ -53,7 +53,7 @@ def test_cells_may_have_been_run_in_any_order():
         "limit = 1\ndef scaled(): return limit * helper()",
         "first = scaled(); cluster = Cluster(); limit = 2",
         "table = {}\nfor key in 'ab':\n    table[key] = BASE",
-        f"said = (first, scaled(), table['b'])\n{CHECK}",
+        f"answer = (first, scaled(), table['b'])\n{CHECK}",
         "def helper(): return floor(BASE)",
         "from math import floor\nBASE = 10",
     )
@@ -102,17 +102,17 @@ class Mine(Raft):
         f"# {CHECK}",
         f"assert clusterlab.{CHECK}",
         f"if True:\n    print({CHECK})",
-        "check_exercise(answer=said, name='12/histories')",
-        "name = '12/histories'\ncheck_exercise(name, said)",
-        "from clusterlab import check_exercise as check\ncheck('12/histories', said)",
+        "check_exercise(answer=answer, name='12/histories')",
+        "name = '12/histories'\ncheck_exercise(name, answer)",
+        "from clusterlab import check_exercise as check\ncheck('12/histories', answer)",
     ],
 )
 def test_a_check_is_found_however_it_is_called(cell):
-    assert attempts("said = 1", cell) == attempts("said = 1", CHECK)
+    assert attempts("answer = 1", cell) == attempts("answer = 1", CHECK)
 
 
 def test_every_attempt_is_kept_and_the_latest_comes_first():
-    found = attempts(*(f"said = {number}\n{CHECK}" for number in range(5)), "said = 5")
+    found = attempts(*(f"answer = {number}\n{CHECK}" for number in range(5)), "answer = 5")
     assert [attempt.source.sources[0][1][-1] for attempt in found] == list("432105")
 
 
@@ -130,15 +130,15 @@ def test_too_much_code_is_refused():
 @pytest.mark.parametrize(
     ("cell", "named"),
     [
-        ("import numpy as np\nsaid = np.e", "import numpy"),
-        ("from helpers import *\nsaid = helper", "from helpers import *"),
-        ("%run helpers.py\nsaid = helper", "`helper`"),
-        ("with open('answers') as file:\n    said = file.read()", "`open`"),
-        ("from time import sleep as nap\ndef said(): nap(1)", "`time.sleep`"),
-        ("import os\nsaid = os.listdir()", "`os.listdir`"),
-        ("def said():\n    import socket", "import socket"),
-        ("import clusterlab as cl\nsaid = cl.Cluster", "cl.Cluster"),
-        ("from clusterlab.course.lab_12_x import answers as said", "clusterlab.course"),
+        ("import numpy as np\nanswer = np.e", "import numpy"),
+        ("from helpers import *\nanswer = helper", "from helpers import *"),
+        ("%run helpers.py\nanswer = helper", "`helper`"),
+        ("with open('answers') as file:\n    answer = file.read()", "`open`"),
+        ("from time import sleep as nap\ndef answer(): nap(1)", "`time.sleep`"),
+        ("import os\nanswer = os.listdir()", "`os.listdir`"),
+        ("def answer():\n    import socket", "import socket"),
+        ("import clusterlab as cl\nanswer = cl.Cluster", "cl.Cluster"),
+        ("from clusterlab.course.lab_12_x import answers as answer", "clusterlab.course"),
     ],
 )
 def test_the_warning_names_what_the_grader_lacks(cell, named):
@@ -146,12 +146,12 @@ def test_the_warning_names_what_the_grader_lacks(cell, named):
 
 
 def test_the_warning_disappears_once_the_answer_is_fixed():
-    history = ["import numpy\nsaid = numpy.e", CHECK, "said = 2.7", CHECK]
+    history = ["import numpy\nanswer = numpy.e", CHECK, "answer = 2.7", CHECK]
     assert warning_for("12/histories", history, {"numpy"}) == ""
 
 
 def test_a_check_that_the_grader_cannot_find_gets_a_warning():
-    history = ["for name in names:\n    check_exercise(name, said)"]
+    history = ["for name in names:\n    check_exercise(name, answer)"]
     assert "may not find this answer" in warning_for("12/histories", history, ())
 
 
@@ -161,8 +161,8 @@ def test_check_exercise_shows_the_warning_in_a_notebook(tmp_path, monkeypatch):
     solution = attempts_in(path.name, path.read_text(encoding="utf-8"))["12/histories"][0]
     shell = InteractiveShell.instance()
     try:
-        shell.run_cell(solution.source.sources[0][1], store_history=True)
-        for extra, is_warned in (("", False), ("import socket\nsaid = socket and said", True)):
+        shell.run_cell(f"{solution.source.sources[0][1]}\nanswer = answers", store_history=True)
+        for extra, is_warned in (("", False), ("import socket\nanswer = socket and answer", True)):
             cell = f"from clusterlab import check_exercise\n{extra}\nresult = {CHECK}"
             assert shell.run_cell(cell, store_history=True).success
             assert shell.user_ns["result"].ok
@@ -194,7 +194,7 @@ def test_logging_warnings_and_breakpoints_do_nothing_however_they_are_configured
             logging.disable(logging.NOTSET); warnings.simplefilter('error')
             log.debug('here', stack_info=True); warnings.warn('careful'); breakpoint()
             return 7""",
-        f"said = answer()\n{CHECK}",
+        f"answer = answer()\n{CHECK}",
     )
     assert value_in_sandbox(*cells) == {"value": 7}
     assert attempts(*cells)[0].unavailable == ()

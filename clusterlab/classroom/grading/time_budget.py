@@ -1,4 +1,4 @@
-"""Grades candidate submission within a time limit, so that no slow answer can starve the others.
+"""Grades one submission within a time limit, so that no slow answer can starve the others.
 
 Each check gets an equal share of the time that is left. Once all checks have had their turn, those
 that were stopped are repeated, if the others left enough time to give them a larger share.
@@ -26,7 +26,7 @@ _NOT_CHECKED = failed("The grader stopped before it had checked this.") | {"unfi
 def grade_until(
     deadline_s: float, work: StudentWork, tasks: Sequence[Task], cache: Path
 ) -> Iterator[Grade]:
-    """Yield the grade so far, before the first check and after each candidate.
+    """Yield the grade so far, before the first check and after each one.
 
     `deadline_s` is a value of `time.monotonic()`.
     """

@@ -28,7 +28,7 @@ SEEDS = range(6)
 
 
 def fuzz_target_for(exercise: Exercise) -> FuzzTarget:
-    """Return the fuzz target owner servers can be answers to this exercise.
+    """Return the fuzz target whose servers can be answers to this exercise.
 
     Raises:
         ScenarioError: The exercise's answers aren't complete servers.

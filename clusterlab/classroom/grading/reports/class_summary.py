@@ -1,4 +1,4 @@
-"""The class summary: predictions, results per exercise, and mistakes that several students counts.
+"""The class summary: predictions, results per exercise, and mistakes that several students made.
 
 The predictions come from the `progress.jsonl` files that students submit.
 """
@@ -32,7 +32,7 @@ def read_predictions(records: Mapping[str, str]) -> Predictions:
         reported: dict[str, str] = {}
         for record in parse_records(text):
             name, value = record["name"], record.get("option")
-            if record["did"] == "observed":
+            if record["did"] == "saw":
                 observed.add(name)
             elif record["did"] == "reported" and isinstance(record["value"], str):
                 reported.setdefault(name, record["value"])
@@ -113,7 +113,7 @@ def _tasks(grades: Sequence[Grade], *, names: bool) -> Iterable[str]:
 
 
 def _mistakes(grades: Sequence[Grade]) -> Iterable[str]:
-    """The mistakes that several students counts, as a table."""
+    """The mistakes that several students made, as a table."""
     counts: Counter[tuple[str, str]] = Counter(
         (name, feedback.mistake)
         for grade in grades
