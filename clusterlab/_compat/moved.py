@@ -61,6 +61,7 @@ MOVED = {
     "course.planted_bugs.hunts:teller": "course.planted_bugs.searches:progress_forwarder",
     "course.planted_bugs.hunts:told": "course.planted_bugs.searches:result_of",
     "course.planted_bugs.hunts:events": "course.planted_bugs.searches:count_events",
+    "real.kubernetes.control_plane": "real.kubernetes.launching",
     "exercises.steps": "exercises.unit_tests",
     "exercises.wants": "exercises.assertions",
     "exercises.classifying": "exercises.labeling",

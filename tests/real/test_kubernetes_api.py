@@ -16,7 +16,7 @@ from clusterlab.real import programs
 from clusterlab.real.clients import Refused
 from clusterlab.real.haproxy import WebSession
 from clusterlab.real.kubernetes import Api, ApiError
-from clusterlab.real.kubernetes.control_plane import make_certificate
+from clusterlab.real.kubernetes.launching import make_certificate
 from clusterlab.real.ports import HOST, HttpConnection
 
 pytestmark = pytest.mark.skipif(

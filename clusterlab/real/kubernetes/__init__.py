@@ -2,8 +2,8 @@
 
 | purpose | module |
 |---|---|
-| The cluster and its pods | `cluster` |
-| Starting the components, with their keys and flags | `control_plane` |
+| The cluster, its components and its pods | `cluster` |
+| Commands and certificates for the components | `launching` |
 | HTTP access to the API server | `api` |
 | Clients of the API server and of pods | `clients` |
 | A node and its pods | `kubelet`, `containers`, `pod_spec`, `probes` |
@@ -20,7 +20,7 @@ kube-proxy would.
 from clusterlab.real.kubernetes.api import Api, ApiError
 from clusterlab.real.kubernetes.clients import KubernetesClient
 from clusterlab.real.kubernetes.cluster import KubernetesCluster
-from clusterlab.real.kubernetes.control_plane import lean_python
+from clusterlab.real.kubernetes.launching import lean_python
 from clusterlab.real.ports import NO_ANSWER
 
 __all__ = ["NO_ANSWER", "Api", "ApiError", "KubernetesClient", "KubernetesCluster", "lean_python"]
