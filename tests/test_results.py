@@ -3,6 +3,7 @@
 import ast
 import pickle
 import re
+from dataclasses import replace
 from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
@@ -31,6 +32,7 @@ from clusterlab.course.planted_bugs.searches import by_model
 from clusterlab.exercises.exercise import CheckResult
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.labeling import LabelFeedback
+from clusterlab.exercises.searches import FuzzCheck
 from clusterlab.experiments.base import Check, Outcome
 from clusterlab.fuzz import deep_search, play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.run import SeedResult
@@ -272,6 +274,18 @@ def test_every_search_reports_the_same_violation_with_its_trace(kind):
     assert result.violation[:2] == ("NoGreeting", "b was greeted")
     assert "b was greeted" in result.explain()
     assert result.trace.of("deliver")[-1].data["msg"] == Hello()
+
+
+def test_an_exercise_does_not_pass_on_an_inconclusive_fuzz_run(monkeypatch):
+    def check_with(**changes):
+        report = replace(result_of("fuzz", OK), **changes)
+        monkeypatch.setattr("clusterlab.exercises.searches.fuzz_model", lambda *_, **__: report)
+        return FuzzCheck("greetings", partial(model, HOLDS), range(2))(Greeter, print)
+
+    assert check_with().ok
+    assert not check_with(undecided=[1]).ok
+    with pytest.raises(KeyboardInterrupt):
+        check_with(interrupted=True)
 
 
 def test_the_strict_verdict_keeps_its_old_name():

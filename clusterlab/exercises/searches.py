@@ -112,9 +112,14 @@ class FuzzCheck:
             check_determinism=False,
         )
         run = report.run
+        if run is None and (report.interrupted or report.violation):
+            raise KeyboardInterrupt  # before all seeds ran, or while a failing one was rerun
         if run is None:
             never = ", ".join(report.unreached)
             runs = "1 run" if report.seeds == 1 else f"{report.seeds:,} runs"
+            if report.undecided:
+                message = "A client history was too complex to check for linearizability"
+                return CheckResult(f"{runs}: {self.description}", TOO_MANY_STATES, message)
             return CheckResult(
                 f"{runs}: {self.description}",
                 NO_PROGRESS if never else None,
