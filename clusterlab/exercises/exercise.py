@@ -32,6 +32,7 @@ ProgressCallback: TypeAlias = Callable[[str], None]
 """A callback that receives a check's progress, about once per second."""
 
 
+@aliases(says="description")
 class ExerciseTest(Protocol):
     """A unit test, which exercises one node and checks the result."""
 

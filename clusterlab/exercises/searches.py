@@ -50,6 +50,7 @@ class ModelCheck:
     no_progress_hint: str = ""
     allow_partial: bool = False
 
+    @aliases(say="on_progress")
     def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Explore the model with the learner's class, and return the result."""
         description, model = self.description, self.model_for(answer)
@@ -99,6 +100,7 @@ class FuzzCheck:
     seeds: range
     search_s: float = 3.0
 
+    @aliases(say="on_progress")
     def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Run the seeds, stopping at the first failure, and return the result."""
         model = as_model(self.model_for(answer))

@@ -14,6 +14,7 @@ from clusterlab.check.model.model import Invocation, Model
 from clusterlab.check.properties import sometimes
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
@@ -63,23 +64,25 @@ def _can_be_chosen(learner: Any) -> Any:
     return sometimes("a value is chosen", chosen, reads=(), messages=("Accepted",))
 
 
+@aliases(says="description", idle="no_progress_hint", crashing="crashable")
 def every_ballot(
     description: str,
     ballots: int,
-    idle: str,
+    no_progress_hint: str,
     *,
-    crashing: NodeId | None = None,
+    crashes: int = 0,
+    crashable: Sequence[NodeId] | None = None,
     invoke: Sequence[Invocation] | None = None,
 ) -> ExerciseCheck:
     """Return a model check that at most one value is chosen in `ballots` ballots.
 
-    The node `crashing` can crash and restart once. By default, each proposer has one request.
+    By default, each proposer has one request.
 
     The search doesn't deliver messages to the learner node, because their timing can't affect any
     other node. They are delivered only to complete a counterexample.
     """
-    faults = Faults(crashable=None if crashing is None else (crashing,))
-    bounds = Bounds(timers=0, crashes=0 if crashing is None else 1, states_max=STATES_MAX)
+    faults = Faults(crashable=crashable)
+    bounds = Bounds(timers=0, crashes=crashes, states_max=STATES_MAX)
 
     def check(answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         nodes = duel(
@@ -104,7 +107,7 @@ def every_ballot(
             rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
             delivered = explore(rest, check_determinism=False)
             found = replace(delivered, states=found.states)
-        return to_check_result(found, description, idle)
+        return to_check_result(found, description, no_progress_hint)
 
     return check
 
@@ -246,7 +249,8 @@ ACCEPTOR = Exercise(
             "every interleaving of two ballots in which an acceptor may crash and restart",
             2,
             IDLE_ACCEPTOR,
-            crashing="a1",
+            crashes=1,
+            crashable=("a1",),
         ),
         GeneratedTests(
             "every sequence of requests is handled as the paper specifies", _every_request
@@ -354,7 +358,8 @@ PROPOSER = Exercise(
             "every interleaving in which a proposer crashes and retries",
             1,
             IDLE_PROPOSER,
-            crashing="p1",
+            crashes=1,
+            crashable=("p1",),
             invoke=[("p1", Propose("x")), ("p1", Propose("y"))],
         ),
         in_every_case(

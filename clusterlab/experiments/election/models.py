@@ -8,6 +8,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
@@ -23,6 +24,7 @@ LEADER_CHANGES = sometimes(
 )
 
 
+@aliases(world="state")
 def timed_out_too_early(state: GlobalState) -> bool:
     """Return whether a server became leader before a higher-ranked server's reply could arrive.
 

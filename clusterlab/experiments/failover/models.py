@@ -9,6 +9,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.split_brain import models as pairs
@@ -39,6 +40,7 @@ def pair_and_client(store: type[Store]) -> list[Node]:
     return servers_and_client(2, store)
 
 
+@aliases(world="state")
 def primary_failed_too_early(state: GlobalState) -> bool:
     """Prune states in which the primary is replaced while running, or crashes before replying."""
     client = state["c1"]
@@ -99,6 +101,7 @@ CAUGHT_UP = sometimes(
 )
 
 
+@aliases(world="state")
 def primary_returned_too_early(state: GlobalState) -> bool:
     """Prune states in which the old primary is up while its successor is still taking over."""
     return bool("n1" in state.up and state["m"].epoch > 1 and state["n2"].role != PRIMARY)

@@ -20,6 +20,7 @@ from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.check.search.tables import Restarts
 from clusterlab.core.faults import Damaged
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Put, Read, Register, Write
@@ -263,6 +264,7 @@ def within_two_terms(node: NodeView) -> bool:
     return node.server is None or node.server in node.servers
 
 
+@aliases(world="state")
 def read_starts_early(state: GlobalState) -> bool:
     """Prune states in which the read or the leader change comes too early.
 

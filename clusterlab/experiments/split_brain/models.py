@@ -8,6 +8,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Put
 from clusterlab.experiments.bounded_model import BoundedModel
@@ -104,6 +105,7 @@ def managed(manager: type[Stonith]) -> list[Node]:
     return ManagedServer.with_disk(manager("m"), PowerSwitch("pdu"))
 
 
+@aliases(world="state")
 def runs_without_power(state: GlobalState) -> bool:
     """Prune states in which a server is running although its power is off."""
     return any(node in state.up for node in state["pdu"].off)
@@ -131,6 +133,7 @@ def three_replicas(controller: type[Controller]) -> list[Node]:
     return in_epoch_1(3, Replica, controller)
 
 
+@aliases(world="state")
 def replaced_too_early(state: GlobalState) -> bool:
     """Prune states in which the leader is replaced before a write is acknowledged."""
     client = state["c1"]
