@@ -327,8 +327,8 @@ class Codec:
 
     def _encode_rare(self, value: Any) -> Any:
         kind = type(value)
-        if kind is bytes:
-            return {"bytes": value.hex()}
+        if kind is bytes or kind is bytearray:
+            return {kind.__name__: value.hex()}
         if kind is deque:
             return {"deque": [value.maxlen, *self._encode_all(value)]}
         factory = getattr(value, "default_factory", None) if kind is defaultdict else None
@@ -403,6 +403,8 @@ class Codec:
 def _decode_rare(tag: str, items: Any) -> Any:
     if tag == "bytes":
         return bytes.fromhex(items)
+    if tag == "bytearray":
+        return bytearray.fromhex(items)
     if tag == "deque":
         return deque(items[1:], items[0])
     if tag == "defaultdict":

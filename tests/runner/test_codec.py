@@ -15,6 +15,7 @@ from clusterlab.core.spec import KeyValue
 from clusterlab.core.values import encode, equal
 from clusterlab.core.values.encoding import Encoded
 from clusterlab.project.sizes import size_of
+from clusterlab.replay.changes import abbreviate
 from clusterlab.runner.codec import (
     ClassInfo,
     Codec,
@@ -163,6 +164,11 @@ def test_a_stateless_text_depends_only_on_the_value():
     assert codec.dumps([Pair(1, 2), Pair(1, 2), {0, 8}]) == text
     assert codec.dumps([pair, Pair(True, 2), {0, 8}]) != text
     assert Codec(placeholder, is_stateless=True).loads(text) == [pair, pair, {0, 8}]
+
+
+def test_the_parent_can_compare_a_bytearray_and_show_any_object():
+    assert send(bytearray(b"cat"), *connected()) == b"cat"
+    assert abbreviate(send(Machine(), *connected())).startswith("Machine(data=")
 
 
 def test_nan_is_refused():

@@ -49,6 +49,8 @@ class Encoded:
     def __repr__(self) -> str:
         return repr(decode(json.loads(self.text)[0], {}))
 
+    __str__ = __repr__
+
 
 def encode(value: Any, origins: Origins | None = None) -> JSON:
     """Encode a value as JSON data. `decode` is the inverse.
