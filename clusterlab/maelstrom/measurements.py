@@ -53,7 +53,7 @@ class Traffic:
 
 
 @dataclass
-class TesterLoad:
+class ScheduleStats:
     """How well the tester kept to its schedule."""
 
     requested: float = 0
@@ -91,7 +91,7 @@ class TesterLoad:
 class LagMonitor:
     """Measures how late the event loop is. Messages are delayed by as much as its timers are."""
 
-    def __init__(self, load: TesterLoad) -> None:
+    def __init__(self, load: ScheduleStats) -> None:
         self._load, self._loop = load, asyncio.get_running_loop()
         self._start_s, self._own_s = self._loop.time(), time.thread_time()
         self._machine = psutil.cpu_times()

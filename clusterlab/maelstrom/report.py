@@ -13,7 +13,7 @@ from clusterlab.core.files.text import read_text
 from clusterlab.core.result import Result, Violation, ok_or_unknown
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op, read_history
-from clusterlab.maelstrom.measurements import TesterLoad, Traffic
+from clusterlab.maelstrom.measurements import ScheduleStats, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
 from clusterlab.maelstrom.statistics import WIDTH, is_tester_at_fault, rows
@@ -52,7 +52,7 @@ class Report(Result):
     seed: int | None = None
     traffic: Traffic | None = field(default=None, repr=False)
     """The faults that were injected, and counts of the messages."""
-    load: TesterLoad | None = field(default=None, repr=False)
+    load: ScheduleStats | None = field(default=None, repr=False)
     """The achieved rate, and how late the tester was. A recorded history doesn't have this."""
     comparison: Sequence[str] = field(default=(), repr=False)
     """The lines that compare a challenge with its previous run."""
@@ -181,7 +181,7 @@ def check_ops(
     ops: Sequence[Op],
     options: Options,
     messages: Mapping[str, int],
-    load: TesterLoad | None = None,
+    load: ScheduleStats | None = None,
     *,
     is_partial: bool = False,
     outside: Sequence[Body] = (),

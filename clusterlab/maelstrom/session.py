@@ -9,7 +9,7 @@ from typing import Any
 
 from clusterlab.maelstrom.client import Client, HistoryRecorder
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.measurements import LagMonitor, TesterLoad, Traffic
+from clusterlab.maelstrom.measurements import LagMonitor, ScheduleStats, Traffic
 from clusterlab.maelstrom.nemesis import inject, plan_faults, repair, repair_all
 from clusterlab.maelstrom.nodes import Nodes
 from clusterlab.maelstrom.plan import Plan, PlanStep, step_boundaries
@@ -38,7 +38,7 @@ class Session:
         self.recorder = HistoryRecorder(nodes)
         self.messages: dict[str, int] = {}
         self.traffic: Traffic = nodes.router.traffic
-        self.load = TesterLoad(options.rate if plan.steps is None else 0)
+        self.load = ScheduleStats(options.rate if plan.steps is None else 0)
         self.failure: ProgramError | None = None
         self.is_complete = False
         self.positions: dict[Op, int] = {}

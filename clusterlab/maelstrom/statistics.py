@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.measurements import TesterLoad, Traffic
+from clusterlab.maelstrom.measurements import ScheduleStats, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
 from clusterlab.maelstrom.timeouts import summarize_timeouts
@@ -34,7 +34,7 @@ class ReportData(Protocol):
     failure: ProgramError | None
     seed: int | None
     traffic: Traffic | None
-    load: TesterLoad | None
+    load: ScheduleStats | None
 
     @property
     def messages_per_op(self) -> float | None:

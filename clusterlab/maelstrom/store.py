@@ -15,7 +15,7 @@ from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
-from clusterlab.maelstrom.measurements import TesterLoad, Traffic
+from clusterlab.maelstrom.measurements import ScheduleStats, Traffic
 from clusterlab.maelstrom.options import Options, flags_for
 from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.report import Report
@@ -113,7 +113,7 @@ def _results(report: Report, plan: Plan) -> dict[str, Any]:
     if findings.stable_latencies_ms:
         workload["stable-latencies"] = findings.stable_latencies_ms
     strict = {"valid?": verdict(ok_or_unknown(report.strict))}
-    measured, load = report.traffic or Traffic(), report.load or TesterLoad()
+    measured, load = report.traffic or Traffic(), report.load or ScheduleStats()
     injected = {"dropped-count": measured.dropped, "duplicated-count": measured.duplicated}
     tester = {"overloaded?": load.is_overloaded, "max-delay-ms": round(1000 * load.worst_s)}
     latencies = {quantile: round(ms, 3) for quantile, ms in latencies_ms(report.ops).items()}

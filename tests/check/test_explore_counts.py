@@ -46,7 +46,7 @@ def test_state_count_matches_a_naive_search(
     restarts = {"either": ("keep", "lose")}.get(options.get("restarts", "keep"), ("keep",))
     naive = ReferenceChecker(nodes(), network, **{**options, "restarts": restarts})
     assert report.states == naive.states == states
-    if "crashes" not in options:  # equivalent deaths are one move here, but several there
+    if "crashes" not in options:  # equivalent crashes are one move here, but several there
         assert report.transitions == naive.transitions
 
 
@@ -73,7 +73,7 @@ class Flag(Node):
 
 
 def test_1_and_true_are_two_states() -> None:
-    """And a property sees the second: it is no copy of the first."""
+    """A property also sees the second state, which is not a copy of the first."""
     writes = [("n", Write(1)), ("n", Write(True))]
     number = always("Number", lambda state: state["n"].value is not True)
     assert explore([Flag("n")], invoke=writes).states == 5

@@ -157,7 +157,7 @@ def test_symmetry_reduction_preserves_the_verdict(
 ) -> None:
     network, budgets = options
     if "crashes" in budgets and network != "set":
-        budgets = {"timers": 1}  # a death within a broadcast tells nodes apart there: see below
+        budgets = {"timers": 1}  # a crash during a broadcast breaks the symmetry there: see below
     nodes = players("abc", (rules,) * 3, "" if has_operation else "abc")
     if has_operation:  # then even the initial states of the nodes differ
         budgets = {**budgets, "invoke": [("a", Ball(0))]}
@@ -319,5 +319,6 @@ def test_two_groups_are_permuted_independently() -> None:
     nodes = [*(Source(n, to=("x", "y")) for n in "ab"), *(Sink(n) for n in "xy")]
     full = explore(nodes, network="multiset")
     halved = explore(nodes, network="multiset", symmetry=[("a", "b"), ("x", "y")])
-    # A sink has heard of nobody, of one (whose place the other can take), or of both in an order.
+    # A sink has heard from no node, from one (symmetric with the other), or from both in some
+    # order.
     assert (full.states, halved.states) == (25, (25 + 5 + 1 + 5) // 4), "by Burnside's lemma"

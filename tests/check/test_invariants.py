@@ -27,7 +27,7 @@ OLD, NEW = Entry(1), Entry(2)
 
 
 def servers(*fields: dict[str, Any], messages: tuple[Envelope, ...] = ()) -> GlobalState:
-    """The state of a Raft cluster with these fields at its servers, and messages on their way."""
+    """The state of a Raft cluster with these fields at its servers, and messages in flight."""
     nodes = Raft.group(len(fields))
     for node, values in zip(nodes, fields, strict=True):
         for name, value in values.items():

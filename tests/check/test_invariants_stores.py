@@ -145,7 +145,7 @@ def test_replicas_that_never_converge() -> None:
 
 
 class AcceptsStaleUpdates(Swim):
-    """A SWIM member that believes any news, even outdated ones."""
+    """A SWIM member that accepts every update, even an outdated one."""
 
     def handle_update(self, update: MemberUpdate) -> None:
         self.apply_update(update)

@@ -22,7 +22,7 @@ from clusterlab.workspace import progress
 from tests.browser import LIMIT_MS, browser
 from tests.own_course import forgetting_courses, new_course
 
-COLOURS = "Which colour has the leader?", ["blue", "<b>orange</b>"]
+COLORS = "Which colour has the leader?", ["blue", "<b>orange</b>"]
 
 
 class Tab:
@@ -56,7 +56,7 @@ def room(cluster: Any) -> Iterator[Room]:
 
 def test_bars_appear_when_the_teacher_closes_the_question(room: Room) -> None:
     tabs = [Tab(room, name) for name in "abc"]
-    room.ask(*COLOURS)
+    room.ask(*COLORS)
     for tab, option in zip(tabs, (1, 1, 7), strict=True):  # 7 is no valid option
         room.handle_message(tab.guest, {"do": "vote", "option": option})
     seen = tabs[0].last("room")["question"]
@@ -97,7 +97,7 @@ def test_an_unusual_answer_is_revealed_without_the_usual_explanation(room):
 
 @pytest.mark.parametrize("answer", [None, "green", 0])
 def test_revealing_an_unknown_option_leaves_the_poll_open(room, answer):
-    room.ask(*COLOURS)
+    room.ask(*COLORS)
     with pytest.raises(ScenarioError, match="correct option: 'blue'"):
         room.reveal(answer)
     assert room.votes[-1].open
@@ -106,7 +106,7 @@ def test_revealing_an_unknown_option_leaves_the_poll_open(room, answer):
 def test_a_repeated_question_shows_both_votes(room):
     tab = Tab(room, "a")
     for option in (0, 1):
-        room.ask(*COLOURS)
+        room.ask(*COLORS)
         room.handle_message(tab.guest, {"do": "vote", "option": option})
     room.handle_message(
         tab.guest, {"do": "vote", "option": 0, "poll": 1}
@@ -143,11 +143,11 @@ def test_the_class_summary_counts_the_first_answer_after_the_run():
 
 def test_a_closed_room_shows_the_last_answers_and_takes_no_question(room: Room) -> None:
     tab = Tab(room, "a")
-    room.ask(*COLOURS)
+    room.ask(*COLORS)
     room.handle_message(tab.guest, {"do": "vote", "option": 0})
     room.close()
     assert tab.last("room")["question"]["counts"] == [1, 0]
-    for late in (lambda: room.ask(*COLOURS), lambda: room.let("act")):
+    for late in (lambda: room.ask(*COLORS), lambda: room.let("act")):
         with pytest.raises(ScenarioError, match="room is closed"):
             late()
 
@@ -183,7 +183,7 @@ def test_only_the_sender_of_an_invalid_request_gets_the_error(room: Room) -> Non
 
 def test_the_same_browser_is_the_same_guest(room: Room) -> None:
     first = Tab(room, "a")
-    room.ask(*COLOURS)
+    room.ask(*COLORS)
     room.handle_message(first.guest, {"do": "vote", "option": 0})
     again = Tab(room, "a")
     room.leave(first.guest, first.receive)  # the old tab is closed after the new one was opened

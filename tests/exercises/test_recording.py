@@ -22,7 +22,7 @@ class Fails(Coordinator):
         raise KeyError(replicas)
 
 
-class KeepsWhatCannotBeKept(Coordinator):
+class StoresUnsupportedValue(Coordinator):
     def has_write_quorum(self, replicas):
         self.jobs = [(n for n in ())]
         return True
@@ -54,7 +54,7 @@ def test_calls_that_differ_only_in_configuration_are_both_recorded():
 
 
 def test_a_failed_call_never_matches_a_successful_one():
-    for fails, error in ((Fails, "KeyError"), (KeepsWhatCannotBeKept, "BadValue")):
+    for fails, error in ((Fails, "KeyError"), (StoresUnsupportedValue, "BadValue")):
         recorder = recorded(fails, 2)
         assert [call.outcome for call in recorder.calls.values()] == [error]
         assert recorder.same(fails)

@@ -62,7 +62,7 @@ def is_not_written(self, src, m):
     raise NotImplementedError
 
 
-def assigns_what_is_not_declared(self, src, m):
+def assigns_undeclared_field(self, src, m):
     self.value = m.value
 
 
@@ -90,7 +90,7 @@ def keeps_it_in_the_notebook(self, src, m):
     SEEN.append(m.value)
 
 
-def draws_by_itself(self, src, m):
+def uses_random_module(self, src, m):
     self.accepted = random.choice([m])
 
 
@@ -171,7 +171,7 @@ class Waits(JobLeader):
         self.missing.discard(piece)
 
 
-class TellsTwice(Coordinator):
+class RespondsTwice(Coordinator):
     def on_done(self, src, m):
         self.missing.get(m.request.number, set()).discard(m.request.key)
         if not self.missing.get(m.request.number):
@@ -181,7 +181,7 @@ class TellsTwice(Coordinator):
         self.respond(t.number)
 
 
-class ForgetsAll(TellsTwice):
+class ForgetsAll(RespondsTwice):
     def on_done(self, src, m):
         self.missing = self.missing[m.request.number].discard(m.request.key)
 
@@ -248,12 +248,12 @@ class HasAFactory(Manager):
 ACCEPTS = [
     (exits, "Your code calls exit()"),
     (is_not_written, "on_accept is not implemented yet"),
-    (assigns_what_is_not_declared, "declares no such field. Add `value: str ="),
+    (assigns_undeclared_field, "declares no such field. Add `value: str ="),
     (divides, "raised ZeroDivisionError (division by zero) while handling Accept("),
     (keeps_it_in_the_class, "Your class keeps `last` outside its nodes"),
     (keeps_it_in_the_notebook, "Your class keeps `SEEN` outside its nodes"),
-    (draws_by_itself, "Your code uses the random module, so"),
-    (draws_by_itself, "The call is in draws_by_itself, line "),
+    (uses_random_module, "Your code uses the random module, so"),
+    (uses_random_module, "The call is in uses_random_module, line "),
 ]
 
 
@@ -267,7 +267,7 @@ ACCEPTS = [
         ("14/acceptor", Calls, "can't call Acceptor.may_accept"),
         ("06/two-choices", DrawsUntilTwoDiffer, "It was stopped in pick, line "),
         ("07/retry", Waits, "It was stopped in lost, line "),
-        ("01/deadline", TellsTwice, "which failed at `src, request = self.origins.pop"),
+        ("01/deadline", RespondsTwice, "which failed at `src, request = self.origins.pop"),
         ("01/deadline", ForgetsAll, "`self.missing` on leader should have the type `dict[int"),
         ("06/two-choices", DrawsAPair, "lb starts with `up`=('n3',)"),
         (

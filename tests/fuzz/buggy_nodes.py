@@ -267,7 +267,7 @@ class SkipsPhaseOne(Distinguished):
 BUGGY_NODES: list[tuple[str, Any, str]] = [
     ("raft", planted_raft.ForgetsItsVote, "MonotonicAcrossRestarts"),
     ("raft", wrong.ForgetsItsLog, "QuorumLogInv"),
-    ("raft", wrong.ExecutesRepetitions, LINEARIZABLE),
+    ("raft", wrong.ExecutesDuplicates, LINEARIZABLE),
     ("raft", planted_raft.NeedsHalf, "QuorumLogInv"),
     ("paxos", IgnoresItsPromise, "AcceptorMonotonic"),
     ("lease", IgnoresClockError, "OneHolder"),
@@ -311,4 +311,4 @@ BUGGY_NODES: list[tuple[str, Any, str]] = [
 ]
 
 FIRST_SEEDS = {"raft-complete": 7, "raft-production": 27, "replicated-log": 74, "ring": 7}
-"""Where to begin to find those quickly that need many storms; thorough runs begin with seed 0."""
+"""A starting seed for the bugs that need many runs to find. Thorough runs start with seed 0."""

@@ -34,7 +34,7 @@ def test_a_report_counts_pairwise_coverage() -> None:
 
 
 def test_selected_seeds_favor_uncovered_pairs() -> None:
-    """After as many storms, fewer pairs have never met, and the rarest has met more often."""
+    """For as many runs, fewer pairs are uncovered, and the rarest pair is more frequent."""
 
     def counted(seeds: list[int]) -> Counter[tuple[str, str]]:
         return Counter(pair for seed in seeds for pair in pairs_of(planned(seed)))

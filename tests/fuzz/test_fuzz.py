@@ -127,7 +127,7 @@ def test_workers_exit_with_their_parent():
         [sys.executable, "-c", PARENT_THAT_EXITS], check=False, capture_output=True, timeout=60
     )
     assert died.returncode == -signal.SIGKILL, died.stderr.decode()
-    # Both pipes are closed by now, so nobody is left who could write.
+    # Both pipes are closed by now, so no process can still write.
 
 
 def test_locally_defined_code_can_be_sent_to_workers():
@@ -266,7 +266,7 @@ def test_a_mid_step_crash_keeps_the_saved_state():
         run = run_seed(heartbeaters, seed=1, schedule=schedule)
         return [note.data["data"] for note in run.trace.notes("beat") if note.node == "a"][:4]
 
-    # Its third beat falls into the step in which it dies: saved, noted, not sent.
+    # It crashes in the step of its third beat, which is saved and noted but not sent.
     assert beats_noted(0) == [1, 2, 3, 4]
     assert beats_noted(1) == [1, 2, 4, 5]
     assert beats_noted(2) == [1, 2, 3, 4]

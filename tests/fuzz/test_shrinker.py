@@ -61,12 +61,12 @@ def vote_given_twice() -> Counterexample:
     )
 
 
-# Inputs of nodes count: arrivals, timers, operations, deaths, returns. The first starts do not.
+# Count the nodes' inputs: deliveries, timers, operations, crashes and restarts.
 
 
 @pytest.mark.slow
 def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
-    """Two elections among five, of five events each, and a death and a return between them."""
+    """Two elections among five nodes, of five events each, with a crash and a restart between."""
     found = vote_given_twice()
     assert found.original_steps > 3_000
     assert len(found.path) <= 12

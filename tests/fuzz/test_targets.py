@@ -56,7 +56,7 @@ def test_a_target_can_be_redefined_only_by_its_own_module(
 def test_every_protocol_has_a_target() -> None:
     """A new file in `protocols/` needs a line in `TARGETS`, or a reason here why it has none.
 
-    One whose classes are wrong on purpose needs a storm that finds that out.
+    A target with deliberately buggy classes needs a fuzz run that finds the bug.
     """
     tried = {name for one in TARGETS.values() for t in one.trials() for name in _modules_in(t)}
     tried |= {wrong.__module__ for _, wrong, _ in BUGGY_NODES}
@@ -100,7 +100,7 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
 
 @pytest.mark.slow
 def test_leadership_is_transferred_during_leases() -> None:
-    """A TimeoutNow that is late is met in the first storms, and breaks a lease if it is obeyed."""
+    """The first fuzz runs include a late TimeoutNow, which breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):
         report = fuzz_model(
             lease_read_model(kind, None), range(3), until_violation=True, check_determinism=False

@@ -10,7 +10,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.maelstrom import Options, ProgramCluster, ProgramError
 from clusterlab.maelstrom.crash_logs import ErrorFinder
-from clusterlab.maelstrom.measurements import MAX_TYPES, TesterLoad, Traffic
+from clusterlab.maelstrom.measurements import MAX_TYPES, ScheduleStats, Traffic
 from clusterlab.maelstrom.nemesis import partition
 from clusterlab.maelstrom.report import check_ops
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
@@ -107,18 +107,18 @@ def slow_broadcast(load, messages=10):
 def test_a_missed_target_is_excused_only_if_the_testers_delay_explains_it(
     late_s, messages, verdict, is_overloaded
 ):
-    load = TesterLoad(requested=10, operations=10, duration_s=1, late_s=late_s, worst_s=late_s)
+    load = ScheduleStats(requested=10, operations=10, duration_s=1, late_s=late_s, worst_s=late_s)
     report = slow_broadcast(load, messages)
     assert (ok_or_unknown(report.strict), "overloaded" in str(report)) == (verdict, is_overloaded)
 
 
 def test_an_overload_that_a_flood_of_messages_caused_is_blamed_on_the_flood():
-    load = TesterLoad(requested=10, operations=10, duration_s=1, late_s=1, worst_s=0.1)
+    load = ScheduleStats(requested=10, operations=10, duration_s=1, late_s=1, worst_s=0.1)
     assert "nodes sent 50,000 messages. Look for a loop" in text_of(slow_broadcast(load, 50_000))
 
 
 def test_a_low_rate_is_reported_even_if_the_tester_was_on_time():
-    load = TesterLoad(requested=1000, operations=322, duration_s=10, waiting_s=9.5)
+    load = ScheduleStats(requested=1000, operations=322, duration_s=10, waiting_s=9.5)
     expected = "Only 322 of about 10,000 intended operations ran. For 95% of the time, every client"
     assert expected in text_of(slow_broadcast(load))
 

@@ -91,8 +91,8 @@ class Compared(NamedTuple):
         return max(0.0, off) / self.error
 
 
-def stay(system: System, load: float, requests: int, seed: int) -> float:
-    """The mean stay of requests in one run, in service times, without the beginning."""
+def response_time(system: System, load: float, requests: int, seed: int) -> float:
+    """The mean response time in one run, in service times, without the warm-up."""
     per_s = load * system.servers * 1000 / SERVICE_MS
     warm_ms = 3 * SERVICE_MS * system.memory(load)
     length_ms = warm_ms + requests / per_s * 1000
@@ -106,7 +106,7 @@ def stay(system: System, load: float, requests: int, seed: int) -> float:
 
 def compare(system: System, load: float, requests: int, seeds: range) -> Compared:
     """Compare the mean over all seeds with the formula."""
-    stays = [stay(system, load, requests, seed) for seed in seeds]
+    stays = [response_time(system, load, requests, seed) for seed in seeds]
     error = statistics.stdev(stays) / math.sqrt(len(stays))
     finite = system.finite * load**20
     return Compared(statistics.fmean(stays), error, system.formula(load), finite)

@@ -25,7 +25,7 @@ class ForgetsItsLog(Raft):
     log: tuple[Entry, ...] = volatile(())
 
 
-class ExecutesRepetitions(Raft):
+class ExecutesDuplicates(Raft):
     def is_new(self, command: Command) -> bool:
         return True
 
@@ -40,7 +40,7 @@ ALL: dict[type[Node], ModuleType] = {
     **dict.fromkeys((Acceptor, Proposer, Learner), test_paxos_paper),
 }
 PLANTED = [one.broken for one in all_bugs().values() if one.correct in ALL]
-WRONG = [ForgetsItsLog, ExecutesRepetitions, ReportsNothing, *dict.fromkeys(PLANTED)]
+WRONG = [ForgetsItsLog, ExecutesDuplicates, ReportsNothing, *dict.fromkeys(PLANTED)]
 
 
 def cases_of(mark: pytest.Mark) -> Iterator[dict[str, Any]]:

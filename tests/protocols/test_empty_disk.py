@@ -47,13 +47,13 @@ SERVERS: dict[str, Callable[[], list[Any]]] = {
     "convergent": partial(ConvergentStore.group, 3),
 }
 
-HOLDS = ("versions", "payload", "machine", "log")
+DATA_FIELDS = ("versions", "payload", "machine", "log")
 """Fields with what clients wrote: the first that a server has, and that is not empty, counts."""
 
 
 def held(sim: Simulation, server: str) -> Any:
     state = sim.state(server)
-    return next((state[name] for name in HOLDS if state.get(name)), None)
+    return next((state[name] for name in DATA_FIELDS if state.get(name)), None)
 
 
 def with_writes(name: str) -> tuple[Simulation, str]:
@@ -88,11 +88,11 @@ def test_a_server_with_an_empty_disk_catches_up_and_counts_toward_the_quorum(nam
     assert (sim.get("k0"), sim.get("k8"), sim.get("after")) == (0, 8, "a death")
 
 
-WITHOUT_A_WORD_OF_OTHERS = {"primary-backup", "asynchronous", "convergent"}
+SERVE_BEFORE_RECOVERY = {"primary-backup", "asynchronous", "convergent"}
 """Protocols whose servers serve requests before they have recovered their data from a peer."""
 
 
-@pytest.mark.parametrize("name", [name for name in SERVERS if name not in WITHOUT_A_WORD_OF_OTHERS])
+@pytest.mark.parametrize("name", [name for name in SERVERS if name not in SERVE_BEFORE_RECOVERY])
 def test_a_primary_that_lost_its_disk_does_not_serve_without_the_others_data(name: str) -> None:
     sim, first = with_writes(name)
     lose_disk(sim, first)

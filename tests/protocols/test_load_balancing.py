@@ -28,7 +28,7 @@ from clusterlab.sim import Simulation
 from tests.protocols.bench import Bench
 from tests.protocols.queueing import ERRORS_MAX, SYSTEMS, System, compare
 
-STILL = Network(delay_ms=(0.0, 0.0))
+NO_DELAY = Network(delay_ms=(0.0, 0.0))
 
 
 @pytest.mark.parametrize("system", SYSTEMS[:3], ids=lambda system: system.name)
@@ -40,7 +40,7 @@ def test_measured_response_times_match_queueing_theory(system: System) -> None:
 
 
 def run(nodes: list[Any], users: Users, ms: float = 2000, **options: Any) -> Simulation:
-    simulation = Simulation(nodes, network=STILL, **options)
+    simulation = Simulation(nodes, network=NO_DELAY, **options)
     simulation.add_client(users)
     simulation.run(ms)
     return simulation
@@ -77,7 +77,7 @@ def test_a_server_bounds_its_queue_and_drops_old_requests() -> None:
 
 def test_a_drained_server_finishes_its_requests_and_stays_out_during_panic() -> None:
     nodes = behind_balancer(servers=2, service_ms=50, balancer={"check_ms": 100, "panic": 1.0})
-    with Simulation(nodes, network=STILL) as sim:
+    with Simulation(nodes, network=NO_DELAY) as sim:
         sim.add_client(Users("users", to=("lb",), per_s=20))
         sim.run(1000)
         sim.invoke("lb", Drain("n1"))
@@ -147,7 +147,7 @@ def test_every_interleaving_of_a_hedged_request_gives_one_response() -> None:
 def test_late_responses_do_not_make_the_in_flight_count_negative() -> None:
     """Responses that arrive after a server was marked down must not make it look idle."""
     nodes = behind_balancer("least connections", servers=2, balancer={"check_ms": 100})
-    with Simulation(nodes, network=STILL) as sim:
+    with Simulation(nodes, network=NO_DELAY) as sim:
         sim.add_client(Users("users", to=("lb",), per_s=100))
         sim.run(500)
         sim.pause("n1")

@@ -58,7 +58,7 @@ def test_causes_are_described_before_their_effects() -> None:
     played, story = two_leaders()
     explanation: list[int] = []
     for sentence in story.sentences:
-        for cause in played.trace.causes(sentence.seq):  # a restart is told with the death
+        for cause in played.trace.causes(sentence.seq):  # a restart is described with its crash
             assert cause.kind not in ("deliver", "fire", "kill") or cause.seq in explanation
         explanation.append(sentence.seq)
 
