@@ -80,6 +80,11 @@ def modules(package: Path) -> dict[str, Path]:
     return found
 
 
+def called_name(call: ast.Call) -> str:
+    """The name of the function or method that is called, or "" for another expression."""
+    return getattr(call.func, "attr", "") or getattr(call.func, "id", "")
+
+
 @cache
 def imports(path: Path) -> list[tuple[int, str]]:
     """The line and the full name of everything that a module imports."""
@@ -89,9 +94,7 @@ def imports(path: Path) -> list[tuple[int, str]]:
             found += [(node.lineno, alias.name) for alias in node.names]
         elif isinstance(node, ast.ImportFrom):  # the linter allows no relative ones
             found += [(node.lineno, f"{node.module}.{alias.name}") for alias in node.names]
-        elif isinstance(node, ast.Call) and re.search(
-            r"__import__|import_module", ast.dump(node.func)
-        ):
+        elif isinstance(node, ast.Call) and called_name(node) in ("__import__", "import_module"):
             found += [(node.lineno, a.value) for a in node.args if isinstance(a, ast.Constant)]
     return sorted(found)
 
