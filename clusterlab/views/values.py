@@ -191,9 +191,9 @@ def as_log(value: Any, start: int = 0) -> LogValue | None:
     """Return the value as a log, or None if it doesn't have that shape.
 
     >>> as_log(((1, "x"), (2, "y")))
-    Log(start=0, entries=((1, 'x'), (2, 'y')))
+    LogValue(start=0, entries=((1, 'x'), (2, 'y')))
     >>> as_log({3: (1, "x"), 5: (2, "y")})
-    Log(start=2, entries=((1, 'x'), None, (2, 'y')))
+    LogValue(start=2, entries=((1, 'x'), None, (2, 'y')))
     >>> as_log((1, 2)) is None
     True
     """
