@@ -72,12 +72,14 @@ STANDARD_NAMES = {
 _NAME_WORDS = {word: term for words, term in STANDARD_NAMES.items() for word in words.split()}
 KEPT_NAMES = {
     "clusterlab/course/lab_01_how_a_cluster_works/answers.py": {"told"},  # a field in traces
+    "clusterlab/course/planted_bugs/services.py": {"LosesPatience"},  # a node class in traces
     "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
     "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class
     "clusterlab/notebook/questions.py": {"said"},  # stored in notebooks with the widget's state
     "clusterlab/protocols/computing/all_reduce.py": {"said"},  # a durable field
     "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces
     "clusterlab/protocols/view_service.py": {"anew"},  # passed by keyword to overrides
+    "tests/check/test_model.py": {"storm"},  # overrides a method of an old class
 }
 """The names in each file that can't change, because traces store them or a release offered them."""
 

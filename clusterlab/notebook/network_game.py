@@ -31,7 +31,7 @@ MOVES_MAX = 500
 """The maximum number of moves in one game. The limit keeps undo fast."""
 
 
-class PendingEvent(NamedTuple):
+class Pending(NamedTuple):
     """A message in flight, or a timer that is set. A timer has no `src`."""
 
     number: int
@@ -50,7 +50,7 @@ class PendingEvent(NamedTuple):
         return format_call(payload.operation) if isinstance(payload, Invoke) else brief(payload)
 
 
-class NetworkMove(NamedTuple):
+class Move(NamedTuple):
     """An action and its target. The target is a message number, a timer number or a node name."""
 
     action: str
@@ -69,7 +69,7 @@ class _ManualSimulation(MonitoredSimulation):
         self.trace.meta["by_hand"] = True
         self._numbers: dict[bool, dict[int, int]] = {True: {}, False: {}}
 
-    def choices(self, *, timers: bool) -> list[tuple[PendingEvent, Entry]]:
+    def choices(self, *, timers: bool) -> list[tuple[Pending, Entry]]:
         """Return the pending timers or messages, oldest first, with their heap entries."""
         numbers = self._numbers[timers]
         pending = []
@@ -78,11 +78,11 @@ class _ManualSimulation(MonitoredSimulation):
             if (line is None) == timers:
                 number = numbers.setdefault(key, len(numbers) + 1)
                 pending.append(
-                    (PendingEvent(number, line.src if line else None, host.id, payload), entry)
+                    (Pending(number, line.src if line else None, host.id, payload), entry)
                 )
         return pending
 
-    def make(self, move: NetworkMove) -> None:
+    def make(self, move: Move) -> None:
         """Carry out a move that is known to be legal."""
         action, target = move
         self._now += MOVE_MS
@@ -104,7 +104,7 @@ class _ManualSimulation(MonitoredSimulation):
             (self.drop_message if action == "drop" else self.duplicate_message)(cause)
 
 
-class NetworkGame(Game[NetworkMove]):
+class NetworkGame(Game[Move]):
     """A cluster in which you choose every event. Create one with `be_the_network`.
 
     In a notebook, the game is displayed as an interactive view. Its methods make the same moves as
@@ -136,40 +136,40 @@ class NetworkGame(Game[NetworkMove]):
         super().__init__(description or describe_goal(self._goal))
 
     @property
-    def messages(self) -> list[PendingEvent]:
+    def messages(self) -> list[Pending]:
         """The messages in flight, oldest first."""
         return [message for message, _ in self._sim.choices(timers=False)]
 
     @property
-    def timers(self) -> list[PendingEvent]:
+    def timers(self) -> list[Pending]:
         """The timers that are set, oldest first."""
         return [timer for timer, _ in self._sim.choices(timers=True)]
 
     def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> None:
         """Deliver the oldest message from `src` to `dst`, optionally filtered by class name."""
-        self.play(NetworkMove("deliver", self._oldest(src, dst, message)))
+        self.play(Move("deliver", self._oldest(src, dst, message)))
 
     def drop(self, src: NodeId, dst: NodeId, message: str | None = None) -> None:
         """Drop the oldest message from `src` to `dst`, optionally filtered by class name."""
-        self.play(NetworkMove("drop", self._oldest(src, dst, message)))
+        self.play(Move("drop", self._oldest(src, dst, message)))
 
     def duplicate(self, src: NodeId, dst: NodeId, message: str | None = None) -> None:
         """Duplicate the oldest message from `src` to `dst`, optionally filtered by class name."""
-        self.play(NetworkMove("duplicate", self._oldest(src, dst, message)))
+        self.play(Move("duplicate", self._oldest(src, dst, message)))
 
     def fire(self, node: NodeId, timer: str | None = None) -> None:
         """Fire the node's oldest timer, optionally filtered by class name."""
-        self.play(NetworkMove("fire", self._oldest(None, node, timer)))
+        self.play(Move("fire", self._oldest(None, node, timer)))
 
     def kill(self, node: NodeId) -> None:
         """Crash a node. Its disk survives."""
-        self.play(NetworkMove("kill", node))
+        self.play(Move("kill", node))
 
     def restart(self, node: NodeId) -> None:
         """Restart a crashed node from its disk."""
-        self.play(NetworkMove("restart", node))
+        self.play(Move("restart", node))
 
-    def play(self, move: NetworkMove) -> None:
+    def play(self, move: Move) -> None:
         """Make a move. If the move raises an error, the game is left unchanged."""
         with self.lock:
             if len(self.moves) >= MOVES_MAX:
@@ -188,7 +188,7 @@ class NetworkGame(Game[NetworkMove]):
         """Return the goal and the available moves as JSON."""
         sim = self._sim
 
-        def listed(pending: PendingEvent) -> dict[str, Any]:
+        def listed(pending: Pending) -> dict[str, Any]:
             src = None if pending.src == WORLD else pending.src
             kind = type(pending.payload).__name__
             ends = {"src": src, "dst": pending.dst}
@@ -211,11 +211,11 @@ class NetworkGame(Game[NetworkMove]):
         if action in ("undo", "reset"):
             (self.undo if action == "undo" else self.reset)()
         else:
-            self.play(NetworkMove(action, target))
+            self.play(Move(action, target))
 
     # --- moves ---
 
-    def _replay(self, moves: list[NetworkMove]) -> None:
+    def _replay(self, moves: list[Move]) -> None:
         self._sim = sim = _ManualSimulation(self._nodes, self._seed)
         self.moves, self.violation = [], None
         self.reached, self.outcome = False, ""
@@ -231,7 +231,7 @@ class NetworkGame(Game[NetworkMove]):
         for move in moves:
             self._make(move)
 
-    def _make(self, move: NetworkMove) -> None:
+    def _make(self, move: Move) -> None:
         outcome = self._describe_move(move)
         try:
             self._sim.make(move)
@@ -252,7 +252,7 @@ class NetworkGame(Game[NetworkMove]):
         for timers in (True, False):
             self._sim.choices(timers=timers)
 
-    def _describe_move(self, move: NetworkMove) -> str:
+    def _describe_move(self, move: Move) -> str:
         """Return a sentence about a move, or raise ScenarioError if the move isn't possible."""
         action, target = move
         if action in ("kill", "restart") and isinstance(target, str):

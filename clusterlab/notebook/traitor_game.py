@@ -39,7 +39,7 @@ LISTED_MAX = 12
 TEXT_MAX, OUTCOME_MAX = 240, 400
 
 
-class SendMove(NamedTuple):
+class Lie(NamedTuple):
     """A move that sends a message in a traitor's name."""
 
     src: NodeId
@@ -47,7 +47,7 @@ class SendMove(NamedTuple):
     message: Message
 
 
-class WaitMove(NamedTuple):
+class Wait(NamedTuple):
     """A move that lets time pass."""
 
 
@@ -101,7 +101,7 @@ class _TurnSimulation(MonitoredSimulation):
                 raise
 
 
-class TraitorGame(Game[SendMove | WaitMove]):
+class TraitorGame(Game[Lie | Wait]):
     """A cluster in which you control the traitors. Create one with `be_the_traitor`.
 
     In a notebook, the game is displayed as an interactive view. Its methods make the same moves as
@@ -148,10 +148,10 @@ class TraitorGame(Game[SendMove | WaitMove]):
         super().__init__(description or " ".join(map(describe_goal, self._goals)))
 
     @property
-    def drafts(self) -> list[SendMove]:
+    def drafts(self) -> list[Lie]:
         """The messages that the traitors' honest code has wanted to send, oldest first."""
         return [
-            SendMove(name, dst, message)
+            Lie(name, dst, message)
             for name in self.traitors
             for dst, message in self._sim.state(name).get("drafts", ())
         ]
@@ -181,11 +181,11 @@ class TraitorGame(Game[SendMove | WaitMove]):
             if not _has_handler(self._sim.node(dst), src, message):
                 kind = type(message).__name__
                 raise ScenarioError(f"{dst} doesn't understand {kind}. Choose another receiver.")
-            self._play(SendMove(src, dst, message))
+            self._play(Lie(src, dst, message))
 
     def wait(self) -> None:
         """Let time pass, so that timeouts can fire."""
-        self._play(WaitMove())
+        self._play(Wait())
 
     # --- the interface that GameView uses ---
 
@@ -248,7 +248,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
     def _listed_others(self) -> Iterator[tuple[Message, dict[str, Any]]]:
         """Yield the earlier lies, the received messages and the examples, each newest first."""
         known = {draft.message for draft in self.drafts}
-        sent = [(move.message, "your lie") for move in self.moves if isinstance(move, SendMove)]
+        sent = [(move.message, "your lie") for move in self.moves if isinstance(move, Lie)]
         received = [(signed.message, f"from {signed.signer}") for signed in self.received]
         examples = [(message, "an example") for message in self._examples]
         for message, origin in (*examples, *reversed(sent), *reversed(received)):
@@ -258,7 +258,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
 
     # --- moves ---
 
-    def _play(self, move: SendMove | WaitMove) -> None:
+    def _play(self, move: Lie | Wait) -> None:
         with self.lock:
             if len(self.moves) >= MOVES_MAX:
                 raise ScenarioError(f"A game is limited to {MOVES_MAX} moves. Undo or start over.")
@@ -269,7 +269,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
                 raise
             self._notify()
 
-    def _replay(self, moves: list[SendMove | WaitMove]) -> None:
+    def _replay(self, moves: list[Lie | Wait]) -> None:
         self._sim = sim = _TurnSimulation(self._nodes, self._seed)
         self.moves, self.outcome = [], ""
         if self._setup is not None:
@@ -285,12 +285,12 @@ class TraitorGame(Game[SendMove | WaitMove]):
         for move in moves:
             self._make(move)
 
-    def _make(self, move: SendMove | WaitMove) -> None:
+    def _make(self, move: Lie | Wait) -> None:
         sim, start = self._sim, len(self.trace)
         self._since_ms = sim.now_ms
         honest = (name for name in sim.servers + sim.clients if name not in self.traitors)
         before = {name: sim.node(name).copy() for name in honest}
-        if isinstance(move, SendMove):
+        if isinstance(move, Lie):
             seen = {signed for received in self.received for signed in signatures_in(received)}
             genuine = {signed for signed in seen if not signed.forged}
             message = mark_forgeries(move.message, self.traitors, genuine)

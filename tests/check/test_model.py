@@ -388,7 +388,7 @@ def test_the_searches_call_the_methods_that_a_subclass_of_trial_overrides():
     assert fuzz_model(plain_model(trial), range(1)).ok
 
 
-def test_storms_takes_a_trial_under_its_old_keywords():
+def test_the_old_fuzz_check_takes_a_trial_under_its_old_keywords():
     arrives = sometimes("a ping arrives", lambda state: state["b"].received > 0)
     check = old("exercises", "Storms")(
         says="pings",

@@ -7,7 +7,7 @@ from itertools import pairwise, product
 import pytest
 
 from clusterlab.course import puzzles
-from clusterlab.notebook.network_game import NetworkMove
+from clusterlab.notebook.network_game import Move
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols import paxos, raft
 from tests.labs.notebooks import NAMES, path_of
@@ -52,7 +52,7 @@ def play(game, step):
                 and message["text"].startswith(kind)
             ]
             assert len(numbers) == 1 or (numbers and newest), f"{step} matches {numbers}"
-            game.play(NetworkMove("deliver", numbers[-1]))
+            game.play(Move("deliver", numbers[-1]))
     elif found := re.match(r"Fire `(\w+)` at (\w+)", step):
         game.fire(found[2], found[1])
     else:

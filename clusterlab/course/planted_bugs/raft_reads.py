@@ -37,7 +37,7 @@ from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.raft.reads import HeartbeatReply, LeaseReads, ReadIndex
 from clusterlab.protocols.raft.transfer import TimeoutNow, TransferOverdue
 
-Storm: TypeAlias = Callable[[Random, Sequence[NodeId]], Schedule]
+DrawSchedule: TypeAlias = Callable[[Random, Sequence[NodeId]], Schedule]
 
 ATTEMPTS = 6
 FAST_NETWORK = Network(delay_ms=(1.0, 3.0))
@@ -73,7 +73,7 @@ def isolate_gradually(random: Random, servers: Sequence[NodeId]) -> Schedule:
     return faults
 
 
-def lease_model(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
+def lease_model(bound: float, draw_faults: DrawSchedule) -> Callable[[type[Any]], Model]:
     """Return a model factory for three servers that assume clock drift is limited by `bound`."""
 
     def model(server: type[LeaseReads]) -> Model:
@@ -85,7 +85,7 @@ def lease_model(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
                 network=FAST_NETWORK,
                 faults=Faults(fault_phase_ms=800.0 * ATTEMPTS),
             ),
-            storm,
+            draw_faults,
         )
 
     return model
