@@ -43,8 +43,8 @@ class SmallWorld(BoundedModel):
     """A `BoundedModel` whose model is given as a function for the nodes and a dict."""
 
     model_for: ModelFactory = field(init=False, repr=False)
-    nodes: ClusterFactory
-    bounds: Mapping[str, Any]
+    nodes: ClusterFactory = field(kw_only=True)
+    bounds: Mapping[str, Any] = field(kw_only=True)
 
     @aliases(about="description")
     def __init__(
