@@ -15,10 +15,11 @@ from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.model.bounds import Bounds
-from clusterlab.check.model.keywords import keywords_of
+from clusterlab.check.model.keywords import keywords_of, model_from_keywords
 from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Node
 
 ClusterFactory: TypeAlias = Callable[[type[Any]], Iterable[Node]]
@@ -45,7 +46,19 @@ class LargerBoundsResult(NamedTuple):
         return f"also none {where} ({self.report.states:,} states)"
 
 
+def _with_nodes_or_bounds(*args: Any, **kwargs: Any) -> Arguments:
+    """Let `dataclasses.replace` change `nodes` or `bounds`, which used to be fields."""
+    nodes, keywords = kwargs.pop("nodes", None), kwargs.pop("bounds", None)
+    if nodes is not None or keywords is not None:
+        original = BoundedModel(*args, **kwargs)
+        kwargs["model_for"] = lambda node: model_from_keywords(
+            (nodes or original.nodes)(node), **(original.bounds if keywords is None else keywords)
+        )
+    return args, kwargs
+
+
 @aliases(about="description", told="describe")
+@old_arguments(_with_nodes_or_bounds)
 @dataclass(eq=False)
 class BoundedModel:
     """A model that belongs to an experiment, with the result that the experiment expects.

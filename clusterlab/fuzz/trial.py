@@ -186,7 +186,7 @@ def plain_model(trial: Trial) -> Model:
     """Return the model that a trial's fields describe, regardless of any overridden methods."""
     return Model(
         trial.nodes,
-        clients=trial.clients or (),
+        clients=trial.clients,
         invoke=trial.invoke,
         properties=trial.properties,
         spec=trial.spec,

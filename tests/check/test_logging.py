@@ -11,8 +11,9 @@ import pytest
 from clusterlab import Cluster, Message, Node, cli, durable, explore
 from clusterlab._runtime.debugging import unobserved
 from clusterlab.check import always, check_determinism
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import NodeError
-from clusterlab.fuzz import Trial, fuzz
+from clusterlab.fuzz import fuzz
 
 LOG = logging.getLogger("tests.handlers")
 ADAPTER = logging.LoggerAdapter(LOG, {})
@@ -70,8 +71,8 @@ def never_pinged(state):
     return not state["b"].pings
 
 
-STOPS = Trial(lambda: pair(Stops), properties=[never_pinged])
-PASSES = Trial(lambda: pair(Stops))
+STOPS = Model(lambda: pair(Stops), properties=[never_pinged])
+PASSES = Model(lambda: pair(Stops))
 
 
 @pytest.fixture
@@ -146,9 +147,9 @@ def test_a_simulation_and_a_replayed_step_stop_at_a_breakpoint(stops):
     assert stops == ["b", "b"]
 
 
-@pytest.mark.parametrize(("trial", "run", "code"), [("STOPS", "shrunk", 1), ("PASSES", "full", 0)])
-def test_the_debug_command_stops_at_a_breakpoint(stops, capsys, trial, run, code):
-    assert cli.main(["debug", f"{__name__}:{trial}", "--seed", "0"]) == code
+@pytest.mark.parametrize(("model", "run", "code"), [("STOPS", "shrunk", 1), ("PASSES", "full", 0)])
+def test_the_debug_command_stops_at_a_breakpoint(stops, capsys, model, run, code):
+    assert cli.main(["debug", f"{__name__}:{model}", "--seed", "0"]) == code
     assert f"Replaying the {run} run" in capsys.readouterr().out
     assert set(stops) == {"b"}
     assert (len(stops) == 1) == (run == "shrunk")

@@ -321,6 +321,14 @@ def test_a_small_world_agrees_with_a_bounded_model():
     assert smaller.explore().states < states
 
 
+def test_the_nodes_and_keywords_of_a_bounded_model_can_be_replaced():
+    model = BoundedModel("pings", Pinger, same_as_keywords)
+    states = explore(pair(), **{**KEYWORDS, "crashes": 0}).states
+    assert replace(model, bounds={**model.bounds, "crashes": 0}).explore().states == states
+    larger = replace(model, nodes=lambda node: [*pair(node), node("c", peer="a")])
+    assert larger.explore().states > model.explore().states > states
+
+
 def test_every_built_in_bounded_model_can_be_read_as_nodes_and_keywords():
     small_world = old("experiments.small_world", "SmallWorld")
     models = [model for experiment in CATALOGUE.values() for model in experiment.models]

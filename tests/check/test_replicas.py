@@ -12,12 +12,14 @@ from clusterlab import (
     ReplicaState,
     ScenarioError,
     Timer,
-    Trial,
     explore,
     fuzz_model,
     volatile,
 )
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.fuzz import targets
+from clusterlab.fuzz.run import runner_for
 
 
 class Next(Timer):
@@ -111,7 +113,9 @@ def scripted(*scripts):
 def test_both_checkers_apply_the_invariants_without_being_asked(case):
     violated, *scripts = CASES[case]
     assert explore(scripted(*scripts), check_determinism=False).property == violated
-    run = Trial(lambda: scripted(*scripts), fault_phase_ms=0).run(0, schedule=[])
+    run = runner_for(Model(lambda: scripted(*scripts), faults=Faults(fault_phase_ms=0))).run(
+        0, schedule=[]
+    )
     assert [violation.property for violation in run.violations] == ([violated] if violated else [])
 
 
@@ -138,8 +142,11 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
 
 
 def test_correct_raft_has_no_false_positives():
-    trial = replace(targets.TARGETS["raft"].trials(Exposed)[0], fault_phase_ms=1000)
-    assert not fuzz_model(trial, range(3), check_determinism=False).violations
+    model = replace(
+        targets.TARGETS["raft"].models(Exposed)[0],
+        faults=Faults(fault_phase_ms=1000, tolerated_failures=1),
+    )
+    assert not fuzz_model(model, range(3), check_determinism=False).violations
 
 
 def test_the_leader_is_known_even_if_status_has_no_role():

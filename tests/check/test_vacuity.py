@@ -9,12 +9,13 @@ from clusterlab import Node, Raft, Timer, durable, explore, volatile
 from clusterlab.check.invariants import _built_in_properties, raft
 from clusterlab.check.invariants.clients import HISTORY, acknowledged_writes_survive, linearizable
 from clusterlab.check.invariants.quorums import read_quorum_values
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, always_step
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import KeyValue
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED, store_clients
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_model
-from clusterlab.fuzz.trial import Trial
 
 
 class ElectionDue(Timer):
@@ -155,14 +156,19 @@ def test_liveness_properties_need_their_fields_too(one):
 @pytest.mark.parametrize("clients", [None, [SelfElected("idle")]])
 def test_a_spec_that_checked_no_operation_does_not_hold(clients):
     report = fuzz_model(
-        Trial(self_elected_nodes, clients, spec=KeyValue(), fault_phase_ms=0), range(2)
+        Model(
+            self_elected_nodes, clients=clients, spec=KeyValue(), faults=Faults(fault_phase_ms=0)
+        ),
+        range(2),
     )
     assert not report.ok
     assert str(report).startswith("VACUOUS: nothing was violated, but the spec KeyValue checked no")
 
 
 def test_an_active_model_does_not_hide_an_idle_one():
-    busy = Trial(Raft.group, store_clients, spec=KeyValue(), fault_phase_ms=0)
-    idle = Trial(Raft.group, spec=KeyValue(), fault_phase_ms=0)
+    busy = Model(
+        Raft.group, clients=store_clients, spec=KeyValue(), faults=Faults(fault_phase_ms=0)
+    )
+    idle = Model(Raft.group, spec=KeyValue(), faults=Faults(fault_phase_ms=0))
     assert fuzz_model(busy, range(1), check_determinism=False).ok
     assert not fuzz_model((busy, idle), range(2), check_determinism=False).ok

@@ -7,23 +7,24 @@ from inspect import getsourcelines
 from clusterlab.fuzz.fuzzer import CoverageSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.report import pairs_of
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.membership.swim import PeriodDue
 
-TRIALS = TARGETS["paxos"].trials()
+MODELS = TARGETS["paxos"].models()
 
 
 def planned(seed: int) -> set[str]:
     """The faults in the schedule of a seed."""
-    trial = TRIALS[seed % len(TRIALS)]
-    _, schedule = trial.storm(seed, [node.id for node in trial.nodes()], [])
+    model = MODELS[seed % len(MODELS)]
+    _, schedule = runner_for(model).fault_schedule(seed, [node.id for node in model.servers()], [])
     return {name for _, fault in schedule if (name := fault_name(fault.kind, fault.data()))}
 
 
 def test_a_report_counts_pairwise_coverage() -> None:
-    report = fuzz_model(TRIALS, range(12))
-    runs = [TRIALS[seed % len(TRIALS)].run(seed) for seed in range(12)]
+    report = fuzz_model(MODELS, range(12))
+    runs = [runner_for(MODELS[seed % len(MODELS)]).run(seed) for seed in range(12)]
     both = sum({"kill", "isolate"} <= run.fault_counts.keys() for run in runs)
     assert 0 < both == report.pair_counts["isolate", "kill"] < 12
     assert report.as_json()["met"].count(["isolate", "kill", both]) == 1
@@ -39,16 +40,16 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     def counted(seeds: list[int]) -> Counter[tuple[str, str]]:
         return Counter(pair for seed in seeds for pair in pairs_of(planned(seed)))
 
-    coverage_seeds = CoverageSeeds(TRIALS, 0, 60.0)
+    coverage_seeds = CoverageSeeds(MODELS, 0, 60.0)
     chosen = []
     for seed in coverage_seeds:
         chosen.append(seed)
-        run = TRIALS[seed % len(TRIALS)].run(seed)
+        run = runner_for(MODELS[seed % len(MODELS)]).run(seed)
         run.faults_and_features = tuple(planned(seed))
         coverage_seeds.record_result(run)
         if len(chosen) == 24:
             break
-    assert [seed % len(TRIALS) for seed in chosen] == [0, 1] * 12
+    assert [seed % len(MODELS) for seed in chosen] == [0, 1] * 12
     assert len(set(chosen)) == 24
     plain, better = counted(list(range(24))), counted(chosen)
     names = {name for pair in (*plain, *better) for name in pair}
@@ -57,15 +58,15 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
 
 
 def test_a_timed_run_stops_and_its_seeds_can_be_rerun() -> None:
-    report = fuzz_model(TRIALS, seconds=0.5, first_seed=101)
+    report = fuzz_model(MODELS, seconds=0.5, first_seed=101)
     assert report.seeds_max is None
     assert report.seeds > 0
     assert report.seconds < 10
 
 
 def test_the_minimum_number_of_seeds_overrides_the_time_limit():
-    assert len(list(CoverageSeeds(TRIALS, 0, 0.0, seeds_min=5))) == 5
-    assert list(CoverageSeeds(TRIALS, 0, 0.0)) == []
+    assert len(list(CoverageSeeds(MODELS, 0, 0.0, seeds_min=5))) == 5
+    assert list(CoverageSeeds(MODELS, 0, 0.0)) == []
 
 
 class RareBranch(Swim):

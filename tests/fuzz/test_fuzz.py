@@ -12,6 +12,7 @@ import pytest
 
 from clusterlab import KeyValue, Raft
 from clusterlab.check.invariants import raft as raft_invariants
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, always, always_step, eventually, sometimes
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.faults import Kill, Partition, Restart, Skew, check_fault
@@ -20,8 +21,8 @@ from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
 from clusterlab.fuzz.nemesis import SwarmConfig, heal_all
 from clusterlab.fuzz.parallel import deserialize, serialize
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import Trial
 from clusterlab.sim import Simulation
 
 
@@ -61,7 +62,7 @@ def heartbeaters() -> list[Node]:
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "seeds"), [("raft", 8), ("paxos", 20)])
 def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
-    report = fuzz_model(TARGETS[name].trials(), range(seeds))
+    report = fuzz_model(TARGETS[name].models(), range(seeds))
     assert report.ok, str(report)
     assert report.seeds == seeds
     assert report.operations["ok"] > 5 * seeds
@@ -101,8 +102,8 @@ def test_a_seed_reproduces_with_its_own_schedule_and_differs_without_faults():
 
 
 def test_parallel_workers_give_the_same_report_as_one_process():
-    trials = TARGETS["paxos"].trials()
-    one, two = (fuzz_model(trials, range(12), workers=n) for n in (1, 2))
+    models = TARGETS["paxos"].models()
+    one, two = (fuzz_model(models, range(12), workers=n) for n in (1, 2))
     assert "2 workers used " in str(two)
     assert sum(two.seeds_by_worker.values()) == 12
     for report in (one, two):
@@ -115,8 +116,8 @@ def test_parallel_workers_give_the_same_report_as_one_process():
 PARENT_THAT_EXITS = """
 import itertools, os, signal
 from clusterlab.fuzz.parallel import by_processes
-from clusterlab.fuzz.targets import SUBJECTS
-for _ in by_processes(SUBJECTS["bully"].trials(), itertools.count(), 2):
+from clusterlab.fuzz.targets import TARGETS
+for _ in by_processes(TARGETS["bully"].models(), itertools.count(), 2):
     os.kill(os.getpid(), signal.SIGKILL)
 """
 
@@ -135,18 +136,18 @@ def test_locally_defined_code_can_be_sent_to_workers():
         """A class that cannot be imported, since it is made in a function."""
 
     bounded = always("Few", lambda state: all(node.beats < 5 for node in state.nodes))
-    trial = Trial(
+    model = Model(
         lambda: [LocalClass("a", friend="b"), LocalClass("b", friend="a")], properties=(bounded,)
     )
-    (there,) = deserialize(serialize([trial]))
-    assert there.run(1).violations == trial.run(1).violations != []
+    (there,) = deserialize(serialize([model]))
+    assert runner_for(there).run(1).violations == runner_for(model).run(1).violations != []
     (there,) = deserialize(
-        serialize([Trial(heartbeaters, properties=(raft_invariants.LEADER_ELECTED,))])
+        serialize([Model(heartbeaters, properties=(raft_invariants.LEADER_ELECTED,))])
     )
     assert there.properties[0] is raft_invariants.LEADER_ELECTED, "by its name in the module"
     generator = (n for n in ())
     with pytest.raises(ScenarioError, match="can't be sent to another process"):
-        serialize([Trial(lambda: [generator])])
+        serialize([Model(lambda: [generator])])
 
 
 def test_an_error_in_a_worker_propagates():
@@ -164,7 +165,7 @@ def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
 
     for workers in (1, 2):
         report = fuzz_model(
-            TARGETS["paxos"].trials(), range(1_000), workers=workers, progress=press_ctrl_c
+            TARGETS["paxos"].models(), range(1_000), workers=workers, progress=press_ctrl_c
         )
         assert report.interrupted
         assert not report.ok

@@ -1,4 +1,4 @@
-"""Guided runs react to protocol events, stay within the trial's limits, and are reproducible."""
+"""Guided runs react to protocol events, stay within the model's limits, and are reproducible."""
 
 from dataclasses import replace
 from functools import partial
@@ -15,7 +15,6 @@ from clusterlab import (
     ReplicaState,
     ScenarioError,
     Timer,
-    Trial,
     always,
     deep_search,
     durable,
@@ -31,8 +30,7 @@ from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
-from clusterlab.fuzz.run import SeedResult
-from clusterlab.fuzz.trial import as_model
+from clusterlab.fuzz.run import SeedResult, runner_for
 from clusterlab.sim import Simulation
 
 
@@ -49,34 +47,36 @@ class Unlabeled(Raft):
     status = Node.status
 
 
-def store(server, **options):
+def store(server):
     clients = partial(store_clients, count=2)
     nodes = partial(server.group, 3, spec=KeyValue())
-    return Trial(nodes, clients, spec=KeyValue(), **{"fault_phase_ms": 1000, **options})
+    return Model(nodes, clients=clients, spec=KeyValue(), faults=Faults(fault_phase_ms=1000))
 
 
-FORGETFUL = Trial(partial(Forgetful.group, 3), fault_phase_ms=1000)
+FORGETFUL = Model(partial(Forgetful.group, 3), faults=Faults(fault_phase_ms=1000))
 
 
 @pytest.mark.parametrize("seed", [-1, -2, branched(-3, Branch(400, 7))])
 def test_the_schedule_of_a_guided_run_reproduces_it(seed):
-    trial = store(Described)
-    run = trial.run(seed)
+    model = store(Described)
+    run = runner_for(model).run(seed)
     assert run.schedule
-    assert trial.run(seed, run.schedule).trace.digest() == run.trace.digest()
+    assert runner_for(model).run(seed, run.schedule).trace.digest() == run.trace.digest()
 
 
 def test_a_branch_repeats_its_parent_and_then_differs():
-    trial = store(Described)
-    parent, child = (trial.run(seed).schedule for seed in (-1, branched(-1, Branch(500, 1))))
+    model = store(Described)
+    parent, child = (
+        runner_for(model).run(seed).schedule for seed in (-1, branched(-1, Branch(500, 1)))
+    )
     early = [fault for fault in parent if fault[0] < 500]
     assert early
     assert child[: len(early)] == early
     assert child != parent
 
 
-def test_a_branch_runs_the_same_trial_as_its_parent():
-    seeds = GuidedSeeds([as_model(FORGETFUL)] * 3, runs=100, seconds=0)
+def test_a_branch_runs_the_same_model_as_its_parent():
+    seeds = GuidedSeeds([FORGETFUL] * 3, runs=100, seconds=0)
     chosen = []
     for seed in islice(seeds, 3 * FEEDBACK_LAG):
         chosen.append(seed)
@@ -95,9 +95,9 @@ def test_the_leader_is_inferred_if_no_server_reports_a_role():
     assert elected == [name for name in sim.servers if sim.state(name)["role"] == "leader"]
 
 
-def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
-    trial = Trial(partial(Described.group, 3), crashable=2, without=(Link, Skew))
-    runs = [trial.run(seed) for seed in range(-1, -9, -1)]
+def test_guided_runs_inject_only_the_faults_that_the_model_allows():
+    model = Model(partial(Described.group, 3), faults=Faults(crashable=2, without=(Link, Skew)))
+    runs = [runner_for(model).run(seed) for seed in range(-1, -9, -1)]
     assert any(run.trace.of("kill") for run in runs)
     for run in runs:
         assert len({event.node for event in run.trace.of("kill")}) <= 2
@@ -108,12 +108,14 @@ def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
     first, second = (deep_search(FORGETFUL, runs=60, check_determinism=False) for _ in range(2))
     assert first.property == "OneLeaderPerEpoch"
     assert (first.seed, first.seeds) == (second.seed, second.seeds)
-    assert not FORGETFUL.run(first.seed).ok
+    assert not runner_for(FORGETFUL).run(first.seed).ok
 
 
 def test_a_passing_report_states_the_search_effort():
     report = deep_search(
-        Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, check_determinism=False
+        Model(partial(Described.group, 3), faults=Faults(fault_phase_ms=1000)),
+        runs=4,
+        check_determinism=False,
     )
     assert report.ok
     assert report.totals.guided == 4
@@ -159,18 +161,20 @@ NOT_BOTH = always("NotBoth", lambda state: not all(node.greeted for node in stat
 
 
 def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
-    report = deep_search(Trial(greeters, properties=(NOT_BOTH,), fault_phase_ms=100), runs=2)
+    report = deep_search(
+        Model(greeters, properties=(NOT_BOTH,), faults=Faults(fault_phase_ms=100)), runs=2
+    )
     assert (report.ok, report.violations, report.property) == (False, [], "NotBoth")
     assert str(report).startswith("VIOLATED in a bounded model")
     assert report.as_json()["counterexample"]
 
 
 def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
-    trial = Trial(lambda: [Greeter("a", friend="c")], clients=[Greeter("c", friend="a")])
-    assert check_models([as_model(trial)], 1000).counterexample is None
+    model = Model(lambda: [Greeter("a", friend="c")], clients=[Greeter("c", friend="a")])
+    assert check_models([model], 1000).counterexample is None
 
 
-def test_a_trial_with_timing_assumptions_is_not_model_checked():
+def test_a_model_with_timing_assumptions_is_not_model_checked():
     lines, violation = check_models(
         [Model(greeters, properties=NOT_BOTH, faults=Faults(clock_ratio=1))], 1000
     )
@@ -204,33 +208,37 @@ class Recovers(Node):
 
 
 TWO_READY = always("TwoReady", lambda state: sum(node.is_ready for node in state.nodes) >= 2)
-RECOVERS = Trial(
+RECOVERS = Model(
     lambda: [Recovers(name) for name in "abc"],
     properties=(TWO_READY,),
-    fault_phase_ms=1000,
-    spare=1,
     determinism_ignore=("restart",),
+    faults=Faults(fault_phase_ms=1000, tolerated_failures=1),
 )
 
 
 def test_no_more_than_down_max_servers_are_down_or_recovering():
     assert not deep_search(RECOVERS, runs=16).ok
-    report = deep_search(replace(RECOVERS, down_max=1), runs=16)
+    report = deep_search(replace(RECOVERS, faults=replace(RECOVERS.faults, down_max=1)), runs=16)
     assert report.ok
     assert report.totals.restarts > 0
 
 
 def test_a_function_can_say_which_servers_are_recovering():
-    trial = replace(RECOVERS, down_max=1, recovering=lambda node: node.starts > 1)
-    run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b"))])
+    model = replace(
+        RECOVERS,
+        faults=replace(RECOVERS.faults, down_max=1, recovering=lambda node: node.starts > 1),
+    )
+    run = runner_for(model).run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b"))])
     assert "b" not in {event.node for event in run.trace.of("kill")}
 
 
 def test_shrinking_does_not_exceed_down_max():
     once = always("OneRestart", lambda state: sum(node.starts for node in state.nodes) <= 4)
-    trial = replace(RECOVERS, properties=(once,), down_max=1)
-    run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b")), (501, Restart("b"))])
-    path = shrink_run(trial, run).path
+    model = replace(RECOVERS, properties=(once,), faults=replace(RECOVERS.faults, down_max=1))
+    run = runner_for(model).run(
+        0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b")), (501, Restart("b"))]
+    )
+    path = shrink_run(model, run).path
     crashed = {move.node for move in path if move.kind == "kill"}
     assert len(crashed) == 1 or "fire" in [move.kind for move in path]  # the first one recovers
 

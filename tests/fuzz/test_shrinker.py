@@ -8,6 +8,8 @@ import pytest
 
 from clusterlab import Get, KeyValue, Put, Trace
 from clusterlab.check.invariants import raft
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, eventually
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
@@ -15,7 +17,7 @@ from clusterlab.core.faults import Heal, Kill, Restart, Schedule
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments.raft.failover import RaftFailover
-from clusterlab.fuzz.run import SeedRun
+from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.shrinker.passes import sort_by_owner
 from clusterlab.fuzz.shrinker.pipeline import (
@@ -26,7 +28,6 @@ from clusterlab.fuzz.shrinker.pipeline import (
     shrink_to_counterexample,
     shrink_trace,
 )
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay
@@ -190,9 +191,9 @@ SMALL = always("StaysSmall", lambda state: all(node.total < 4 for node in state.
 
 
 def test_clocks_and_choices_are_kept_as_they_were() -> None:
-    trial = Trial(adders, properties=(SMALL,), fault_phase_ms=400)
-    run = trial.run(3, [])
-    found = shrink_to_counterexample(trial, run)
+    model = Model(adders, properties=(SMALL,), faults=Faults(fault_phase_ms=400))
+    run = runner_for(model).run(3, [])
+    found = shrink_to_counterexample(model, run)
     arrivals = [move for move in found.path if move.kind == "deliver"]
     assert len(arrivals) == 2, "two odd moments"
     assert len({move.node for move in arrivals}) == 1
@@ -219,17 +220,17 @@ class Stale(Node):
 
 
 def test_a_nonlinearizable_history_shrinks_to_two_operations() -> None:
-    trial = Trial(
+    model = Model(
         lambda: [Stale("s")],
-        lambda servers, _: [
+        clients=lambda servers, _: [
             Client(name, servers=servers, workload=mixed_workload(name, n, ("x",)), every_ms=5)
             for n, name in enumerate(("c1", "c2"))
         ],
         spec=KeyValue(),
-        fault_phase_ms=300,
+        faults=Faults(fault_phase_ms=300),
     )
-    run = trial.run(1, [])
-    found = shrink_to_counterexample(trial, run)
+    run = runner_for(model).run(1, [])
+    found = shrink_to_counterexample(model, run)
     assert found.property == "linearizable"
     operations = [event.data["operation"] for event in found.trace.of("invoke")]
     assert 1 <= len(operations) <= 4 < len(run.history)
@@ -245,16 +246,18 @@ class CountsRestarts(Node):
 
 def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
     heals = eventually("Heals", lambda state: state["b"].restarts < 1, within_ms=100)
-    trial = Trial(
-        lambda: [CountsRestarts("a"), CountsRestarts("b")], properties=(heals,), fault_phase_ms=200
+    model = Model(
+        lambda: [CountsRestarts("a"), CountsRestarts("b")],
+        properties=(heals,),
+        faults=Faults(fault_phase_ms=200),
     )
     faults: Schedule = [(20.0, Kill("a")), (50.0, Kill("b")), (80.0, Heal()), (90.0, Restart("b"))]
-    run = trial.run(1, faults)
+    run = runner_for(model).run(1, faults)
     assert [violation.property for violation in run.violations] == ["Heals"]
-    small = shrink_schedule(trial, run)
+    small = shrink_schedule(model, run)
     assert small.schedule == [(50.0, Kill("b"))]
     assert small.violations
-    found = shrink_run(trial, run)
+    found = shrink_run(model, run)
     assert isinstance(found, ShrunkSchedule)
     title, fault, explanation = found.story().splitlines()
     assert title == "The violation needs only 1 of the 4 faults:"
@@ -263,8 +266,10 @@ def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
 
 
 def test_invalid_arguments_get_a_clear_error() -> None:
-    quiet = Trial(lambda: Raft.group(3), properties=(raft.ELECTION_SAFETY,), fault_phase_ms=100)
-    run = quiet.run(1, [])
+    quiet = Model(
+        lambda: Raft.group(3), properties=(raft.ELECTION_SAFETY,), faults=Faults(fault_phase_ms=100)
+    )
+    run = runner_for(quiet).run(1, [])
     with pytest.raises(ScenarioError, match="Seed 1 violates no property"):
         shrink_to_counterexample(quiet, run)
     with pytest.raises(ScenarioError, match="doesn't violate any property"):
@@ -272,8 +277,8 @@ def test_invalid_arguments_get_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match="trace also involves n3"):
         shrink_trace(run.trace, Raft.group(3)[:2], raft.ELECTION_SAFETY)
     never = eventually("Never", lambda world: False, within_ms=100)
-    stalled = Trial(lambda: Raft.group(3), properties=(never,), fault_phase_ms=100)
-    broken = stalled.run(1, [])
+    stalled = Model(lambda: Raft.group(3), properties=(never,), faults=Faults(fault_phase_ms=100))
+    broken = runner_for(stalled).run(1, [])
     assert isinstance(broken, SeedRun)
     with pytest.raises(ScenarioError, match="is a liveness property"):
         shrink_to_counterexample(stalled, broken)
@@ -301,9 +306,13 @@ def test_a_run_with_a_corrupted_disk_shrinks_to_the_relevant_bit(tmp_path: Path)
     readable = always(
         "Readable", lambda state: all(type(one) is int for n in state.nodes for one in n.log)
     )
-    trial = Trial(lambda: [NumberWriter("a"), NumberWriter("b")], properties=(readable,), damaged=1)
-    run = next(run for seed in range(20) if not (run := trial.run(seed)).ok)
-    found = shrink_to_counterexample(trial, run)
+    model = Model(
+        lambda: [NumberWriter("a"), NumberWriter("b")],
+        properties=(readable,),
+        faults=Faults(corrupted_disks=1),
+    )
+    run = next(run for seed in range(20) if not (run := runner_for(model).run(seed)).ok)
+    found = shrink_to_counterexample(model, run)
     assert sorted(move.kind for move in found.path) == ["corrupt", "fire", "kill", "restart"]
     assert "A bit flip corrupts" in str(found.story())
     scenario, trace = found.save(tmp_path, "diary")

@@ -9,6 +9,8 @@ import pytest
 
 from clusterlab import Deliver, Node, protocols, step
 from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
@@ -17,8 +19,8 @@ from clusterlab.fuzz.builtin_models import target
 from clusterlab.fuzz.builtin_models.raft import lease_read_model
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.parallel import deserialize, serialize
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS, find_models
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.shared_storage import Contents, Fenced
@@ -33,24 +35,24 @@ WITHOUT = {
 """Modules of protocols that no target tries, and why."""
 
 
-def _modules_in(trial: Trial) -> set[str]:
-    return {kind.__module__ for node in chain(*trial.cluster(0)) for kind in type(node).__mro__}
+def _modules_in(model: Model) -> set[str]:
+    return {kind.__module__ for node in chain(*model.cluster(0)) for kind in type(node).__mro__}
 
 
 def test_a_target_can_be_redefined_only_by_its_own_module(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def trials(node: type[Any], size: int) -> tuple[Trial, ...]:
+    def models(node: type[Any], size: int) -> tuple[Model, ...]:
         """My own."""
         return ()
 
     monkeypatch.setitem(TARGETS, "mine", TARGETS["raft"])  # so that it is removed after the test
     del TARGETS["mine"]
     for size in (3, 5):
-        target("mine", Node, sizes=(size,))(trials)
+        target("mine", Node, sizes=(size,))(models)
     assert (TARGETS["mine"].about, TARGETS["mine"].sizes) == ("My own.", (5,))
     with pytest.raises(ScenarioError, match=r"target.* 'raft'"):
-        target("raft", Node)(trials)
+        target("raft", Node)(models)
 
 
 def test_every_protocol_has_a_target() -> None:
@@ -58,7 +60,7 @@ def test_every_protocol_has_a_target() -> None:
 
     A target with deliberately buggy classes needs a fuzz run that finds the bug.
     """
-    tried = {name for one in TARGETS.values() for t in one.trials() for name in _modules_in(t)}
+    tried = {name for one in TARGETS.values() for t in one.models() for name in _modules_in(t)}
     tried |= {wrong.__module__ for _, wrong, _ in BUGGY_NODES}
     tried |= {mutant.broken.__module__ for mutant in all_bugs().values()}
     missing = []
@@ -82,7 +84,7 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr("clusterlab.live.ray_start.load_ray", refuse)
     for one in TARGETS.values():
-        assert len(deserialize(serialize(one.trials()))) == len(one.trials())
+        assert len(deserialize(serialize(one.models()))) == len(one.models())
 
 
 @pytest.mark.slow
@@ -90,11 +92,11 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
 ) -> None:
-    trials = TARGETS[like].trials(wrong)
+    models = TARGETS[like].models(wrong)
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
-    report = fuzz_model(trials, seeds, until_violation=True, check_determinism=False)
+    report = fuzz_model(models, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    correct = fuzz_model(TARGETS[like].trials(), report.failed_seeds, check_determinism=False)
+    correct = fuzz_model(TARGETS[like].models(), report.failed_seeds, check_determinism=False)
     assert not correct.violations, str(correct)
 
 
@@ -119,22 +121,24 @@ def test_a_stale_fencing_rejection_does_not_affect_a_newer_grant() -> None:
 
 def test_leader_isolation_is_reproducible_from_the_schedule() -> None:
     """The faults of a mutiny follow from the run, and are a schedule afterwards."""
-    trial = TARGETS["replicated-log"].trials()[0]
-    names = [node.id for node in trial.nodes()]
+    model = TARGETS["replicated-log"].models()[0]
+    names = [node.id for node in model.servers()]
     runs = (
-        trial.run(seed) for seed in range(99) if trial.storm(seed, names, [])[0].isolates_leaders
+        runner_for(model).run(seed)
+        for seed in range(99)
+        if runner_for(model).fault_schedule(seed, names, [])[0].isolates_leaders
     )
     fault_types = {Kill, HoldMessage, Link}
     run = next(run for run in runs if fault_types <= {type(fault) for _, fault in run.schedule})
-    assert trial.run(run.seed, run.schedule).trace.digest() == run.trace.digest()
+    assert runner_for(model).run(run.seed, run.schedule).trace.digest() == run.trace.digest()
 
 
-CUSTOM_TRIAL = Trial(lambda: [Node("n1")], fault_phase_ms=100)
+CUSTOM_MODEL = Model(lambda: [Node("n1")], faults=Faults(fault_phase_ms=100))
 
 
-def test_a_custom_protocol_can_supply_its_own_trial() -> None:
-    assert find_models(f"{__name__}:CUSTOM_TRIAL") == (CUSTOM_TRIAL,)
-    assert fuzz_model(CUSTOM_TRIAL, range(2)).ok
+def test_a_custom_protocol_can_supply_its_own_model() -> None:
+    assert find_models(f"{__name__}:CUSTOM_MODEL") == (CUSTOM_MODEL,)
+    assert fuzz_model(CUSTOM_MODEL, range(2)).ok
     for more in ({"like": "raft"}, {"size": 3}):
         with pytest.raises(ScenarioError, match="Remove --like and --nodes"):
-            find_models(f"{__name__}:CUSTOM_TRIAL", **more)
+            find_models(f"{__name__}:CUSTOM_MODEL", **more)

@@ -207,7 +207,7 @@ def test_the_measured_messages_match_the_formulas(f):
 @pytest.mark.parametrize("name", ["oral-generals", "signed-generals", "pbft"])
 def test_fuzzing_finds_no_violation(name):
     seeds = range(40 if THOROUGH else 1)
-    report = fuzz_model(TARGETS[name].trials(), seeds, check_determinism=THOROUGH)
+    report = fuzz_model(TARGETS[name].models(), seeds, check_determinism=THOROUGH)
     assert not report.violations, str(report)
 
 

@@ -18,7 +18,6 @@ from clusterlab import (
     Put,
     Raft,
     Trace,
-    Trial,
     always,
     component,
     counting_writes,
@@ -31,7 +30,10 @@ from clusterlab import (
 )
 from clusterlab.check import check_determinism
 from clusterlab.check.invariants import named
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Start
+from clusterlab.fuzz.run import runner_for
 from clusterlab.protocols.client import Reply, Request
 from clusterlab.replay.replay import replay
 
@@ -225,6 +227,15 @@ def test_progress_fails_only_for_clients_that_do_not_retry(retry_ms, failures):
         for name in ("c1", "c2")
     ]
     progress = (named("EveryClientIsAnswered"),)
-    trial = Trial(lambda: [Forgetful("s1")], clients, properties=progress, reliable=True)
-    found = {violation.property for seed in range(1) for violation in trial.run(seed).violations}
+    model = Model(
+        lambda: [Forgetful("s1")],
+        clients=clients,
+        properties=progress,
+        faults=Faults(reliable=True),
+    )
+    found = {
+        violation.property
+        for seed in range(1)
+        for violation in runner_for(model).run(seed).violations
+    }
     assert found == failures

@@ -95,7 +95,7 @@ def test_invalid_options_get_a_clear_error() -> None:
 
 @pytest.mark.parametrize("name", ["all-reduce", "batch"])
 def test_progress_resumes_after_random_faults(name: str) -> None:
-    report = fuzz_model(TARGETS[name].trials(), range(scaled(6)))
+    report = fuzz_model(TARGETS[name].models(), range(scaled(6)))
     assert report.ok, str(report)
 
 

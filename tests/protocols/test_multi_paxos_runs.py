@@ -11,6 +11,7 @@ from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT
 from clusterlab.check.search.moves import delivery_move, invoke_move
 from clusterlab.course.planted_bugs.multi_paxos import elect
 from clusterlab.experiments.raft.models import timer_limits
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
@@ -57,9 +58,9 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
 def test_fuzz_runs_make_progress_and_violate_no_invariant() -> None:
     notes: Counter[str] = Counter()
     answered = 0
-    hurried, *others = TARGETS["multipaxos"].trials()
-    for trial, seed in ((hurried, 12), *((trial, 1) for trial in others)):
-        run = trial.run(seed)
+    hurried, *others = TARGETS["multipaxos"].models()
+    for model, seed in ((hurried, 12), *((model, 1) for model in others)):
+        run = runner_for(model).run(seed)
         assert run.ok, f"seed {seed}: {run.violations}"
         answered += len(run.history.ok())
         notes.update(note.data["name"] for note in run.trace.of("note"))

@@ -11,9 +11,10 @@ from clusterlab import (
     check_linearizability,
 )
 from clusterlab.check.invariants import multi_paxos, raft_snapshots
+from clusterlab.check.model.model import Model
 from clusterlab.core.history import History
 from clusterlab.core.spec import Add
-from clusterlab.fuzz import Trial
+from clusterlab.fuzz.run import runner_for
 from clusterlab.histories import check_sequential
 from clusterlab.protocols.byzantine import PBFT, PBFTClient
 from clusterlab.protocols.multi_paxos import MultiPaxos
@@ -160,7 +161,9 @@ def test_the_invariants_hold_under_faults(servers, properties):
             Client(name, servers=names, workload=workload, operations=16) for name in ("c1", "c2")
         ]
 
-    run = Trial(servers, clients, properties=properties, spec=CheckableBank()).run(seed=1)
+    run = runner_for(
+        Model(servers, clients=clients, properties=properties, spec=CheckableBank())
+    ).run(seed=1)
     assert run.ok, run
     assert {"ok", "fail"} <= {op.outcome for op in History.of(run.trace)}
 

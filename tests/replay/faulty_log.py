@@ -1,6 +1,8 @@
 """A small replicated log for three servers, and variants with one mistake each."""
 
-from clusterlab import Message, Node, ReplicaState, Timer, Trial, durable, eventually, volatile
+from clusterlab import Message, Node, ReplicaState, Timer, durable, eventually, volatile
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 
 
 class Canvass(Message):
@@ -144,6 +146,6 @@ class NeverVotes(Server):
             super().on_canvass(src, m)
 
 
-OLD_VOTES = Trial(CountsOldVotes.group, fault_phase_ms=1500)
+OLD_VOTES = Model(CountsOldVotes.group, faults=Faults(fault_phase_ms=1500))
 ELECTS = eventually("Elects", lambda w: any(n.role == "leader" for n in w.nodes), within_ms=1500)
-STALLS = Trial(NeverVotes.group, properties=(ELECTS,), fault_phase_ms=200)
+STALLS = Model(NeverVotes.group, properties=(ELECTS,), faults=Faults(fault_phase_ms=200))

@@ -14,15 +14,16 @@ from clusterlab import (
     KeyValue,
     Node,
     Put,
-    Trial,
     cli,
     component,
     durable,
     explore,
     fuzz_model,
 )
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz import diagnose, play_scenario
+from clusterlab.fuzz.run import runner_for
 from clusterlab.protocols.client import Reply
 from clusterlab.replay.diagnosis import diagnose_trace
 from clusterlab.replay.story import explain_run
@@ -102,7 +103,7 @@ def test_no_step_of_a_long_run_is_omitted():
 
 
 def test_a_stall_shows_the_states_the_repeating_messages_and_their_code():
-    found = diagnose(log.STALLS, log.STALLS.run(1))
+    found = diagnose(log.STALLS, runner_for(log.STALLS).run(1))
     assert shows_the_mistake(found.suspects[0])
     assert "a is up (pending timers: Alarm)" in found.counterexample
     assert "a -> b, c; b -> a, c; c -> a, b" in found.counterexample
@@ -166,8 +167,8 @@ def test_an_exception_at_startup_is_traced_to_its_line():
         def on_start(self):
             self.last_term()
 
-    trial = Trial(Broken.group)
-    assert "the mistake" in diagnose(trial, trial.run(0)).suspects[0].lines[0].text
+    model = Model(Broken.group)
+    assert "the mistake" in diagnose(model, runner_for(model).run(0)).suspects[0].lines[0].text
 
 
 class LosesSeventeen(Node):
@@ -184,13 +185,13 @@ def long_workload(every_ms):
         return Put("x", serial) if serial % 2 else Get("x")
 
     client = Client("c1", servers=("s",), workload=workload, every_ms=every_ms, operations=60)
-    return Trial(lambda: [LosesSeventeen("s")], [client], spec=KeyValue())
+    return Model(lambda: [LosesSeventeen("s")], clients=[client], spec=KeyValue())
 
 
 @pytest.mark.parametrize("every_ms", [0, 5])
 def test_early_operations_of_a_workload_are_removed(every_ms):
-    trial = long_workload(every_ms)
-    found = diagnose(trial, trial.run(0, []))
+    model = long_workload(every_ms)
+    found = diagnose(model, runner_for(model).run(0, []))
     assert len(found.steps) <= 7
     assert "c1 received None for Get(key='x')" in found.summary
     assert any(map(shows_the_mistake, found.suspects))
@@ -198,7 +199,9 @@ def test_early_operations_of_a_workload_are_removed(every_ms):
 
 
 def test_a_limit_in_steps_is_reported_and_gives_the_same_result_every_time():
-    trial = long_workload(5)
-    first, second = (str(diagnose(trial, trial.run(0, []), steps_max=300)) for _ in range(2))
+    model = long_workload(5)
+    first, second = (
+        str(diagnose(model, runner_for(model).run(0, []), steps_max=300)) for _ in range(2)
+    )
     assert first == second
     assert "until the limit was reached" in first

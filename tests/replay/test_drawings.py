@@ -213,7 +213,7 @@ def test_figures_beyond_the_limit_are_left_out_rather_than_stale(monkeypatch):
 
 @pytest.mark.parametrize("name", TARGETS)
 def test_every_protocol_of_the_kit_draws_without_an_error(name):
-    cluster = Simulation(TARGETS[name].trials()[0].nodes())
+    cluster = Simulation(TARGETS[name].models()[0].servers())
     cluster.run(500)
     for server in cluster.servers[:1]:
         cluster.kill(server)

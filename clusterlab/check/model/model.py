@@ -90,7 +90,7 @@ class Model:
         self,
         nodes: Nodes,
         *,
-        clients: Clients = (),
+        clients: Clients | None = None,
         invoke: Iterable[Invocation] = (),
         properties: PropertyLike | Iterable[PropertyLike] = (),
         spec: Spec | None = None,
@@ -111,7 +111,7 @@ class Model:
         check_within(bounds, faults)
         vars(self).update(
             nodes=_nodes_or_factory("nodes", nodes),
-            clients=_nodes_or_factory("clients", clients),
+            clients=_nodes_or_factory("clients", () if clients is None else clients),
             invoke=tuple(map(_invocation, invoke)),
             properties=resolve_properties(properties),
             spec=_spec(spec),
