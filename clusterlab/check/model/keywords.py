@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import fields, replace
 from typing import Any
 
-from clusterlab.check.model.bounds import Bounds, NetworkName
+from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Invocation, Model, PropertyLike
 from clusterlab.check.search.moves import Move
@@ -54,6 +54,8 @@ def keywords_of(model: Model) -> dict[str, Any]:
         "crashable": None,
         "restarts": "keep",
     }
+    if network_model(model.bounds, model.faults) != "set":  # the default of `explore`
+        settings["network"] = network_model(model.bounds, model.faults)
     settings |= {"properties": model.properties, "invoke": model.invoke}
     settings |= {"crashable": model.faults.crashable, "restarts": model.faults.restarts}
     return {
