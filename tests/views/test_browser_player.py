@@ -280,6 +280,15 @@ def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
     assert (total, start) == (wanted, before), "what went is in the new beginning"
 
 
+def test_a_search_includes_events_that_arrive_later(show_page: Any, builder: TraceBuilder) -> None:
+    screen = show_page(builder.trace, live=True)
+    screen.page.get_by_role("searchbox", name="search events").fill("kind:send")
+    assert screen.js("view.search.seqs") == []
+    sent = builder.at(100).send("n1", "n2", Hello())
+    screen.send_events(builder.events[sent:], 200)
+    assert screen.js("view.search.seqs") == [sent]
+
+
 # ---- narrow views --------------------------------------------------------------------------------
 
 

@@ -221,7 +221,7 @@ class ClusterView {
     this.take(JSON.parse(content.records));
     this.clock.heard(content.now_ms);
     this.noteStarting(content);
-    this.search?.look();
+    this.search?.scan();
   }
 
   // The view lags behind the cluster, so a node stays marked until the view has reached the end of its startup.

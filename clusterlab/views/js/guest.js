@@ -9,7 +9,7 @@ const RECONNECT_MS = 1500; // the delay before reconnecting
 // A screen that fits both the results and the cluster, either side by side or one above the other.
 const LARGE_SCREEN = "(min-width: 1000px), (min-width: 700px) and (min-height: 900px)";
 const RIGHTS = {
-  look: "You are watching.",
+  appearance: "You are watching.",
   vote: "Watch the cluster, and answer questions when they appear.",
   act: "You can inject faults. Click a node to kill it.",
 };

@@ -117,17 +117,21 @@ export class Tiles {
       if (!line) continue;
       const { x1, y1, x2, y2 } = line;
       const style = m.copy ? 1 : m.late ? 2 : 0;
-      const key = (m.look.id * STYLES.length + style) * 2 + m.again;
+      const key = (m.appearance.id * STYLES.length + style) * 2 + m.again;
       let path = lines.get(key);
-      if (!path) lines.set(key, (path = { look: m.look, again: m.again, style, line: view.path(), mark: view.path() }));
+      if (!path)
+        lines.set(
+          key,
+          (path = { appearance: m.appearance, again: m.again, style, line: view.path(), mark: view.path() }),
+        );
       path.line.moveTo(x1 - origin, y1);
       path.line.lineTo(x2 - origin, y2);
       if (m.end !== null && m.end !== "deliver") addCross(crosses, x2 - origin, y2, this.dense ? 2.5 : 3.5);
       else if (m.end !== null && !this.dense && !m.again)
-        addShape(path.mark, m.look, x2 - origin, y2, style ? 3.2 : 2.6);
+        addShape(path.mark, m.appearance, x2 - origin, y2, style ? 3.2 : 2.6);
     }
-    for (const { look, again, style, line, mark } of lines.values()) {
-      const color = forBackground(look.colour, view.theme);
+    for (const { appearance, again, style, line, mark } of lines.values()) {
+      const color = forBackground(appearance.colour, view.theme);
       const width = again || this.dense ? 1 : 1.4;
       const alpha = again ? 0.3 : this.dense ? 0.5 : 0.8;
       drawPath(c, line, { line: color, width, alpha, dash: STYLES[style], cap: "round" });

@@ -59,9 +59,9 @@ export class Legend {
       ...roles.map((role) =>
         item(svg("path", { d: bodyPath(roleStyle(role), 6), fill: roleStyle(role).colour }), role),
       ),
-      ...[...Map.groupBy(types, messageStyle)].map(([look, names]) => {
-        const fill = forBackground(look.colour, theme);
-        const points = look.corners.map(([x, y]) => `${x * 5},${y * 5}`).join(" ");
+      ...[...Map.groupBy(types, messageStyle)].map(([appearance, names]) => {
+        const fill = forBackground(appearance.colour, theme);
+        const points = appearance.corners.map(([x, y]) => `${x * 5},${y * 5}`).join(" ");
         return item(points ? svg("polygon", { points, fill }) : svg("circle", { r: 5, fill }), names.join(", "));
       }),
       ...signs("nodes"),

@@ -199,7 +199,7 @@ function onSend(model, r) {
     seq: r.seq,
     src: r.node,
     dst: d.dst,
-    look: messageStyle(d.type),
+    appearance: messageStyle(d.type),
     again: Boolean(d.again),
     text: d.text,
     t0: r.at_ms,

@@ -82,12 +82,20 @@ export class MessageLayer {
       const part = this.partOf(m, model, now);
       const [x, y] = pointOn(route, reducedMotion ? 0.5 : part);
       this.drawn.push({ m, part, x, y });
-      const { look: style } = m;
+      const { appearance: style } = m;
       const quiet = m.again && m.end === null && !isHeld(m); // repeated messages, such as heartbeats, are small and pale
       const key = style.id * 2 + quiet;
       let group = byLook.get(key);
       if (!group) {
-        group = { look: style, quiet, shapes: path(), hollow: path(), shadows: path(), tails: path(), stamped: [] };
+        group = {
+          appearance: style,
+          quiet,
+          shapes: path(),
+          hollow: path(),
+          shadows: path(),
+          tails: path(),
+          stamped: [],
+        };
         byLook.set(key, group);
       }
       if (m.copy) addShape(group.shadows, style, x + 4, y - 4, MESSAGE_SIZE);
@@ -108,8 +116,8 @@ export class MessageLayer {
     for (const m of model.flying.values()) each(m);
     for (const m of model.falling) each(m);
     for (const group of [...byLook.values()].sort((a, b) => b.quiet - a.quiet)) {
-      this.paint(c, forBackground(group.look.colour, theme), group, theme);
-      if (group.stamped.length) this.stampAll(c, group.look, group.stamped, theme);
+      this.paint(c, forBackground(group.appearance.colour, theme), group, theme);
+      if (group.stamped.length) this.stampAll(c, group.appearance, group.stamped, theme);
     }
     drawPath(c, rings, { line: theme.ink, width: 1.5, dash: [3, 3] });
     drawPath(c, bars, { fill: theme.ink });
@@ -207,11 +215,11 @@ export class MessageLayer {
       const route = this.stage.routeOf(m.src, m.dst);
       if (!route) continue;
       const age = Math.floor((4 * (this.time - born)) / GLOW_MS);
-      const key = m.look.id * 4 + age;
-      if (!paths.has(key)) paths.set(key, { path: new Path2D(), age, look: m.look });
+      const key = m.appearance.id * 4 + age;
+      if (!paths.has(key)) paths.set(key, { path: new Path2D(), age, appearance: m.appearance });
       addRoutePart(paths.get(key).path, route, 0, 1);
     }
-    for (const { path, age, look: style } of paths.values())
+    for (const { path, age, appearance: style } of paths.values())
       drawPath(c, path, { line: forBackground(style.colour, theme), width: 2, alpha: 0.45 * (1 - age / 4) });
   }
 

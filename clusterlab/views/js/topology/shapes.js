@@ -24,9 +24,9 @@ export class Shapes {
       const style = JSON.stringify(rest);
       const part = before.get(key) ?? this.create(shape, place, animate);
       before.delete(key);
-      if (part.look !== style) fillShape(part.element, shape);
+      if (part.appearance !== style) fillShape(part.element, shape);
       if (part.place !== place) part.element.style.transform = place;
-      this.drawn.set(key, Object.assign(part, { look: style, place, id: shape.id }));
+      this.drawn.set(key, Object.assign(part, { appearance: style, place, id: shape.id }));
     }
     for (const { element } of before.values()) {
       if (!animate) element.remove();
