@@ -37,21 +37,24 @@ print(json.dumps([verdict.ok, time.process_time() - began, megabytes]))
 def measure(plan: BenchPlan) -> Section:
     """Check each workload at two sizes, and make sure that the verdict is the expected one."""
     section = Section("Isolation: read and check an EDN history (CPU time)")
+    small, large = (SMALL // 10, LARGE // 10) if plan.quick else (SMALL, LARGE)
     with TemporaryDirectory() as folder:
         for name, (write, is_valid) in WORKLOADS.items():
             seconds, megabytes = {}, {}
-            for count in (SMALL, LARGE):
+            for count in (small, large):
                 plan.on_progress(f"{count:,} transactions: {name}")
                 path = Path(folder, "history.edn")
                 path.write_text("".join(history(count, write, is_valid)), encoding="utf-8")
                 rounds = [_check(path) for _ in range(1 if plan.quick else 3)]
                 verdicts, seconds[count], megabytes[count] = zip(*rounds, strict=True)
                 assert set(verdicts) == {is_valid}
-            label = f"{LARGE:,} transactions: {name}"
-            section.add(label, "s", seconds[LARGE], target="≤ 10")
-            section.add("  peak memory", "MB", megabytes[LARGE], target="≤ 1,000")
-            growth = [a / b for a, b in zip(seconds[LARGE], seconds[SMALL], strict=True)]
-            section.add(f"  time relative to {SMALL:,}", "times", growth, target="≤ 15")
+            label = f"{large:,} transactions: {name}"
+            section.add(label, "s", seconds[large], target="" if plan.quick else "≤ 10")
+            section.add(
+                "  peak memory", "MB", megabytes[large], target="" if plan.quick else "≤ 1,000"
+            )
+            growth = [a / b for a, b in zip(seconds[large], seconds[small], strict=True)]
+            section.add(f"  time relative to {small:,}", "times", growth, target="≤ 15")
     return section
 
 
