@@ -29,7 +29,7 @@ from tests.fuzz.buggy_nodes import BUGGY_NODES, FIRST_SEEDS
 
 WITHOUT = {
     "calls": "a base class, and not a protocol",
-    "monitoring.alarm": "rules for one node that hears nobody else, three of them wrong",
+    "monitoring.alerts": "rules for one node that hears nobody else, three of them wrong",
     "sharding.slots": "a plan, and no messages",
 }
 """Modules of protocols that no target tries, and why."""
