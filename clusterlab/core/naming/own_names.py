@@ -57,7 +57,7 @@ def own_names(cls: type) -> dict[str, tuple[str, ...]]:
 
 
 def override_name(cls: type, name: str) -> str:
-    """The name under which a class overrides our method, which differs if it has taken that name."""
+    """The name under which a class overrides our method: the old one, if it took the new one."""
     users = [base for base in cls.__mro__ if not is_built_in(base)]
     return next((old for old in own_names(cls).get(name, ()) if _owner(users, old)), name)
 
