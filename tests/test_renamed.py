@@ -21,9 +21,10 @@ from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from clusterlab.workspace import progress
+from tests.releases import changed_values
 from tests.renamed_tables import MARKER, tables
 
-PAGE = Path(__file__).parents[1] / "docs" / "renamed.md"
+DOCS = Path(__file__).parents[1] / "docs"
 
 
 def declared_aliases():
@@ -36,12 +37,19 @@ def declared_aliases():
                     yield owner, old, new
 
 
-def test_the_manual_lists_every_rename(golden):
-    prose, marker, _ = PAGE.read_text("utf-8").partition(MARKER)
+@pytest.mark.parametrize(
+    ("page", "generate", "example"),
+    [
+        ("renamed.md", tables, "| `patience_ms` | `timeout_ms` |"),
+        ("changed-values.md", changed_values.lists, "### Names of checks"),
+    ],
+)
+def test_the_manual_lists_every_rename(page, generate, example, golden):
+    prose, marker, _ = (DOCS / page).read_text("utf-8").partition(MARKER)
+    generated = generate()
     assert marker
-    generated = tables()
-    assert "| `patience_ms` | `timeout_ms` |" in generated
-    golden(PAGE, f"{prose}{marker}\n\n{generated}")
+    assert example in generated
+    golden(DOCS / page, f"{prose}{marker}\n\n{generated}")
 
 
 def test_every_alias_on_a_node_or_dataclass_leads_to_a_member():

@@ -1,0 +1,71 @@
+"""Old programs print what they printed on their release, and old solutions still pass.
+
+`make kept` recorded the expected values by running each release. Never update them to match today's
+package.
+"""
+
+import runpy
+from pathlib import Path
+
+import pytest
+
+from clusterlab import check_exercise
+from clusterlab.workspace import progress
+from tests.releases.__main__ import solutions_of
+from tests.releases.answers import answers
+from tests.releases.results import result_of
+from tests.releases.versions import RELEASES, results_of
+
+HERE = Path(__file__).parent
+QUICK = {"subclasses", "own_settings", "typed_names", "histories"}
+
+
+@pytest.fixture(autouse=True)
+def _empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
+    monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
+
+
+def programs():
+    for path in sorted(HERE.glob("*/programs/*.py")):
+        marks = () if path.stem in QUICK else pytest.mark.long
+        yield pytest.param(path, id=f"{path.parts[-3]}/{path.stem}", marks=marks)
+
+
+def solutions():
+    """Each distinct solution of any release, as (exercise, program)."""
+    found = {}
+    for release in RELEASES:
+        with solutions_of(release) as notebooks:
+            for name, text in answers(notebooks).items():
+                found[name, text] = f"{release}/{name}"
+    return [pytest.param(*solution, id=name) for solution, name in found.items()]
+
+
+def test_every_release_has_all_its_records():
+    assert set(RELEASES) == {path.parent.name for path in HERE.glob("*/offer.json")}
+    for release in RELEASES:
+        assert results_of(release)
+        assert any((HERE / release).glob("programs/*.out"))
+
+
+@pytest.mark.parametrize("path", programs())
+def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
+    runpy.run_path(str(path), run_name="__main__")
+    assert capsys.readouterr().out == path.with_suffix(".out").read_text("utf-8")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("exercise", "text"), solutions())
+def test_an_old_solution_passes_its_exercise(exercise, text, tmp_path):
+    (path := tmp_path / "solution.py").write_text(text, "utf-8")
+    answer = runpy.run_path(str(path), run_name="__main__")["answer"]
+    feedback = check_exercise(exercise, answer)
+    assert feedback.ok, feedback
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", results_of(RELEASES[-1]))
+def test_an_experiment_gives_the_result_of_the_latest_release(name):
+    assert result_of(name) == results_of(RELEASES[-1])[name]
