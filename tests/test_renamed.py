@@ -1,10 +1,12 @@
 """The renames in the package: each has a working alias and a row in docs/renamed.md."""
 
+import ast
 import json
-from dataclasses import is_dataclass
+import re
+from functools import cache
 from importlib import import_module
+from inspect import get_annotations
 from pathlib import Path
-from pkgutil import walk_packages
 
 import pytest
 
@@ -24,17 +26,26 @@ from clusterlab.workspace import progress
 from tests.releases import changed_values
 from tests.renamed_tables import MARKER, tables
 
-DOCS = Path(__file__).parents[1] / "docs"
+ROOT = Path(__file__).parents[1]
+DOCS = ROOT / "docs"
+
+
+@cache
+def sources():
+    """The syntax tree of each module in the package, by the module's name."""
+    paths = sorted(ROOT.glob("clusterlab/**/*.py"))
+    names = (".".join(path.relative_to(ROOT).with_suffix("").parts) for path in paths)
+    trees = (ast.parse(path.read_text("utf-8")) for path in paths)
+    return {name.removesuffix(".__init__"): tree for name, tree in zip(names, trees, strict=True)}
 
 
 def declared_aliases():
-    """Every use of `@aliases` in the packages that have any, as (owner, old name, new name)."""
-    for package in ("protocols", "fuzz", "experiments", "views.charts"):
-        path = import_module(f"clusterlab.{package}").__path__
-        for module in walk_packages(path, f"clusterlab.{package}."):
-            for owner in list(vars(import_module(module.name)).values()):
-                for old, new in getattr(owner, "__dict__", {}).get("_aliases", {}).items():
-                    yield owner, old, new
+    """Yield (module, class or function, {old: new}) for every use of `@aliases`."""
+    for module, tree in sources().items():
+        for node in ast.walk(tree):
+            for call in getattr(node, "decorator_list", ()):
+                if isinstance(call, ast.Call) and ast.unparse(call.func) == "aliases":
+                    yield module, node, {one.arg: one.value.value for one in call.keywords}
 
 
 @pytest.mark.parametrize(
@@ -52,10 +63,39 @@ def test_the_manual_lists_every_rename(page, generate, example, golden):
     golden(DOCS / page, f"{prose}{marker}\n\n{generated}")
 
 
-def test_every_alias_on_a_node_or_dataclass_leads_to_a_member():
-    for owner, _, new in declared_aliases():
-        if is_dataclass(owner):
-            assert hasattr(owner, new) or new in owner.__dataclass_fields__
+@pytest.mark.long
+def test_every_alias_leads_to_a_member_or_an_argument():
+    declared, missing = list(declared_aliases()), []
+    assert len(declared) > 100
+    for module, node, names in declared:
+        known = {one.arg for one in ast.walk(node) if isinstance(one, ast.arg)}
+        if isinstance(node, ast.ClassDef):
+            cls = getattr(import_module(module), node.name)
+            known |= {*dir(cls), *(key for base in cls.__mro__ for key in get_annotations(base))}
+            known |= {one.attr for one in ast.walk(node) if isinstance(one, ast.Attribute)}
+        elif node.args.kwarg:
+            continue
+        missing += [(module, node.name, new) for new in names.values() if new not in known]
+    assert missing == []
+
+
+@pytest.mark.long
+def test_no_renamed_argument_is_passed_by_keyword_to_a_method_of_self():
+    # A user's override still has the old name.
+    renamed = {
+        (module.rpartition(".")[0], node.name, new)
+        for module, node, names in declared_aliases()
+        for new in names.values()
+    }
+    calls = [
+        (module.rpartition(".")[0], call.func.attr, keyword.arg)
+        for module, tree in sources().items()
+        for call in ast.walk(tree)
+        if isinstance(call, ast.Call) and re.fullmatch(r"self\.\w+", ast.unparse(call.func))
+        for keyword in call.keywords
+    ]
+    assert calls
+    assert renamed.intersection(calls) == set()
 
 
 @pytest.mark.parametrize("module", RENAMED)

@@ -48,7 +48,15 @@ SECTIONS = {
         "grading-projects",
         "write-a-lab",
     ),
-    "Reference": ("api/index", "cli", "protocols", "glossary", "performance", "renamed", "changed-values"),
+    "Reference": (
+        "api/index",
+        "cli",
+        "protocols",
+        "glossary",
+        "performance",
+        "renamed",
+        "changed-values",
+    ),
     "Contributing": ("develop",),
 }
 """The sections of the sidebar. A page in `docs/` that isn't listed here goes under "Guides"."""

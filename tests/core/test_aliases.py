@@ -4,7 +4,7 @@ import dataclasses
 import functools
 import inspect
 import pickle
-from typing import NamedTuple, no_type_check
+from typing import NamedTuple
 
 import cloudpickle
 import pytest
@@ -108,7 +108,6 @@ def test_dataclasses_replace_accepts_the_old_name():
 
 
 @pytest.mark.parametrize("options", [{}, {"frozen": True}, {"frozen": True, "slots": True}])
-@no_type_check
 def test_every_kind_of_dataclass_can_have_aliases(options):
     @aliases(old="new")
     @dataclasses.dataclass(**options)
@@ -123,7 +122,6 @@ def test_every_kind_of_dataclass_can_have_aliases(options):
     assert Child().new == Child().old == 5
 
 
-@no_type_check
 def test_a_named_tuple_accepts_old_field_names():
     @aliases(old="new")
     class Pair(NamedTuple):
@@ -166,7 +164,6 @@ class Bag:
         return 0
 
 
-@no_type_check
 def test_every_kind_of_member_can_be_read_under_its_old_name():
     bag = Bag(old_items=[1])
     bag.old_items = [1, 2]
@@ -198,7 +195,6 @@ def test_every_kind_of_member_can_be_overridden_under_its_old_name(is_mixin):
     assert (Child.make().items, Child.make().size) == ([7, 7], 12)
 
 
-@no_type_check
 def test_an_inherited_method_can_get_an_alias():
     @aliases(create="make")
     class Base(Bag):

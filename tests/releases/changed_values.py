@@ -1,4 +1,4 @@
-"""Generate the lists in docs/changed-values.md by comparing the recorded results of the releases."""
+"""Generate the lists in docs/changed-values.md from the recorded results of the releases."""
 
 from collections import defaultdict
 
@@ -46,7 +46,8 @@ def section(kind):
             experiments[change].add(name)
     rows = sorted((sorted(names), old, new) for (old, new), names in experiments.items())
     lines = "".join(f"| {code(names)} | {code(old)} | {code(new)} |\n" for names, old, new in rows)
-    return lines and f"### {SECTIONS[kind]}\n\n| Experiments | Old | New |\n| --- | --- | --- |\n{lines}"
+    header = "| Experiments | Old | New |\n| --- | --- | --- |"
+    return lines and f"### {SECTIONS[kind]}\n\n{header}\n{lines}"
 
 
 def other_runs():
@@ -55,7 +56,7 @@ def other_runs():
     for release, name, then, now in compared():
         if any(then[key] != now[key] for key in ("passed", "operations", "sent")):
             changed[release].append(name)
-    lines = "".join(f"- Since {release}: {code(sorted(names))}\n" for release, names in changed.items())
+    lines = "".join(f"- Since {old}: {code(sorted(names))}\n" for old, names in changed.items())
     return f"### Experiments whose runs differ\n\n{lines}"
 
 

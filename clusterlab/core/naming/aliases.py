@@ -433,7 +433,7 @@ def _finish_subclasses_on_first_use(cls: type[Any]) -> None:
             _wrap_constructor(subclass, aliases_of(subclass))
         return object.__new__(subclass)
 
-    cls.__new__, cls._is_finished = staticmethod(create), True  # type: ignore[assignment]
+    cls.__new__, cls._is_finished = staticmethod(create), True
 
 
 # --- a user's own setting that looks like a new default for ours ----------------------------------
@@ -441,7 +441,7 @@ def _finish_subclasses_on_first_use(cls: type[Any]) -> None:
 
 def _redeclared_settings(cls: type[Any]) -> dict[str, str]:
     """The aliases of the settings that a user's node class declares under their new names."""
-    settings = getattr(cls, "_config", frozenset()) - set(getattr(cls, "_renamed_fields", ()))
+    settings: set[str] = set(getattr(cls, "_config", ())) - set(getattr(cls, "_renamed_fields", ()))
     users = (base for base in cls.__mro__ if not is_built_in(base) and "_aliases" not in vars(base))
     declared = settings & {name for base in users for name in annotations_of(base)}
     return {old: new for old, new in aliases_of(cls).items() if new in declared}

@@ -91,7 +91,7 @@ def install_own_names(cls: type[Any]) -> None:
             setattr(cls, name, SharedName(name, old_names, definition))
 
 
-def redirect_assignments(cls: type[Any]) -> None:
+def redirect_assignments(cls: Any) -> None:
     """Make the package's assignments and constructor arguments reach a node's inherited fields."""
     moved = {name for name in own_names(cls) if inherited_key(name) in cls.__dataclass_fields__}
     if not moved:
@@ -336,8 +336,9 @@ def _member(cls: type, name: str) -> _Member:
         if not isinstance(value, Field):
             return _Member("setting", value)
         kind = value.metadata.get("kind", "setting")
-        is_made = kind in ("durable", "volatile") and value.default_factory is not MISSING
-        return _Member(kind, value.default_factory() if is_made else value.default)
+        if kind in ("durable", "volatile") and callable(value.default_factory):
+            return _Member(kind, value.default_factory())
+        return _Member(kind, value.default)
     if isinstance(value, property | cached_property):
         return _Member("property", value)
     is_method = inspect.isfunction(getattr(value, "__func__", value))
@@ -350,8 +351,10 @@ def _function(member: Any) -> FunctionType | None:
         member = member.definition
     if isinstance(member, property | cached_property):
         member = member.fget if isinstance(member, property) else member.func
-    if isinstance(member, classmethod | staticmethod | FunctionType):
-        member = inspect.unwrap(getattr(member, "__func__", member))
+    if isinstance(member, classmethod | staticmethod):
+        member = member.__func__
+    if isinstance(member, FunctionType):
+        member = inspect.unwrap(member)
     return member if isinstance(member, FunctionType) else None
 
 
@@ -465,6 +468,7 @@ class SharedName:
         """Return the nearest definition on one side, from the class that holds this descriptor."""
         classes = dropwhile(lambda cls: vars(cls).get(self.name) is not self, owner.__mro__)
         for cls in classes:
+            names: tuple[str, ...]
             if is_built_in(cls):
                 names = (self.name,) if is_ours else ()
             else:  # a user overrides our member under its old name
