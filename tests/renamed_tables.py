@@ -8,8 +8,8 @@ from collections import defaultdict
 from importlib import import_module
 
 from clusterlab._api import PUBLIC_MODULES
-from clusterlab._compat.moved import MOVED, today
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES, NEW_QUESTION_NAMES
+from clusterlab.core.naming.old_imports import exported_names, old_names
 
 MARKER = "<!-- `make golden` generates the rest of this page. -->"
 
@@ -18,7 +18,7 @@ def public_values():
     """Each value in the public API, once, with the shortest name under which it is public."""
     found = {}
     for module in sorted(map(import_module, PUBLIC_MODULES), key=lambda one: len(one.__name__)):
-        for name in module.__all__:
+        for name in exported_names(module):
             value = getattr(module, name)
             found.setdefault(id(value), (short(f"{module.__name__}.{name}"), value))
     return list(found.values())
@@ -52,11 +52,11 @@ def renamed_members():
 
 def renamed_imports():
     """Yield (old, new, module) for the names that public modules have replaced."""
-    for source, target in MOVED.items():
-        (module, _, old), new = source.partition(":"), target.partition(":")[2]
-        module = f"clusterlab.{today(module)}".rstrip(".")
-        if old != new and old and module in PUBLIC_MODULES:
-            yield old, new, short(module)
+    for module in PUBLIC_MODULES:
+        for old, target in old_names(import_module(module)).items():
+            home, _, new = target.rpartition(":")
+            if old != new and not home.startswith("_compat"):
+                yield old, new, short(module)
 
 
 def table(title, rows):

@@ -14,6 +14,7 @@ import pytest
 import clusterlab
 from clusterlab import Cluster, Raft
 from clusterlab._api import PUBLIC_MODULES
+from clusterlab.core.naming.old_imports import exported_names
 
 ROOT = Path(__file__).parent.parent
 IMPORT = re.compile(
@@ -32,7 +33,7 @@ def private_imports(code):
             found += [name for name in names if name not in PUBLIC_MODULES]
         elif statement.module not in MADE_BY_THE_READER:
             module = statement.module
-            public = import_module(module).__all__ if module in PUBLIC_MODULES else ()
+            public = exported_names(import_module(module)) if module in PUBLIC_MODULES else ()
             found += [f"{module}.{name}" for name in names if name not in public]
     return found
 
@@ -65,7 +66,7 @@ for module in sys.argv[1:]:
 
 
 def test_the_top_level_table_matches_its_all():
-    assert set(clusterlab.__all__) == set(clusterlab._HOME_OF)
+    assert set(exported_names(clusterlab)) == set(clusterlab._HOME_OF)
 
 
 @pytest.mark.parametrize("module", ["clusterlab", "clusterlab.check", "clusterlab.protocols.raft"])

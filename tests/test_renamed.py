@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from clusterlab import predict, run_experiment
-from clusterlab._compat.moved import RENAMED
 from clusterlab.cli import parser
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES, NEW_QUESTION_NAMES
 from clusterlab.core.trace import Trace
@@ -96,13 +95,6 @@ def test_no_renamed_argument_is_passed_by_keyword_to_a_method_of_self():
     ]
     assert calls
     assert renamed.intersection(calls) == set()
-
-
-@pytest.mark.parametrize("module", RENAMED)
-def test_an_old_import_returns_the_renamed_object(module):
-    imported = import_module(f"clusterlab.{module}".rstrip("."))
-    for old, new in RENAMED[module].items():
-        assert getattr(imported, old) is getattr(imported, new)
 
 
 @pytest.mark.parametrize(

@@ -34,6 +34,7 @@ from clusterlab.core.errors import BadValue, NodeError, ScenarioError
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -367,3 +368,11 @@ def _is_container(value: Any) -> bool:
 def _frozen_configuration(values: dict[str, Any]) -> Any:
     """Return frozen copies of the configuration's mutable containers, for comparison."""
     return {k: freeze(v) for k, v in values.items() if type(v) in MUTABLE_TYPES}
+
+
+module_aliases(
+    __name__,
+    Finding="DeterminismProblem",
+    check_hygiene="check_determinism",
+    quick_hygiene="quick_determinism_check",
+)

@@ -87,6 +87,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Node, NodeId
 
 STATES_MAX = 5_000_000
@@ -361,3 +362,6 @@ def _client_requests(step_table: StepTable, invoke: Iterable[Invocation]) -> lis
         message_id = step_table.intern_message(Envelope(WORLD, name, Invoke(operation)))
         requests.append((step_table.index[name], message_id))
     return sorted(requests)
+
+
+module_aliases(__name__, PARTED_MAX="PARTITIONED_NODES_MAX")

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases, aliases_of
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Env, Message, Node, NodeId
 
 
@@ -162,3 +163,12 @@ def global_state_of(
     """
     views = {name: NodeView(node) for name, node in nodes.items()}
     return GlobalState(views, frozenset(nodes) if up is None else up, tuple)
+
+
+module_aliases(
+    __name__,
+    NoteTaker="RecordingView",
+    World="GlobalState",
+    read="read_field",
+    world_of="global_state_of",
+)

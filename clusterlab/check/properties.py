@@ -31,6 +31,7 @@ from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
 from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
@@ -364,3 +365,14 @@ def format_changes(
         for name in [name for name in names if name in read] or names
     )
     return f"{node}: {', '.join(parts) or 'no field changed'}"
+
+
+module_aliases(
+    __name__,
+    call="call_user_code",
+    changed="format_changes",
+    check_properties="validate_properties",
+    said="is_satisfied",
+    shown="format_values",
+    why="explain_violation",
+)

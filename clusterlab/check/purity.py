@@ -17,6 +17,7 @@ from typing import Any
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
@@ -159,3 +160,12 @@ def _nested_code_objects(code: CodeType) -> Iterator[CodeType]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from _nested_code_objects(constant)
+
+
+module_aliases(
+    __name__,
+    Surroundings="SharedState",
+    codes_of="code_objects_of",
+    functions="functions_of",
+    watched="record_impure_calls",
+)

@@ -26,6 +26,7 @@ from clusterlab.core.healing import repairs
 from clusterlab.core.history import History, Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot
@@ -662,3 +663,6 @@ def check_nodes(nodes: list[Node]) -> None:
         raise ScenarioError(f"Two nodes have the ID {duplicates[0]}. Give each node a unique ID.")
     if not nodes:
         raise ScenarioError("A cluster needs at least one node. Pass a list of Node objects.")
+
+
+module_aliases(__name__, Cluster="BaseCluster", LEADING="LEADER_ROLES")

@@ -23,6 +23,7 @@ from typing import TypeAlias
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 Draw: TypeAlias = Callable[[], float]
 """A random number generator that returns values in [0, 1)."""
@@ -207,3 +208,6 @@ def _check_positive(owner: object, *numbers: float) -> None:
         raise BadValue(
             f"{owner} is not a valid distribution. Its parameters must be finite and above 0."
         )
+
+
+module_aliases(__name__, can_take="is_valid_delay")

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.message import Message, NodeId, Timer
+from clusterlab.core.naming.old_imports import module_aliases
 
 T = TypeVar("T")
 
@@ -111,3 +112,6 @@ class Env:
     def choose(self, options: Sequence[T]) -> T:
         """Return the first option. Engines override this to pick randomly or try every option."""
         return options[0]
+
+
+module_aliases(__name__, TRUE_CLOCK="ACCURATE_CLOCK", shows="local_time")

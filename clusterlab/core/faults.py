@@ -27,6 +27,7 @@ from clusterlab.core.errors import BadFault
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.node import Node, NodeId
 
@@ -612,3 +613,13 @@ def damage(disk: dict[str, Any], field: str, item: int) -> bool:
         return False
     disk[field] = (*value[:index], Damaged(), *value[index + 1 :])
     return True
+
+
+module_aliases(
+    __name__,
+    KINDS="FAULT_CLASSES",
+    LISTED="core.naming.lookup:LISTED_NAMES_MAX",
+    Named="core.naming.lookup:T",
+    by_name="core.naming.lookup:by_name",
+    can_strike="has_effect",
+)

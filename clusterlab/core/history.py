@@ -20,6 +20,7 @@ from itertools import pairwise
 from typing import Any, TypeVar, cast
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import AnyEvent, InvokeData, ReturnData
@@ -295,3 +296,8 @@ class ForceDelete(AdminOperation):
     """Delete a pod's record even if the pod is still running, like `kubectl delete --force`."""
 
     pod: str
+
+
+module_aliases(
+    __name__, Administration="AdminOperation", answered="complete_call", told_by="event_data"
+)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from clusterlab.core import faults
 from clusterlab.core.delays import Distribution
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 REORDER_DELAYS = 4
@@ -169,3 +170,6 @@ class Switch:
         if src in groups and dst in groups and groups[src] != groups[dst]:
             return "partition"
         return "blocked" if self._conditions(src, dst).block else None
+
+
+module_aliases(__name__, Flight="MessageCopy")

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.effects import Clock
 from clusterlab.core.faults import Fault
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.trace_events import AnyEvent, StateData
@@ -60,3 +61,6 @@ class ClusterSnapshot:
     meta: Mapping[str, Any] = field(default_factory=dict)
     initial_nodes: Sequence[Node] = ()
     """The nodes as they were before the first event."""
+
+
+module_aliases(__name__, Situation="ClusterSnapshot")

@@ -32,6 +32,7 @@ from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.files.text import open_text, save_text
 from clusterlab.core.message import Packed
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace_events import (
     KINDS,
@@ -423,3 +424,6 @@ def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
             gc.unfreeze()  # this leaves everything in the oldest generation
         if was_enabled:
             gc.enable()
+
+
+module_aliases(__name__, FORMAT="core.trace_format:FORMAT", showing="status_reader")

@@ -8,6 +8,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.effects import CancelTimer, Effect, Send, SetTimer
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases, class_names
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.replay.changes import abbreviate
 
@@ -228,3 +229,13 @@ def join_with_and(parts: Iterable[str]) -> str:
     """Join items in the form "a, b and c"."""
     *most, last = parts
     return f"{', '.join(most)} and {last}" if most else last
+
+
+module_aliases(
+    __name__,
+    Like="AssertionsFromReference",
+    Want="Assertion",
+    comes_to="same_result",
+    joined="join_with_and",
+    shortened="format_value",
+)

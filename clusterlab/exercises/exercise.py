@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, also_unpacks_as, old_arguments
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
@@ -182,3 +183,25 @@ class CheckResult(Result):
 
 
 ExerciseCheck: TypeAlias = Callable[[Answer, ProgressCallback], CheckResult]
+
+module_aliases(
+    __name__,
+    Crash="exercises.unit_tests:Crash",
+    Finding="CheckResult",
+    IDLE="exercises.searches:NO_PROGRESS",
+    Look="ExerciseCheck",
+    REPETITIONS="exercises.unit_tests:REPETITIONS",
+    STATES_MAX="exercises.searches:STATES_MAX",
+    Say="ProgressCallback",
+    Step="ExerciseTest",
+    Try="exercises.unit_tests:UnitTest",
+    afterwards="exercises.unit_tests:after_searches",
+    every_schedule="_compat.bounded_models:every_schedule",
+    find="exercises.catalog:find",
+    finding_of="exercises.searches:to_check_result",
+    has="exercises.assertions:has",
+    sends="exercises.assertions:sends",
+    sends_no="exercises.assertions:sends_no",
+    sets="exercises.assertions:sets",
+    storms="exercises.searches:FuzzCheck",
+)

@@ -10,6 +10,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
@@ -154,3 +155,14 @@ class HistoryDisplay:
         from IPython.display import display  # noqa: PLC0415 - only IPython calls this
 
         display(*self._histories.values())  # type: ignore[no-untyped-call]
+
+
+module_aliases(
+    __name__,
+    Classified="LabelFeedback",
+    Classifying="LabelingQuiz",
+    Shown="HistoryDisplay",
+    get="_compat.exercises:get",
+    histories="parse_histories",
+    put="_compat.exercises:put",
+)

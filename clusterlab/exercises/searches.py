@@ -11,6 +11,7 @@ from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases, class_names
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.fuzz.fuzzer import fuzz_model
@@ -172,3 +173,15 @@ def to_check_result(report: Report, description: str, no_progress_hint: str = ""
             "with every message",
         )
     return CheckResult(covered)
+
+
+module_aliases(
+    __name__,
+    IDLE="NO_PROGRESS",
+    STORY_MAX="EXPLAINED_EVENTS_MAX",
+    Storms="FuzzCheck",
+    UNREACHED="SETUP_IMPOSSIBLE",
+    every_schedule="_compat.bounded_models:every_schedule",
+    finding_of="to_check_result",
+    without="without_messages",
+)

@@ -10,6 +10,7 @@ from functools import cache
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 STATE_TYPES = (
     bool,
@@ -92,3 +93,6 @@ def shared_state_message(name: str) -> str:
         "resets it. Real machines can't share memory like that. Store it in a field instead, "
         "declared as `name: type = durable(...)` or `volatile(...)`."
     )
+
+
+module_aliases(__name__, KEPT="STATE_TYPES", outside="shared_state_message")

@@ -12,6 +12,7 @@ from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_loc
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
@@ -430,3 +431,24 @@ def in_every_order(
     for length in range(1, length_max + 1):
         for order in product(events, repeat=length):
             yield (*setup, *order), assertions
+
+
+module_aliases(
+    __name__,
+    AS_IN_THE_KIT="FROM_REFERENCE",
+    Ask="MethodTest",
+    BY_HAND="UNIT_TEST_FAILED",
+    ByHand="GeneratedTests",
+    LivedThrough="PreparedNode",
+    Try="UnitTest",
+    afterwards="after_searches",
+    has="exercises.assertions:has",
+    in_a_step="with_handler_context",
+    keeps="exercises.assertions:keeps",
+    lived_through="prepared_node",
+    sends="exercises.assertions:sends",
+    sends_no="exercises.assertions:sends_no",
+    sends_only="_compat.exercises:sends_only",
+    sets="exercises.assertions:sets",
+    sets_no="exercises.assertions:sets_no",
+)

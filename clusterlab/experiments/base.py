@@ -29,6 +29,7 @@ from clusterlab.core.errors import (
 )
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.aliases import NEW_EXPERIMENT_NAMES, DictWithAliases, aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
@@ -495,3 +496,12 @@ def play(cluster: BaseCluster, schedule: Schedule) -> None:
     for at_ms, fault in schedule:
         cluster.run(max(0.0, begin + at_ms - cluster.now_ms))
         cluster.apply(fault)
+
+
+module_aliases(
+    __name__,
+    RAN_TO_ITS_END="RUN_COMPLETED",
+    Several="Comparison",
+    Story="RunContext",
+    nobody="ignore_progress",
+)

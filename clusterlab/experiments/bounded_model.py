@@ -19,6 +19,7 @@ from clusterlab.check.model.keywords import keywords_of, model_from_keywords
 from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Node
 
@@ -166,3 +167,11 @@ def _reached_depth(report: Report, bounds: Bounds) -> bool:
     """Return whether the search of an infinite state space went as deep as `depth_max`."""
     is_cut_off = report.verdict == "not finished" and not report.unreached
     return is_cut_off and report.depth == bounds.depth_max
+
+
+module_aliases(
+    __name__,
+    Further="LargerBoundsResult",
+    LargerWorldResult="LargerBoundsResult",
+    SmallWorld="_compat.bounded_models:SmallWorld",
+)

@@ -21,6 +21,7 @@ from clusterlab.core.naming.aliases import (
     experiment_name,
 )
 from clusterlab.core.naming.lookup import by_name, check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.experiments.base import RUN_COMPLETED, Experiment, Outcome
 from clusterlab.experiments.real.recorded import run_or_load_recording
 
@@ -155,3 +156,11 @@ def compare(*outcomes: Outcome) -> Table:
         {name: row for outcome in outcomes for name, row in outcome.figures.items()},
         {key: label for outcome in outcomes for key, label in outcome.labels.items()},
     )
+
+
+module_aliases(
+    __name__,
+    Check="experiments.base:Check",
+    Prediction="experiments.base:Prediction",
+    Story="experiments.base:RunContext",
+)

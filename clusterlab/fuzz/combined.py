@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
@@ -95,3 +96,6 @@ def deep_search(
         except KeyboardInterrupt:
             report.interrupted = True
     return report
+
+
+module_aliases(__name__, check_trial="deep_search")

@@ -35,6 +35,7 @@ from clusterlab.check.vacuity import require_any_applicable
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
@@ -309,3 +310,15 @@ class CoverageSeeds:
         planned = {fault_name(fault.kind, fault.data()) for _, fault in schedule}
         names = {*(name for name in planned if name), *runner.feature_names}
         return sum(1 / (1 + self._pair_counts[pair]) for pair in pairs_of(names))
+
+
+module_aliases(
+    __name__,
+    CANDIDATES="CANDIDATES_PER_RUN",
+    HYGIENE_STEPS="DETERMINISM_STEPS",
+    PEACE_MS="fuzz.run:RECOVERY_PHASE_MS",
+    SLICE_MS="fuzz.run:SLICE_MS",
+    STORM_MS="fuzz.trial:FAULT_PHASE_MS",
+    SteeredSeeds="CoverageSeeds",
+    fuzz_trial="fuzz_model",
+)

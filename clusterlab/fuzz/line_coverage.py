@@ -13,6 +13,7 @@ from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.protocols.calls import Caller
@@ -109,3 +110,12 @@ def unexecuted_ranges(executed: Mapping[SourceLine, bool]) -> tuple[str, ...]:
         + (f"-{lines[-1][1]}" if len(lines) > 1 else "")
         for lines in ranges
     )
+
+
+module_aliases(
+    __name__,
+    EVERY="SAMPLE_EVERY",
+    FOR_PEOPLE="DISPLAY_METHODS",
+    WatchedLines="LineCoverage",
+    told="unexecuted_ranges",
+)

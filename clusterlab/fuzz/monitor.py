@@ -32,6 +32,7 @@ from clusterlab.check.replica_notes import (
 from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.result import Violation
 from clusterlab.core.trace_events import AnyEvent
@@ -507,3 +508,13 @@ class MonitoredSimulation(Simulation):
         super()._apply_to_host(host, fault, seq)
         if self.monitor is not None and isinstance(fault, Kill):
             self.monitor.check_after_step(host)
+
+
+module_aliases(
+    __name__,
+    BrokenError="ViolationError",
+    Past="PreviousView",
+    Snapshot="CachedView",
+    Watch="PropertyMonitor",
+    Watched="MonitoredSimulation",
+)

@@ -30,6 +30,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.healing import repairs
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 FLAP_MS = 600
@@ -350,3 +351,18 @@ def heal_all(
     servers = [node for node in cluster.servers if node not in except_for]
     for repair in repairs(servers, cluster.health, cluster.trace, set_clocks=set_clocks):
         cluster.apply(repair)
+
+
+module_aliases(
+    __name__,
+    ALL_MISFORTUNES="ALL_FAULT_TYPES",
+    LATE_EVERY_MS_MAX="DELAY_INTERVAL_MS_MAX",
+    MISFORTUNES="FAULT_TYPES",
+    Swarm="SwarmConfig",
+    WEATHERS="LINK_CONDITIONS",
+    draw_damage="draw_disk_corruption",
+    draw_errors="draw_clock_errors",
+    draw_half_cuts="draw_partial_partitions",
+    draw_rates="draw_clock_drift",
+    make_whole="heal_all",
+)

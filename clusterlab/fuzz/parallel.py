@@ -26,6 +26,7 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage
 from clusterlab.fuzz.run import SeedResult, runner_for
 from clusterlab.fuzz.trial import ModelLike, as_model
@@ -206,3 +207,18 @@ def run_on_ray(
 def _run_on_machine(serialized: bytes, seeds: list[int]) -> list[SeedResult]:
     ray = importlib.import_module("ray")
     return _run_batch(serialized, seeds, f"machine {ray.get_runtime_context().get_node_id()}")
+
+
+module_aliases(
+    __name__,
+    AHEAD="TASKS_PER_WORKER",
+    GOODBYE_S="_compat.constants:PARALLEL_GOODBYE_S",
+    TASK_SEEDS="SEEDS_PER_TASK",
+    by_processes="run_in_workers",
+    by_ray="run_on_ray",
+    one_by_one="run_in_process",
+    pack="serialize",
+    trial_of="model_for_seed",
+    unpack="deserialize",
+    verdict_of="run_and_measure",
+)

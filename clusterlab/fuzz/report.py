@@ -18,6 +18,7 @@ from clusterlab.check.search.report import ProgressReporter, Report
 from clusterlab.check.vacuity import describe_vacuous, require_all_applicable
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
@@ -521,3 +522,15 @@ class ReportBuilder:
                     f"the spec {type(model.spec).__name__} checked no operation, because no client "
                     "operation succeeded"
                 )
+
+
+module_aliases(
+    __name__,
+    Broken="ViolationSummary",
+    CANDIDATES="fuzz.fuzzer:CANDIDATES_PER_RUN",
+    Gathering="ReportBuilder",
+    LINE_EVERY_S="_compat.constants:REPORT_LINE_EVERY_S",
+    PROGRESS_EVERY_S="_compat.constants:REPORT_PROGRESS_EVERY_S",
+    SeedVerdict="SeedResult",
+    SteeredSeeds="fuzz.fuzzer:CoverageSeeds",
+)

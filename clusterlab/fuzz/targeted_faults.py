@@ -38,6 +38,7 @@ from clusterlab.core.faults import (
     Restart,
 )
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.sim import InFlight, Simulation
 
@@ -388,3 +389,16 @@ class DelayedMessages:
             _HeldMessage(seq, message.src, epoch, self._random.random() < 0.7, until_ms)
         )
         yield HoldMessage(seq)
+
+
+module_aliases(
+    __name__,
+    DEAF_MS="BLOCK_SENDER_MS",
+    LINGER_MS="RELEASE_DELAY_MS",
+    LOOK_MS="POLL_INTERVAL_MS",
+    LateMail="DelayedMessages",
+    Mutiny="LeaderIsolation",
+    PATIENCE_MS="WAIT_TIMEOUT_MS",
+    RECENT="RECENT_EVENTS",
+    REST_MS="ATTACK_INTERVAL_MS",
+)

@@ -13,6 +13,7 @@ from clusterlab.core.faults import (
     Schedule,
 )
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
@@ -295,3 +296,13 @@ class _TrialRunner(SeedRunner):
         self, seed: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
     ) -> tuple[SwarmConfig, Schedule]:
         return self._trial.storm(seed, servers, clients)
+
+
+module_aliases(
+    __name__,
+    BREAKING="check.model.faults:LOSSY_FAULTS",
+    PEACE_MS="fuzz.run:RECOVERY_PHASE_MS",
+    SLICE_MS="fuzz.run:SLICE_MS",
+    STORM_MS="FAULT_PHASE_MS",
+    SeedVerdict="fuzz.run:SeedResult",
+)

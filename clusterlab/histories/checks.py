@@ -11,6 +11,7 @@ from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.convergence import check_final_reads
@@ -418,3 +419,6 @@ def _run_checker(
 
 def _checks_for(model: str) -> str:
     return " or ".join(f"--check {name}" for name, check in CHECKS.items() if model in check.models)
+
+
+module_aliases(__name__, Check="ConsistencyCheck", judge_file="check_file")

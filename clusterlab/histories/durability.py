@@ -7,6 +7,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import CompareAndSet, Put
 
 
@@ -54,3 +55,6 @@ def has_written(operation: Operation) -> bool:
     """Whether an acknowledged operation wrote anything."""
     call = operation.call
     return isinstance(call, Put) or (isinstance(call, CompareAndSet) and operation.value is True)
+
+
+module_aliases(__name__, not_in="missing_from_log", wrote="has_written")

@@ -29,6 +29,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Spec
 from clusterlab.core.values import equal, freeze
 from clusterlab.histories.spans import Span, apply_operation, bits, try_operation
@@ -369,3 +370,6 @@ def _mask(numbers: Iterator[int]) -> int:
     for number in numbers:
         mask |= 1 << number
     return mask
+
+
+module_aliases(__name__, Misfit="DeadEnd", NO="IMPOSSIBLE", Ordering="LinearizationSearch")

@@ -21,6 +21,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, KeyValue, Read, Register, Spec
 from clusterlab.core.values import equal, freeze
@@ -354,3 +355,6 @@ class SequentialSearch:
             f"{states_max:,} states. The longest valid order has "
             f"{far:,}. Increase states_max (--states), or check a shorter history."
         )
+
+
+module_aliases(__name__, ProgramOrdering="SequentialSearch")

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Rejection, Spec
 
 
@@ -116,3 +117,6 @@ def bits(mask: int) -> Iterator[int]:
         low = mask & -mask
         yield low.bit_length() - 1
         mask ^= low
+
+
+module_aliases(__name__, applied="apply_operation")

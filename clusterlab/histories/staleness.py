@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.histories.spans import Span, as_history, spans_of
 from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
@@ -254,3 +255,6 @@ class _Reads:
             newer = tuple(span.operation for span in newer_writes)
             age_ms = read.operation.invoked_ms - (newer[0].returned_ms or 0.0)
             self.stale.append(StaleRead(read.operation, age_ms, count, newer))
+
+
+module_aliases(__name__, Missing="MissingWrites", SHOWN="NEWER_WRITES_SHOWN", Stale="StaleRead")

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.display.tables import HasDiagram
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.result import Result, Violation
 
 
@@ -141,3 +142,6 @@ def make_verdict(
 def pluralize(number: int, noun: str) -> str:
     """Format a count, as in `1 read` or `3 reads`."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+module_aliases(__name__, Breach="HistoryViolation", count_of="pluralize", verdict_on="make_verdict")

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.core.values import freeze
@@ -155,3 +156,6 @@ class Versions:
         message = f"{describe_operations([span.operation])}, {why}."
         self.impossible.append(HistoryViolation("read validity", message, (span.operation,)))
         return None
+
+
+module_aliases(__name__, told="describe_operations")

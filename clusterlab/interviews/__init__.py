@@ -11,3 +11,7 @@
 | `incidents` | Simulated outages to diagnose and fix |
 | `interview` | The functions that the notebook calls |
 """
+
+from clusterlab.core.naming.old_imports import module_aliases
+
+module_aliases(__name__)

@@ -21,6 +21,7 @@ from IPython import get_ipython
 
 from clusterlab.core.files.content import ContentError
 from clusterlab.core.naming.aliases import aliases, question_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
@@ -303,3 +304,14 @@ def _comparison_html(question: Question, shown: int, guess: str | None, *, right
 
 def _paragraph(html: str) -> str:
     return f"<p>{html}</p>"
+
+
+module_aliases(
+    __name__,
+    Asked="QuestionWidget",
+    Guess="PredictionWidget",
+    NOT_YET="NO_ANSWER_YET",
+    PREDICTIONS="exercises.catalog:questions()",
+    Sight="ObservationWidget",
+    order="option_order",
+)

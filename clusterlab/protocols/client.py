@@ -23,6 +23,7 @@ from typing import Any, Self, TypeAlias
 
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply
@@ -448,3 +449,6 @@ def scramble(number: int) -> int:
     z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9 & mask
     z = (z ^ (z >> 27)) * 0x94D049BB133111EB & mask
     return z ^ (z >> 31)
+
+
+module_aliases(__name__, Wanderer="RoundRobinClient")

@@ -19,6 +19,7 @@ from typing import Any, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -154,3 +155,6 @@ class ConvergentStore(Node):
         return [
             draw.Value(key, version.value) for key, versions in self.payload for version in versions
         ]
+
+
+module_aliases(__name__, Rumour="Rumor")

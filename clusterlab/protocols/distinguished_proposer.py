@@ -11,6 +11,7 @@ progress but never affects safety.
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.paxos import Paxos, Proposal, ProposalOverdue
 
@@ -136,3 +137,6 @@ class Distinguished(Paxos):
     def status(self) -> dict[str, Any]:
         status = super().status()
         return {**status, "role": "leader"} if self.distinguished == self.id else status
+
+
+module_aliases(__name__, Silent="HeartbeatTimeout", Wanted="ForwardedProposal")

@@ -7,6 +7,7 @@ the primary of an epoch writes records in that epoch, and its first record is al
 """
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer, durable
 from clusterlab.protocols.records import LogServer, Record
 
@@ -72,3 +73,13 @@ class Replicator(LogServer):
         log, and discard records that it had already confirmed.
         """
         return bool(self.log) and self.log[-1].epoch == epoch
+
+
+module_aliases(
+    __name__,
+    Copied="ReplicateAck",
+    Copier="Replicator",
+    Copy="Replicate",
+    CopyDue="ReplicateDue",
+    Lacking="LogGap",
+)

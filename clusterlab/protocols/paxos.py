@@ -27,6 +27,7 @@ from clusterlab.core.delays import times
 from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import Flexible, is_majority
 
@@ -479,3 +480,6 @@ def paxos_cluster(
         *(Acceptor(name, learners=proposer_ids + learner_ids) for name in acceptor_ids),
         *(Learner(name, acceptors=acceptor_ids) for name in learner_ids),
     ]
+
+
+module_aliases(__name__, LONGEST_WAIT="BACKOFF_FACTOR_MAX", roles="paxos_cluster")

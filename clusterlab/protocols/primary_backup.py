@@ -27,6 +27,7 @@ from typing import Any, Self
 
 from clusterlab.core.delays import times
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.log_shipping import (
@@ -366,3 +367,8 @@ class Witness(AuxiliaryNode):
 
     def status(self) -> dict[str, Any]:
         return {"role": "witness", "epoch": self.epoch, "label": f"vouches for {self.length}"}
+
+
+module_aliases(
+    __name__, Copied="ReplicateAck", Copy="Replicate", CopyDue="ReplicateDue", Lacking="LogGap"
+)

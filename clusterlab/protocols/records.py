@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, invalid_in_every_state, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
@@ -141,3 +142,8 @@ class LogServer(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Log(self.log, committed=self.committed)]
+
+
+module_aliases(
+    __name__, Bystander="AuxiliaryNode", Recorder="LogServer", in_records="format_record_count"
+)

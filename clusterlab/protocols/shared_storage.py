@@ -26,6 +26,7 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (
@@ -429,3 +430,13 @@ class DiskPair(DiskServer):
         super().unmount()
         self.cancel_timer(HeartbeatDue())
         self.set_timer(Silence(), self.timeout_ms)
+
+
+module_aliases(
+    __name__,
+    BeatDue="HeartbeatDue",
+    HALVES="BLOCKS_PER_RECORD",
+    corrupted="corrupted_positions",
+    readable="parse_records",
+    whole="intact_records",
+)

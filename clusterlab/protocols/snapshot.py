@@ -18,6 +18,7 @@ from typing import Any, Self
 
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 __all__ = [
@@ -182,3 +183,6 @@ class Account(Node):
 
     def status(self) -> dict[str, Any]:
         return {"role": "account", "epoch": 0, "label": str(self.balance)}
+
+
+module_aliases(__name__, Underway="InFlightAmount")

@@ -38,6 +38,7 @@ from clusterlab.core.faults import (
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.trace_events import EventData, EventKind, StateData
@@ -454,3 +455,6 @@ def _end(
     proxies.close()
     for admin_connection in admin_connections.values():
         admin_connection.close()
+
+
+module_aliases(__name__, LOOK_S="POLL_INTERVAL_S")

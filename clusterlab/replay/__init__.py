@@ -9,3 +9,7 @@
 | Which steps are suspect? | `clues`, `log_clues`, `stalls`, with `replicas` |
 | What does the user see? | `diagnosis` |
 """
+
+from clusterlab.core.naming.old_imports import module_aliases
+
+module_aliases(__name__)

@@ -18,6 +18,7 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import (
     CancelTimer,
     Deliver,
@@ -226,3 +227,12 @@ def _matches_outputs(result: Step, recorded: list[AnyEvent]) -> bool:
     effects = [effect for effect in result.effects if not isinstance(effect, CancelTimer)]
     pairs = zip(effects, recorded, strict=False)
     return all(effect_matches(effect, event, timed=False) for effect, event in pairs)
+
+
+module_aliases(
+    __name__,
+    OUTPUTS_WITHIN="LOOKAHEAD_EVENTS",
+    Seen="NodeState",
+    Walk="Reconstruction",
+    lives_of="states_around_events",
+)

@@ -27,6 +27,7 @@ from clusterlab.core.errors import NodeError, ScenarioError, TraceError
 from clusterlab.core.faults import FAULT_CLASSES, Damaged, Kill
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import (
     WORLD,
     Deliver,
@@ -464,3 +465,6 @@ class _NodeReplay:
             )
         recorded = None if event is None else event.describe()
         return Disagreement(event or begin, recorded, actual, text + ".")
+
+
+module_aliases(__name__, T="replay.choices:T", shows="core.effects:local_time")

@@ -8,6 +8,7 @@ from typing import Any
 from clusterlab._runtime.background import BackgroundTask, cooperative_sleep
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 TICK_S = 1 / 60
 LAG_S_MAX = 0.1
@@ -79,3 +80,6 @@ class Pacer:
             self._finished = True
         self._last = now
         return not self._finished
+
+
+module_aliases(__name__, Pace="Pacer")

@@ -4,6 +4,8 @@ import sys
 import time
 from collections.abc import Iterator
 
+from clusterlab.core.naming.old_imports import module_aliases
+
 PARTS = 100
 PRINT_DELAY_S = 2.0
 """Print nothing for this many seconds, unless the run is expected to take minutes."""
@@ -47,3 +49,12 @@ def format_duration(seconds: float) -> str:
     return (
         f"about {seconds:.0f} s" if seconds < 2 * MINUTE_S else f"about {seconds / 60:.0f} minutes"
     )
+
+
+module_aliases(
+    __name__,
+    QUIET_S="PRINT_DELAY_S",
+    WORTH_S="REMAINING_S_MIN",
+    duration="format_duration",
+    in_parts="with_progress",
+)

@@ -25,6 +25,7 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
 from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.node import (
     WORLD,
@@ -851,3 +852,6 @@ class Simulation(BaseCluster):
         self._log(host.id, "invoke" if isinstance(msg, Invoked) else "return", msg, cause)
         if host.calls:
             complete_call(host.calls, msg)
+
+
+module_aliases(__name__, Engine="Simulation", Hand="Simulation", LONG_MS="PROGRESS_MS_MIN")

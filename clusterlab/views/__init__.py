@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, overload
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import TraceError
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.histories.isolation.checker import IsolationVerdict
@@ -219,3 +220,6 @@ def save_html(
     return save(
         trace, path, finding=ViolationDisplay.of(what), chapters=_chapters_of(trace, chapters)
     )
+
+
+module_aliases(__name__)

@@ -17,6 +17,7 @@ import traitlets
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, check_layout
@@ -218,3 +219,6 @@ class ClusterView(ResponsiveWidget):
             f'<img alt="{summary}" src="data:image/svg+xml;base64,{svg}" style="max-width: 100%">'
             f"<p>{summary} This is a static image. Run the cell again for the interactive view.</p>"
         ) + (f"<ol>{captions}</ol>" if captions else "")
+
+
+module_aliases(__name__, FRESH_S="AUTO_SCROLL_S", Heard="ResponsiveWidget")

@@ -52,7 +52,7 @@ def broken_names(record):
         for name, shape in names.items():
             path = f"{module}.{name}".lstrip(".")
             if not hasattr(found, name):
-                yield Break(path, f'is gone. Add "{module}:{name}": "new.module:Name" to {TABLE}.')
+                yield Break(path, f'is gone. Add {name}="NewName" to its module_aliases(...).')
             elif isinstance(shape, list):
                 yield from broken_calls(path, shape, getattr(found, name))
             elif shape is not None:

@@ -6,19 +6,43 @@ import subprocess
 import sys
 from importlib import import_module
 from importlib.util import find_spec
+from inspect import ismodule
 from pathlib import Path
 
 import pytest
 
+import clusterlab
 from clusterlab._compat import moved
+from clusterlab.core.naming.old_imports import exported_names, old_names
 
 
 def test_every_redirect_has_a_target():
-    for old, new in moved.MOVED.items():
-        for place in (old, *new.split()):
-            module, _, name = place.removesuffix("()").partition(":")
-            found = import_module(f"clusterlab.{module}".rstrip("."))
-            assert hasattr(found, name) if name else found, (old, place)
+    for old in moved.MOVED:
+        assert import_module(f"clusterlab.{old}")
+
+
+def test_every_old_name_has_a_target_and_is_not_in_use():
+    modules = [import_module(name) for name in modules_with_aliases()]
+    assert len(modules) > 50
+    for module in modules:
+        star = module.__all__
+        for old in old_names(module):
+            assert old in star
+            assert old not in exported_names(module)
+            assert ismodule(getattr(module, old)) or old not in vars(module), (module, old)
+
+
+def modules_with_aliases():
+    root = Path(clusterlab.__file__).parents[1]
+    for path in sorted(root.glob("clusterlab/**/*.py")):
+        if "\nmodule_aliases(" in path.read_text("utf-8"):
+            yield ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+
+
+def test_a_package_that_lost_a_submodule_has_aliases():
+    packages = {f"clusterlab.{old}".rpartition(".")[0] for old in moved.former_submodules()}
+    packages = {name for name in packages if hasattr(import_module(name), "__path__")}
+    assert packages - set(modules_with_aliases()) == set(), "Call module_aliases(__name__) there."
 
 
 def test_an_old_name_is_the_module_itself_and_not_a_copy():

@@ -9,6 +9,7 @@ import pytest
 
 from clusterlab._api import PUBLIC_MODULES
 from clusterlab._authoring.release import as_text, release
+from clusterlab.core.naming.old_imports import exported_names
 from website import lab_pages, manual, reference
 from website.docstrings import to_rst
 from website.links import relink
@@ -98,7 +99,7 @@ def test_links_between_files_become_links_between_pages(on_github, on_site):
 @pytest.mark.parametrize("module", PUBLIC_MODULES)
 def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
     page = sources[f"api/{module}.rst"]
-    for name in import_module(module).__all__:
+    for name in exported_names(import_module(module)):
         has_entry = re.search(rf"^\.\. (auto\w+|py:data):: {name}$", page, re.MULTILINE)
         assert has_entry or f"api/{module}.{name}.rst" in sources, name
         assert f"{module}.{name}" in reference.public_names()  # which the build checks

@@ -12,6 +12,7 @@ from pkgutil import iter_modules
 
 from clusterlab.check.properties import Property
 from clusterlab.core.naming.lookup import by_name, check_name
+from clusterlab.core.naming.old_imports import module_aliases
 
 __all__ = [
     "byzantine",
@@ -51,3 +52,6 @@ def named(name: str) -> Property:
     name = RENAMED.get(name, name)
     check_name(name, _built_in_properties(), "built-in property")
     return _built_in_properties()[name]
+
+
+module_aliases(__name__)

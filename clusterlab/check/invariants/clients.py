@@ -28,6 +28,7 @@ from clusterlab.check.properties import (
 )
 from clusterlab.core.history import RETURNING_NOTE, History, Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
@@ -245,3 +246,11 @@ def _precedes(first: Operation, other: Operation) -> bool:
     if first is other or first.outcome != "ok":
         return False
     return first.returned_ms is not None and first.returned_ms < other.invoked_ms
+
+
+module_aliases(
+    __name__,
+    acknowledged_is_kept="acknowledged_writes_survive",
+    deleted_stays="deletes_are_permanent",
+    none_lost="no_write_lost",
+)

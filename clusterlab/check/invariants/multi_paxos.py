@@ -24,6 +24,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, sometimes
 from clusterlab.core.message import unpack
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.quorum import Majority, Quorums
 from clusterlab.core.spec import try_apply
 
@@ -256,3 +257,5 @@ SAFETY: tuple[Property, ...] = (
     *(AGREEMENT, ONE_VALUE_PER_BALLOT, CHOSEN_IS_KEPT, PROMISED_COVERS_ACCEPTED),
     *(ACCEPTOR_MONOTONIC, NO_HOLES, EXECUTED_IN_ORDER, EXECUTED_MONOTONIC),
 )
+
+module_aliases(__name__, SLOTS="LOG_FIELDS", known="chosen_commands", phase_1="phase_1_quorums")

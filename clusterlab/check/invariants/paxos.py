@@ -22,6 +22,7 @@ from clusterlab.check.properties import (
     sometimes,
 )
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
@@ -232,3 +233,5 @@ ALL: tuple[Property, ...] = (
 
 The additional invariants are slower, and need a set network.
 """
+
+module_aliases(__name__, Proposed="Proposal", WISHES="PROPOSED_VALUES")

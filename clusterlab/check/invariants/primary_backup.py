@@ -31,6 +31,7 @@ from clusterlab.check.preconditions import (
 from clusterlab.check.properties import Ghost, PredicateResult, Property, always
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 PRIMARY_ROLE = "leader"
@@ -228,3 +229,11 @@ SAFETY: tuple[Property, ...] = (
     *(FENCING, GRANTS_GROW, LEASES_DISJOINT),
 )
 """All invariants in this module. Omit any that your protocol doesn't guarantee."""
+
+module_aliases(
+    __name__,
+    Applied="AppliedTokens",
+    SERVING="PRIMARY_ROLE",
+    TERMS_OF_OFFICE="PROMOTIONS",
+    Told="ClientOperations",
+)

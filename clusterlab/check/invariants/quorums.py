@@ -24,6 +24,7 @@ from clusterlab.check.invariants.clients import HISTORY, history, linearizable, 
 from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
 from clusterlab.check.properties import PredicateResult, Property, always, eventually
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
@@ -143,3 +144,10 @@ def REPLICAS_CONVERGE(state: GlobalState) -> PredicateResult:
 
 SAFETY: tuple[Property, ...] = (REGULARITY, ATOMICITY, ACKED_IN_EVERY_READ_QUORUM)
 """The invariants of a quorum store. Omit ATOMICITY if reads don't write back."""
+
+module_aliases(
+    __name__,
+    SEEN="check.invariants.clients:HISTORY",
+    STORE="STORE_FIELDS",
+    in_read_quorums="read_quorum_values",
+)

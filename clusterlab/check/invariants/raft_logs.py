@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView, read_field
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 
 @aliases(world="state")
@@ -138,3 +139,15 @@ def format_committed(server: NodeView) -> str:
 
 LOG_FIELDS = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")
 """The fields of a server that make up its log."""
+
+module_aliases(
+    __name__,
+    LOG="LOG_FIELDS",
+    committed_end="last_committed",
+    differ_at="first_difference",
+    lacks="lacks_committed",
+    misses_entries="has_lost_entries",
+    stands_for="votes_as_if_it_had",
+    told="format_log",
+    told_committed="format_committed",
+)

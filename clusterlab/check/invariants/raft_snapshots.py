@@ -13,6 +13,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import LOG_FIELDS, commit_index, entries, offset, servers
 from clusterlab.check.properties import PredicateResult, Property, always, sometimes
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Rejection, invalid_in_every_state, try_apply
 
 
@@ -127,3 +128,5 @@ SNAPSHOT_SENT = sometimes(
 )
 
 SAFETY: tuple[Property, ...] = (STATE_IS_FOLD, LOG_IS_BOUNDED)
+
+module_aliases(__name__, Reached="AppliedState")

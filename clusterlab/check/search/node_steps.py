@@ -16,6 +16,7 @@ from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
 from clusterlab.core.history import RETURNING_NOTE, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -415,3 +416,6 @@ def _describe_changes(before: Node, after: Node, prop: Property) -> str:
     return format_changes(
         after.id, before.state(), after.state(), {name for _, name in values_read}
     )
+
+
+module_aliases(__name__, Locals="StepTable")

@@ -20,6 +20,7 @@ from clusterlab.check.search.symmetry import (
 from clusterlab.check.search.tables import ModelRules, TransitionTables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 
 
@@ -234,3 +235,6 @@ def build_reductions(
         return descriptions
 
     return Reductions(orbits, option_needing_messages, describe)
+
+
+module_aliases(__name__, local_tables="build_step_table", reductions_of="build_reductions")

@@ -35,6 +35,7 @@ from clusterlab.check.search.rows import LazyTable
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.result import Violation
 from clusterlab.core.values import ATOMIC_TYPES, freeze, rebuild
@@ -369,3 +370,13 @@ def _subsumes(outcome: StepOutcome, other: StepOutcome) -> bool:
         and set(outcome.sends) >= set(other.sends)
         and freeze(outcome.notes) == freeze(other.notes)
     )
+
+
+module_aliases(
+    __name__,
+    AlikeLocals="SymmetricStepTable",
+    LEAVE_IT="REMOVE_SYMMETRY_HINT",
+    Renaming="NodePermutations",
+    WAYS_MAX="PERMUTATIONS_MAX",
+    renamed="rename_nodes",
+)

@@ -12,3 +12,7 @@
 | write the reports | `reports` |
 | exchange files with Moodle, Gradescope, nbgrader and Otter | `platforms` |
 """
+
+from clusterlab.core.naming.old_imports import module_aliases
+
+module_aliases(__name__)

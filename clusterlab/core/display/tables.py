@@ -8,6 +8,7 @@ from html import escape
 from typing import Any, TypeAlias
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 Metric: TypeAlias = "float | int | str | bool | None"
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
@@ -168,3 +169,13 @@ class HasDiagram:
         svg = _renderers[0](self) if _renderers else None
         # As HTML, the SVG is inlined in the page and picks up the theme's colors.
         return bundle if svg is None else {**bundle, "text/html": svg, "image/svg+xml": svg}
+
+
+module_aliases(
+    __name__,
+    CLOSE="CELL_STYLE",
+    Pictured="HasDiagram",
+    WORDS_MAX="CELL_CHARS_MAX",
+    as_text="format_cell",
+    draw_with="set_renderer",
+)

@@ -13,6 +13,7 @@ from typing import IO, Any, cast
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 _GZIP = b"\x1f\x8b"
 _UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
@@ -207,3 +208,12 @@ def decode_text(raw: bytes, errors: str = "strict") -> str:
     """Decode the bytes of a text file in the same way as `read_text`."""
     text = raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors)
     return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+module_aliases(
+    __name__,
+    MENDS="OS_ERROR_FIXES",
+    NAME_MOST="FILE_NAME_CHARS_MAX",
+    text_of="decode_text",
+    writing="explain_write_errors",
+)

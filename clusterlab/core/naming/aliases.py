@@ -4,8 +4,8 @@
 stored traces and scenarios. Both do their work when a class is defined or instantiated, so code
 that uses the current names has no overhead during a step. Neither decorator issues a warning.
 
-Old names of modules, classes and functions are in `clusterlab/_compat/moved.py`, and
-docs/renamed.md lists all renames.
+The old names of a module's classes and functions are handled by `old_imports.py`, and old module
+paths by `clusterlab/_compat/moved.py`. `own_names.py` protects users' own names from our new ones.
 """
 
 import copy

@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.message import Message, Timer, message_handlers, snake_case
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import (
     install_own_names,
     own_names,
@@ -227,3 +228,12 @@ def _check_handlers(cls: type) -> None:
                 f"{cls.__name__}.{name} has the wrong parameters ({', '.join(parameters)}). Write "
                 f"`def {name}({', '.join(('self', *expected))}):` instead."
             )
+
+
+module_aliases(
+    __name__,
+    Declared="NodeBase",
+    NOT_RUN="NEVER_RUNS_ERROR",
+    instead="wrong_type_hint",
+    is_late="is_async_or_generator",
+)

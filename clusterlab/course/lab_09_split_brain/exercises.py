@@ -14,6 +14,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.effects import Send
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
 from clusterlab.exercises.assertions import has, same, sends, sends_only
@@ -291,3 +292,11 @@ WITNESS = Exercise(
 )
 
 EXERCISES = (FENCING_TOKEN, WITNESS)
+
+module_aliases(
+    __name__,
+    COMPLETE="NOTHING_IS_LOST",
+    DISPUTED="BOTH_CLAIM",
+    FENCE="FENCING_TOKEN",
+    trio="pair_with_witness",
+)

@@ -11,6 +11,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.message import Message
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
@@ -272,3 +273,10 @@ MERGE = Exercise(
 )
 
 EXERCISES = (QUIZ, MERGE)
+
+module_aliases(
+    __name__,
+    KEPT="NO_WRITE_IS_LOST",
+    LATER="AFTER_A_AND_B",
+    WORLD="_compat.experiment_models:SIBLINGS",
+)

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from clusterlab.core.history import History
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import KeyValue
 from clusterlab.exercises.labeling import LabelingQuiz, parse_histories
 from clusterlab.histories.linearizability import check_linearizability
@@ -71,3 +72,10 @@ def _check_label(history: History, level: str) -> tuple[str, Verdict] | None:
 LABELING = LabelingQuiz("12/histories", HISTORIES, "consistency model", LEVELS, _check_label)
 classify = LABELING.check
 QUIZ = LABELING.quiz()
+
+module_aliases(
+    __name__,
+    Classified="exercises.labeling:LabelFeedback",
+    JUDGES="CHECKERS",
+    NAME="_compat.constants:HISTORIES_NAME",
+)

@@ -8,6 +8,7 @@ from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import delivery_move
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.spec import Put
@@ -343,3 +344,5 @@ RESTRICTION = Exercise(
 )
 
 EXERCISES = (STEP_DOWN, REQUEST_VOTE, RESTRICTION)
+
+module_aliases(__name__, ELECTIONS="ELECTION_PROPERTIES", IDLE="IDLE_HINT")

@@ -17,6 +17,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
 from clusterlab.course.planted_bugs.registry import bug, checked_bug
@@ -260,3 +261,11 @@ class KeepsTheLaterBasket(ActiveActive):
 
     def merge(self, src: NodeId, m: Basket) -> tuple[str, ...]:
         return m.items if (m.stamp, src) > (self.stamp, self.id) else self.items
+
+
+module_aliases(
+    __name__,
+    MUTANTS="_compat.mutants:PRIMARY_BACKUP",
+    readers="two_readers",
+    reads_too_early="is_read_concurrent",
+)

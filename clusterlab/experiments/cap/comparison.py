@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment
 from clusterlab.experiments.cap import models as quorum_models
@@ -82,3 +83,11 @@ class CapMinorityClient(CapComparison):
             raft.minority < crdt.minority,
             detail,
         )
+
+
+module_aliases(
+    __name__,
+    CapDial="CapComparison",
+    KNOWN="KNOWN_STORES",
+    SOURCE="_compat.constants:COMPARISON_SOURCE",
+)

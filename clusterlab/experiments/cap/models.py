@@ -12,6 +12,7 @@ from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import delivery_move, invoke_move
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.experiments.bounded_model import BoundedModel
@@ -206,3 +207,14 @@ def two_writes(node: type[AtomicStore], breaks: str | None = None) -> BoundedMod
         ),
         breaks=breaks,
     )
+
+
+module_aliases(
+    __name__,
+    ONCE="_compat.experiment_models:ONCE",
+    WHOLE="_compat.experiment_models:WHOLE",
+    bounded="uses_own_servers",
+    one_after_the_other="reads_are_out_of_order",
+    overlaps="writes_overlap",
+    reads_late="read_starts_early",
+)

@@ -10,6 +10,7 @@ from clusterlab.core.display.tables import Metrics
 from clusterlab.core.history import Operation
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import ok_or_unknown
@@ -380,3 +381,16 @@ def _median(values: Iterable[float]) -> float:
 
 def _without_siblings(history: Iterable[Operation]) -> list[Operation]:
     return [op for op in history if not isinstance(op.value, Siblings)]
+
+
+module_aliases(
+    __name__,
+    AS_EVER="DEFAULT_DURATIONS",
+    CapStore="PartitionRun",
+    LEASE_MS="_compat.constants:PARTITION_RUN_LEASE_MS",
+    Measures="StoreMetrics",
+    PATIENCE_MS="_compat.constants:PARTITION_RUN_PATIENCE_MS",
+    Pace="PhaseDurations",
+    Store="StoreSetup",
+    told="describe_metrics",
+)

@@ -4,6 +4,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
@@ -102,3 +103,6 @@ class FourClocks(Comparison):
         ClockRun("hybrid clock", HybridStore, 2),
         ClockRun("vector clock", VectorStore, 3),
     )
+
+
+module_aliases(__name__, OneClock="ClockRun")

@@ -8,6 +8,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Sometimes
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.errors import LimitReached, ScenarioError
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.computing.coupled_models import AsTheyCome, ring
@@ -217,3 +218,14 @@ class StepTimeRun(CollectiveRun):
 
 def _counted(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'s' if count > 1 else ''}"
+
+
+module_aliases(
+    __name__,
+    Coupled="CoupledJobRun",
+    LOOK_MS="POLL_MS",
+    Reduced="AllReduceRun",
+    Rounds="CollectiveRun",
+    Step="StepTimeRun",
+    messages_in_a_row="count_sequential_messages",
+)

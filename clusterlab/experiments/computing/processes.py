@@ -15,6 +15,7 @@ from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import NoteData
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
@@ -284,3 +285,12 @@ class KilledProcess(Experiment):
 
     def script(self, cluster: BaseCluster, context: RunContext) -> None:
         """Do nothing, because this experiment has no cluster."""
+
+
+module_aliases(
+    __name__,
+    WorkedOut="SequentialPool",
+    in_pieces="split_evenly",
+    texts_of_python="standard_library_texts",
+    workers="create_pool",
+)

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.experiments.base import Check, Comparison, Results, RunContext
 from clusterlab.experiments.delivery import models as delivery_models
 from clusterlab.experiments.delivery.one_bank import BankRun
@@ -85,3 +86,6 @@ class DeliveryKeyEviction(Comparison):
             times[1] == 1 and small,
             "",
         )
+
+
+module_aliases(__name__, DeliverySleeper="DeliveryKeyEviction", SleepsMeanwhile="PausedShopRun")

@@ -7,6 +7,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import Range
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.experiments.delivery import models as delivery_models
@@ -191,3 +192,14 @@ class DeliveryTimeout(Comparison):
             "succeed later"
         )
         yield Check(name, seen == [(0, 0), (1, 1), (0, 1)], "")
+
+
+module_aliases(
+    __name__,
+    DeliveryWays="DeliveryStrategies",
+    PATIENCE_MS="TIMEOUT_MS",
+    Payments="PaymentsRun",
+    Silence="TimeoutRun",
+    WAYS="STRATEGIES",
+    Way="DeliveryStrategy",
+)

@@ -7,6 +7,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
@@ -135,3 +136,12 @@ class DetectionRun(Experiment):
             **found,
             "false accusations a minute": self.false_positives_per_minute,
         }
+
+
+module_aliases(
+    __name__,
+    Accusation="SuspicionEvent",
+    Groups="experiments.base:Comparison",
+    Watched="DetectionRun",
+    accusations="suspicion_events",
+)

@@ -6,6 +6,7 @@ from functools import partial
 from clusterlab.core.delays import Exponential
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison
@@ -135,3 +136,11 @@ class AdaptiveTimeout(Comparison):
             f"{phi_night.false_positives_per_minute:.0f} per minute at night, "
             f"{phi_day.false_positives_per_minute:.0f} during the day",
         )
+
+
+module_aliases(
+    __name__,
+    LearntPatience="AdaptiveTimeout",
+    PatienceCurve="TimeoutTradeoff",
+    fixed="fixed_timeout",
+)

@@ -10,6 +10,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.split_brain import models as pairs
@@ -156,3 +157,18 @@ def elected_manager(store: type[Asynchronous]) -> BoundedModel:
         ),
         breaks=ONE_PRIMARY_STORE.name,
     )
+
+
+module_aliases(
+    __name__,
+    COPIES_AGREE="REPLICAS_AGREE",
+    DEATH="_compat.experiment_models:DEATH",
+    MANAGER_RESTS="MANAGER_TIMERS",
+    ONE_STORE_SERVES="ONE_PRIMARY_STORE",
+    RAFT_RESTS="NO_RAFT_TIMERS",
+    death_of_the_leader="primary_crash",
+    planned_change="switchover",
+    replaced_before_it_answered="primary_failed_too_early",
+    return_of_the_leader="primary_restart",
+    returned_before_another_served="primary_returned_too_early",
+)

@@ -5,6 +5,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.core.delays import Exponential
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.load_balancing.service import ServiceRun
@@ -175,3 +176,12 @@ class BoundedLoadsComparison(Comparison):
         yield Check(
             "with bounded loads, neighboring servers take the excess requests", bounded < 20, detail
         )
+
+
+module_aliases(
+    __name__,
+    EqualShares="RoundRobinSlowServer",
+    PopularKey="BoundedLoadsComparison",
+    SRE="_compat.constants:BALANCING_SRE",
+    waiting="final_queue_length",
+)

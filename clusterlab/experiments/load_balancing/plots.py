@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.load_balancing.service import NEAR
 from clusterlab.protocols.load_balancing import Users
@@ -80,3 +81,6 @@ def latency_plot(cluster: BaseCluster, slow_ms: float) -> Plot:
         caption=caption,
         y_max=4.5 * slow_ms,
     )
+
+
+module_aliases(__name__, slow_share="slow_fraction")

@@ -6,6 +6,7 @@ from typing import Any
 
 from clusterlab.core.delays import Exponential, Sometimes
 from clusterlab.core.faults import Kill
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.load_balancing.service import ServiceRun
 from clusterlab.protocols.load_balancing import Users, scatter_gather
@@ -171,3 +172,6 @@ class LeaderSinglePoint(Comparison):
         yield Check("its responses are incomplete", len(incomplete) > 20, detail)
         detail = f"after the leader crashes, {leader_down.answered} requests succeed"
         yield Check("the service doesn't survive a leader crash", leader_down.answered == 0, detail)
+
+
+module_aliases(__name__, GoodEnough="PartialResults", TAIL="_compat.constants:SCATTER_GATHER_TAIL")

@@ -9,6 +9,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import FAULT_KINDS
@@ -138,3 +139,8 @@ def _format(value: object) -> str:
     if not isinstance(value, float):
         return str(value)
     return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.3g}"
+
+
+module_aliases(
+    __name__, Run="ServiceRun", Series="experiments.base:Series", compared="check_with_values"
+)

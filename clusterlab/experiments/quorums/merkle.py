@@ -5,6 +5,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.protocols.dynamo import QuorumStore, Version
@@ -76,3 +77,6 @@ class MerkleTrees(Comparison):
             AntiEntropyRun("everything", QuorumStore, self.differing_keys),
             AntiEntropyRun("hash trees", TreeStore, self.differing_keys),
         ]
+
+
+module_aliases(__name__, HashTrees="MerkleTrees", Synchronizes="AntiEntropyRun")

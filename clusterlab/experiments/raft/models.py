@@ -21,6 +21,7 @@ from clusterlab.check.search.moves import Move, delivery_move, invoke_move, time
 from clusterlab.check.search.tables import Restarts
 from clusterlab.core.faults import Damaged
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Put, Read, Register, Write
@@ -419,3 +420,23 @@ def membership_swap(node: type[raft.Raft], breaks: str | None = None) -> Bounded
         ),
         breaks=breaks,
     )
+
+
+module_aliases(
+    __name__,
+    ACKNOWLEDGED_STAYS="ACKNOWLEDGED_IS_KEPT",
+    ALL_HEAR="FIRST_APPEND_REPLICATED",
+    FIRST="FIRST_APPEND",
+    HAPPENS="PROGRESS",
+    LEADERS_LEAD_ON="LEADER_IS_STABLE",
+    WISH="OPERATION",
+    asks_too_early="read_starts_early",
+    damage="disk_corruption",
+    deaths="crash_and_restart",
+    disturbed="disruptive_server",
+    firing="timer_limits",
+    gets="append_exchange",
+    stays_small="within_two_terms",
+    swapped="membership_swap",
+    undisturbed="stable_leader",
+)

@@ -13,6 +13,7 @@ from typing import Any
 
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Outcome
 from clusterlab.experiments.real.etcd_bug import EtcdLostWrite
@@ -129,3 +130,8 @@ def _version(name: str, system: str) -> str:
 
 def _file(name: str) -> Path:
     return RUNS / f"{name}.json.gz"
+
+
+module_aliases(
+    __name__, keep="save_recording", recall="load_recording", run_or_recall="run_or_load_recording"
+)

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.experiments.failover.recovery import FAILURE_TIMEOUT_MS, settle
@@ -70,3 +71,6 @@ class InSyncReplicas(Comparison):
         for run in self.runs:
             name = f"{run.name}: {'nothing is lost' if run.min_in_sync > 1 else 'writes are lost'}"
             yield Check(name, (run.lost == 0) is (run.min_in_sync > 1), f"{run.lost} writes")
+
+
+module_aliases(__name__, OneAfterTheOther="ShrinkingIsrRun")

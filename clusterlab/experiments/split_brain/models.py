@@ -9,6 +9,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Put
 from clusterlab.experiments.bounded_model import BoundedModel
@@ -260,3 +261,18 @@ def power_switch() -> BoundedModel:
             ),
         ),
     )
+
+
+module_aliases(
+    __name__,
+    CLIENT_RESTS="NO_CLIENT_TIMERS",
+    LEASES="_compat.experiment_models:LEASES",
+    SWITCHED="_compat.experiment_models:SWITCHED",
+    TWO_SERVED="FAILOVER_HAPPENS",
+    WISH="OPERATION",
+    disk_of_two="shared_disk",
+    has_power_or_is_dead="runs_without_power",
+    holders="lease_holders",
+    lockers="with_lock_service",
+    three_with_data="replicated_log",
+)

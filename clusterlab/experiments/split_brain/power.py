@@ -2,6 +2,7 @@
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.failover import IsOff
 
@@ -35,3 +36,6 @@ class PowerSwitchOperator:
             self.cluster.kill(node)
             self.cluster.invoke(self.switch, IsOff(node))
         return targets
+
+
+module_aliases(__name__, Electrician="PowerSwitchOperator")

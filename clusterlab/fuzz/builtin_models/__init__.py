@@ -18,6 +18,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Node
 from clusterlab.fuzz.trial import Trial, as_model, as_trial
@@ -115,3 +116,6 @@ def target(
         return make
 
     return add
+
+
+module_aliases(__name__)

@@ -9,6 +9,7 @@ from clusterlab.check.invariants import paxos as invariants
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import PredicateResult, eventually
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
@@ -136,3 +137,11 @@ def multi_paxos_models(node: type[Any], size: int | None) -> Models:
         model(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, batch_delay_ms=0),
         model(5, store_clients, KeyValue(), snapshot_every=3, alpha=1),
     )
+
+
+module_aliases(
+    __name__,
+    SLOW="SLOW_NETWORK",
+    multi_paxos="_compat.trials:multi_paxos_models",
+    paxos="_compat.trials:paxos_model",
+)

@@ -15,6 +15,7 @@ from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
@@ -311,3 +312,22 @@ def complete_raft_models(node: type[Any], size: int | None) -> Models:
         with_disk_corruption(five, fewest),
         with_disk_corruption(always_five, size or 5),
     )
+
+
+module_aliases(
+    __name__,
+    DAMAGE_FOUND="CORRUPTION_DETECTED",
+    complete="_compat.trials:complete_raft_models",
+    disk_queue="_compat.trials:disk_queue_models",
+    leases="_compat.trials:lease_read_model",
+    membership="_compat.trials:membership_models",
+    production="_compat.trials:production_models",
+    raft="_compat.trials:raft_models",
+    reads="_compat.trials:read_model",
+    replica_sets="_compat.trials:replica_set_models",
+    sessions="_compat.trials:session_models",
+    snapshots="_compat.trials:snapshot_models",
+    transfers="_compat.trials:transfer_models",
+    with_changes="_compat.trials:with_membership_changes",
+    with_damage="_compat.trials:with_disk_corruption",
+)

@@ -24,6 +24,7 @@ from typing import Generic, TypeAlias, TypeVar
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 T = TypeVar("T")
 
@@ -168,3 +169,6 @@ def _split(indexes: _Indexes, chunk_count: int) -> list[_Indexes]:
         chunks.append(indexes[start:end])
         start = end
     return chunks
+
+
+module_aliases(__name__, shrink="delta_debug")

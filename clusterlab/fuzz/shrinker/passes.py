@@ -14,6 +14,7 @@ from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Violation
 from clusterlab.core.spec import Spec
@@ -434,3 +435,13 @@ def sort_by_owner(
         last = owners[item]
         del waiting[item]
     return list(positions)
+
+
+module_aliases(
+    __name__,
+    PAIRS_UP_TO="PAIR_REMOVAL_STEPS_MAX",
+    Reduction="Shrinker",
+    Rehearsed="ReplayResult",
+    TAIL_MIN="SPAN_MIN",
+    by_node="sort_by_owner",
+)

@@ -40,6 +40,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.files.text import explain_write_errors
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
@@ -496,3 +497,14 @@ def _search_for_shorter(
         return replace(counterexample, is_proved_shortest=True)
     shrinker.log(f"{subject} did not finish: {report.explanation}.")
     return counterexample
+
+
+module_aliases(
+    __name__,
+    FewestFaults="ShrunkSchedule",
+    Minimal="Counterexample",
+    minimize="shrink_to_counterexample",
+    minimize_schedule="shrink_schedule",
+    minimize_trace="shrink_trace",
+    shortest="shrink_run",
+)

@@ -29,6 +29,7 @@ from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
 from clusterlab.core.naming.aliases import aliases, as_current, class_names
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.result import Violation
@@ -395,3 +396,15 @@ def trace_of_steps(
     ]
     sim = ScriptedSimulation(nodes, BoundedClock(1, 1) if clock else BoundedClock())
     return sim.run_moves(starts, [step.move for step in steps], clocks_ms)
+
+
+module_aliases(
+    __name__,
+    AT_ZERO="DEFAULT_START",
+    Beginning="StartConditions",
+    Letter="MessageId",
+    Rehearsal="StepReplayer",
+    Step="ReplayStep",
+    guarded="run_monitored",
+    retold="trace_of_steps",
+)

@@ -11,3 +11,7 @@
 | Record each assumption for the user | `report` |
 | Find the initial value | `initial` |
 """
+
+from clusterlab.core.naming.old_imports import module_aliases
+
+module_aliases(__name__)

@@ -12,6 +12,7 @@ from typing import Any
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.histories.recorded.edn import OversizedValueError, hashable
 from clusterlab.histories.recorded.formats import Entry
 from clusterlab.histories.recorded.statuses import MEANINGS, Status, parse_status
@@ -239,3 +240,14 @@ class Fields:
         """Add the names of the remaining fields to the report."""
         for layer in self.layers:
             self.entry.report.unused.update(k for k, v in layer.items() if v not in (None, ""))
+
+
+module_aliases(
+    __name__,
+    DID="SUCCEEDED",
+    DID_NOT="FAILED",
+    HOW="STATUS",
+    NOT_KNOWN="UNCERTAIN",
+    WHAT="OPERATION",
+    word_of="parse_status",
+)

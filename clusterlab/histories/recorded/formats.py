@@ -16,6 +16,7 @@ from typing import IO, Any, NamedTuple
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.histories.recorded.edn import (
     TOO_DEEP,
     TOO_LONG,
@@ -292,3 +293,11 @@ def _truncated_error(line: int, name: str, problem: str) -> TraceError:
         f"line {line} of {name} cannot be read as {problem}: "
         "check that the file is a history and is not truncated."
     )
+
+
+module_aliases(
+    __name__,
+    NAMES_MIN="histories.recorded.tables:NAMES_MIN",
+    plain_name="normalize_name",
+    unknown_form="unknown_format_error",
+)

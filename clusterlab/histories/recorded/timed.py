@@ -22,6 +22,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 
 from clusterlab.core.history import Outcome
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.histories.recorded.fields import (
     CLIENT,
     FAILED,
@@ -359,3 +360,13 @@ def _pair_by_id(entries: Sequence[Entry]) -> list[Entry]:
                 f"has no matching call or return (ID {id_})", "record the history again"
             )
     return paired
+
+
+module_aliases(
+    __name__,
+    NOBODY="ANONYMOUS_PREFIX",
+    Recorded="RawOperation",
+    WHAT="OPERATION",
+    recorded="read_timed",
+    when="find_time",
+)

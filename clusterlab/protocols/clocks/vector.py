@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.clocks.store import ClockStore, Written
 from clusterlab.protocols.dynamo.versions import Vector
@@ -69,3 +70,6 @@ class VectorStore(ClockStore):
     def format_timestamp(self) -> str:
         """Format the counters as the papers do, such as [2 0 1]."""
         return format_vector(self.current_timestamp())
+
+
+module_aliases(__name__, as_text="format_vector")

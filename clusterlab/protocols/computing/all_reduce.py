@@ -27,6 +27,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 Numbers: TypeAlias = tuple[int, ...]
@@ -403,3 +404,6 @@ def vector_sum(first: Numbers, second: Numbers) -> Numbers:
     (11, 22)
     """
     return tuple(a + b for a, b in zip(first, second, strict=True))
+
+
+module_aliases(__name__, added="vector_sum")

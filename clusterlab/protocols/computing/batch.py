@@ -17,6 +17,7 @@ from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 
@@ -401,3 +402,6 @@ class Submitter(Node):
 
     def status(self) -> dict[str, Any]:
         return {"role": "client", "epoch": 0}
+
+
+module_aliases(__name__, AskAgain="RetryDue")

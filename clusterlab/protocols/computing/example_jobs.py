@@ -20,6 +20,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.computing.word_count import Counts, by_frequency, count_words
 
 MapFunction: TypeAlias = Callable[[Callable[[Any], Any], Iterable[Any]], Iterable[Any]]
@@ -96,3 +97,6 @@ def diffuse(strip: Sequence[Row]) -> list[Row]:
         )
         for above, row, below in zip(strip, strip[1:], strip[2:], strict=False)
     ]
+
+
+module_aliases(__name__, HOT="HOT_EDGE", warmed="diffuse")

@@ -8,6 +8,7 @@ the worker's finished pieces. Results from old jobs are never garbage collected.
 from typing import Any, Self
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
 from clusterlab.protocols.computing.word_count import Counts, count_words
@@ -78,3 +79,6 @@ class Worker(Server):
     def gauges(self) -> dict[str, Any]:
         pieces = [f"piece {work.number}" for _, work in self.working.values()]
         return {"role": "worker", "label": ", ".join(pieces)}
+
+
+module_aliases(__name__, BeatDue="HeartbeatDue")

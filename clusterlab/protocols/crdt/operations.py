@@ -12,6 +12,7 @@ section 2.2 (operation-based objects).
 from typing import ClassVar
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.replica import GossipDue, Payload, Replica
@@ -91,3 +92,6 @@ class NumberedOperationCounter(OperationCounter):
         """Resend the operations that the peer is missing."""
         if m.count < len(self.done):
             self.send(src, Operations(m.count + 1, self.done[m.count :]))
+
+
+module_aliases(__name__, Did="Operations", Heard="OperationsAck")

@@ -19,6 +19,7 @@ from typing import Any, ClassVar, Self, TypeAlias
 from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Read
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -216,3 +217,6 @@ def _format_field(part: Any) -> str:
     if all(type(item) is tuple and len(item) == 2 and type(item[1]) is not str for item in part):
         return repr(dict(part))
     return f"{{{', '.join(map(repr, part))}}}"
+
+
+module_aliases(__name__, TellDue="GossipDue")

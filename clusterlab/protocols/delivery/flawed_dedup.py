@@ -6,6 +6,7 @@ That takes two writes, and the bank can crash between them.
 """
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, NodeId, Timer, durable, volatile
 from clusterlab.protocols.delivery.bank import Bank
 from clusterlab.protocols.delivery.shop import Paid, Pay
@@ -81,3 +82,6 @@ class NumberFirst(MoneyFirst):
     """A bank that records the payment's number first, and charges the customer afterward."""
 
     write_first, write_second = MoneyFirst.write_second, MoneyFirst.write_first
+
+
+module_aliases(__name__, RemembersTheLast="BoundedDedupBank")

@@ -13,6 +13,7 @@ from typing import Any, Self
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 
@@ -171,3 +172,6 @@ class AtMostOnceShop(Shop):
     def on_payment_overdue(self, t: PaymentOverdue) -> None:
         """Report `info`: the payment may or may not have been executed, and still could be."""
         self.settle(t.number, "info")
+
+
+module_aliases(__name__, AsksOnce="AtMostOnceShop")

@@ -21,6 +21,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Client, Reply
@@ -137,3 +138,6 @@ def merge_carts(carts: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
     ('ink', 'pen')
     """
     return tuple(sorted({item for cart in carts for item in cart}))
+
+
+module_aliases(__name__, together="merge_carts")

@@ -15,6 +15,7 @@ from collections.abc import Collection, Mapping
 from typing import TypeVar
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
 from clusterlab.protocols.dynamo.messages import Fetched, ReplicaWrite, ReplicaWriteAck, Ticket
@@ -131,3 +132,6 @@ def _with_reply(before: tuple[T, ...], answer: T) -> tuple[T, ...]:
     Two copies are enough to show that a reply was duplicated.
     """
     return before if before.count(answer) > 1 else (*before, answer)
+
+
+module_aliases(__name__, NOTHING="NO_VERSION")

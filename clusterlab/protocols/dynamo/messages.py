@@ -7,6 +7,7 @@ incarnation number, because a request sent before a crash may be answered after 
 from typing import TypeAlias
 
 from clusterlab.core.naming.aliases import formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer
 from clusterlab.protocols.dynamo.versions import Version
 
@@ -89,3 +90,6 @@ class Abandon(Timer):
     """Fires when an operation times out without reaching a quorum."""
 
     number: Ticket
+
+
+module_aliases(__name__, Keep="ReplicaWrite", Kept="ReplicaWriteAck", NOBODY="NO_TICKET")

@@ -18,6 +18,7 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"
@@ -192,3 +193,6 @@ class Ring(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Arrow(self.members[(self.members.index(self.id) + 1) % len(self.members)])]
+
+
+module_aliases(__name__, WordDue="HeartbeatDue")

@@ -26,6 +26,7 @@ from typing import Any
 
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.power_fencing import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd
@@ -225,3 +226,5 @@ class FailoverManager(Controller):
 
 # Make notebook help show the class's real arguments instead of those of `__new__`.
 vars(FailoverManager.__new__)["__signature__"] = signature(FailoverManager.__init__)
+
+module_aliases(__name__, STARTING="STARTUP_TIMEOUT_FACTOR")

@@ -28,6 +28,7 @@ from typing import Any
 
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.records import AuxiliaryNode
 from clusterlab.protocols.shared_storage import DiskServer, Storage
@@ -249,3 +250,6 @@ class PowerSwitch(AuxiliaryNode):
 
     def status(self) -> dict[str, Any]:
         return {"role": "power", "label": f"{self.off[-1]} is off" if self.off else "all on"}
+
+
+module_aliases(__name__, BornAnew="Rebooted")

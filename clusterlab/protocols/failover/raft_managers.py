@@ -19,6 +19,7 @@ clocks.
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.protocols.failover.manager import STARTUP_TIMEOUT_FACTOR
@@ -157,3 +158,6 @@ def behind_managers(store: type[Asynchronous], managers: int = 3, **options: Any
     names = tuple(f"m{number}" for number in range(1, managers + 1))
     stores: list[Node] = [store(name, members=("n1", "n2")) for name in ("n1", "n2")]
     return [*stores, *(ElectedManager(name, members=names, **options) for name in names)]
+
+
+module_aliases(__name__, ROLE="PRIMARY_KEY")

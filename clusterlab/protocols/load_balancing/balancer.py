@@ -26,6 +26,7 @@ from typing import Any
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
 
@@ -224,3 +225,6 @@ class Balancer(Node):
     def gauges(self) -> dict[str, Any]:
         out = len(self.servers) - len(self.up)
         return {"role": "balancer", "label": f"{out} out of rotation"} if out else HEALTHY_STATUS
+
+
+module_aliases(__name__, WELL="HEALTHY_STATUS")

@@ -4,6 +4,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 
 
@@ -73,3 +74,6 @@ class RequestNumbering(Node):
             last = max(last, self.reserved)
             self.usable = self.reserved = last + NUMBERS_RESERVED
         return last + 1
+
+
+module_aliases(__name__, Numbering="RequestNumbering", RESERVED="NUMBERS_RESERVED")

@@ -13,6 +13,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Outcome
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 
@@ -178,3 +179,8 @@ class Tier(RequestNumbering, RetryingClient):
 
     def gauges(self) -> dict[str, Any]:
         return {"role": "tier", "working": len(self.origins)}
+
+
+module_aliases(
+    __name__, AskAgain="RetryDue", Asker="RetryingClient", SAVINGS_MAX="RETRY_TOKENS_MAX"
+)

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Iterator
 from functools import lru_cache
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 
@@ -44,3 +45,6 @@ def clockwise(servers: tuple[NodeId, ...], virtual_nodes: int, key: Hashable) ->
         if server not in seen:
             seen.add(server)
             yield server
+
+
+module_aliases(__name__, place_of="stable_hash")

@@ -15,6 +15,7 @@ from clusterlab.core.delays import Exponential
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import scramble
 from clusterlab.protocols.load_balancing.messages import Work
@@ -129,3 +130,6 @@ class Users(RetryingClient):
 
     def gauges(self) -> dict[str, Any]:
         return USERS_STATUS
+
+
+module_aliases(__name__, USERS="USERS_STATUS", between_ms="interarrival_ms")

@@ -17,6 +17,7 @@ from math import sqrt
 from statistics import NormalDist, fmean
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatDetector, HeartbeatTimeout
 
@@ -61,3 +62,6 @@ class PhiDetector(HeartbeatDetector):
         spread = max(sqrt(fmean((gap - mean) ** 2 for gap in gaps)), self.stddev_min_ms)
         # Compute the lower tail and mirror it, because floats are more precise near 0 than near 1.
         return round(mean - spread * NormalDist().inv_cdf(10**-self.threshold))
+
+
+module_aliases(__name__, ENOUGH="SAMPLES_MIN")

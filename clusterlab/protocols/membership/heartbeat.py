@@ -16,6 +16,7 @@ timeout exceeds that bound after a finite number of false positives.
 from typing import Any, Self
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 
@@ -105,3 +106,6 @@ class HeartbeatDetector(Node):
         label = f"suspects {', '.join(suspects)}" if suspects else "no suspects"
         role = "suspicious" if suspects else "calm"
         return {"role": role, "epoch": 0, "label": label, "suspects": suspects}
+
+
+module_aliases(__name__, BeatDue="HeartbeatDue", Silent="HeartbeatTimeout")

@@ -15,6 +15,7 @@ aren't implemented.
 """
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.swim import Ack, MemberUpdate, Swim
 
@@ -50,3 +51,6 @@ class Lifeguard(Swim):
         super().on_ack(src, m)
         if was_probing and self.asked is None:
             self.health_multiplier = max(0, self.health_multiplier - 1)
+
+
+module_aliases(__name__, DOUBT_MAX="HEALTH_MULTIPLIER_MAX")

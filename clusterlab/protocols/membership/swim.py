@@ -24,6 +24,7 @@ New members can't join. `members` is a fixed list that every member knows from t
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 ALIVE, SUSPECT, DEAD = "alive", "suspect", "dead"
@@ -279,3 +280,6 @@ class Swim(Node):
         role = "detected a failure" if dead else "suspicious" if suspects else "calm"
         label = "; ".join(parts) or "all alive"
         return {"role": role, "epoch": 0, "label": label, "suspects": suspects, "dead": dead}
+
+
+module_aliases(__name__, AnswerLate="PingTimeout", NEWS_MAX="UPDATES_MAX", News="MemberUpdate")

@@ -11,6 +11,7 @@ rates that last for days.
 from __future__ import annotations
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 
 MINUTES_KEPT = 60
@@ -80,3 +81,6 @@ class WholeHour(Alarm):
         """Whether more than 20% of the last hour's requests failed."""
         errors = sum(sample.errors for sample in self.samples)
         return errors > 0.2 * sum(sample.requests for sample in self.samples)
+
+
+module_aliases(__name__, BusyProcessors="HighCpu")

@@ -9,6 +9,7 @@ exception is an election that the leader itself requests in a leadership transfe
 """
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 from clusterlab.protocols.raft.server import Raft
@@ -57,3 +58,6 @@ class LeaderContact(Raft):
     def on_called_election(self, src: NodeId, m: CalledElection) -> None:
         """Handle the request like any other RequestVote."""
         self.on_request_vote(src, m)
+
+
+module_aliases(__name__, Contact="LeaderContact")

@@ -34,6 +34,7 @@ from typing import Any
 
 from clusterlab.core.faults import Damaged
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.raft.messages import Entry, RequestVote
 from clusterlab.protocols.raft.snapshots import Snapshot, Snapshots
@@ -106,3 +107,6 @@ class Recovery(Snapshots):
         """
         super().replace(snapshot, rest)
         self.start = snapshot.last_index
+
+
+module_aliases(__name__, EntriesLost="protocols.raft.messages:EntriesLost", WHOLE="NOTHING_LOST")

@@ -21,6 +21,7 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply
@@ -622,3 +623,13 @@ class Raft(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return display.figures(self, self.log, self.votes, self.is_quorum)
+
+
+module_aliases(
+    __name__,
+    Elections="_compat.raft_layers:Elections",
+    OVERDUE="protocols.raft.flow_control:OVERDUE_HEARTBEATS",
+    Replication="_compat.raft_layers:Replication",
+    State="_compat.raft_layers:State",
+    StateMachine="_compat.raft_layers:StateMachine",
+)

@@ -16,6 +16,7 @@ property that holds in the model proves nothing about the product.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
+from clusterlab.core.naming.old_imports import module_aliases
 
 if TYPE_CHECKING:
     from clusterlab.core.history import Apply, ForceDelete
@@ -70,3 +71,5 @@ __all__ = [
     "UpdateService",
     "WriteOverdue",
 ]
+
+module_aliases(__name__, Look="ReconcileDue", PodDies="PodCrash")

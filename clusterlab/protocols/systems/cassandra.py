@@ -27,6 +27,7 @@ from typing import Any, Self
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get, Put
@@ -239,3 +240,6 @@ def required_replies(level: str, n: int) -> int:
             f"There is no level {level!r}. The consistency levels are {', '.join(LEVELS)}."
         )
     return counts[level]
+
+
+module_aliases(__name__, answers="required_replies")

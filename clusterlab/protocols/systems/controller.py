@@ -13,6 +13,7 @@ from typing import Any
 
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 
 
@@ -121,3 +122,6 @@ class Controller(Node):
     def delete(self, pod: str) -> None:
         """Ask the API server to delete a pod."""
         self.send(self.api, Delete(pod))
+
+
+module_aliases(__name__, PodDies="PodCrash")

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.display import draw
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, Unit, as_item
 
@@ -144,3 +145,6 @@ def failure_threshold(desired: int) -> int:
     (3, 10, 200)
     """
     return min(max(-(-desired // 2), 3), 200)
+
+
+module_aliases(__name__, threshold="failure_threshold")

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.display import draw
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 
@@ -243,3 +244,6 @@ def as_item(unit: Unit) -> draw.Item:
 def _on(host: NodeId, units: tuple[Unit, ...]) -> tuple[Unit, ...]:
     """Return a host's assigned units. Readiness is cleared, since the host determines it."""
     return tuple(u._replace(ready=False) for u in units if u.host == host and not u.deleting)
+
+
+module_aliases(__name__, Look="ReconcileDue")

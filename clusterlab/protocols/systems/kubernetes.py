@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.display import draw
 from clusterlab.core.history import Apply, ForceDelete
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, as_item
 
@@ -147,3 +148,6 @@ class ControlPlane(Manager):
     def drawing(self) -> list[draw.Figure]:
         desired = sum(workload.replicas for workload in self.workloads.values())
         return [draw.Items("ready pods", map(as_item, self.units), desired=desired)]
+
+
+module_aliases(__name__, SPARE_PERCENT="ROLLOUT_PERCENT")

@@ -15,6 +15,7 @@ from typing import Any
 from plotly.graph_objects import Figure
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 
 MIME = "application/vnd.plotly.v1+json"
 GRAY = "#7A7A7A"
@@ -82,3 +83,6 @@ def _ink_ticks(axis: dict[str, Any]) -> None:
     if "tickvals" in axis:
         labels = axis.get("ticktext") or [f"{value:,g}" for value in axis["tickvals"]]
         axis["ticktext"] = [f"{INKED}{label}{END}" for label in labels]
+
+
+module_aliases(__name__, CLEAR="TRANSPARENT", GREY="GRAY", with_the_page="apply_page_theme")

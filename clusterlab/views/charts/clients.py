@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from clusterlab.core.history import Operation, Outcome
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Get
 from clusterlab.core.trace import Trace
 from clusterlab.histories.staleness import MissingWrites, missing_writes
@@ -235,3 +236,6 @@ def _tooltip(operation: Operation) -> str:
     is_read = isinstance(operation.call, Get) and operation.outcome == "ok"
     value = f" → {operation.value!r}" if is_read or operation.value is not None else ""
     return escape_text(f"{operation.client}: {format_call(operation.call)}{value}")
+
+
+module_aliases(__name__, FEW="_compat.constants:FEW")

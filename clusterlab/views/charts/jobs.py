@@ -10,6 +10,7 @@ import math
 from typing import NamedTuple
 
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import pluralize
@@ -193,3 +194,6 @@ def _summary(done: list[Task]) -> str:
     count = len({*wasted}) if together else len(wasted)
     executions = pluralize(count, "execution")
     return summary + (f"; {executions} {'was' if count == 1 else 'were'} wasted" if wasted else "")
+
+
+module_aliases(__name__, LOOKS="TASK_STYLES")

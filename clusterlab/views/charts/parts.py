@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.views.intervals import fault_periods
@@ -275,3 +276,15 @@ def line_style(number: int, **more: object) -> dict[str, object]:
 def seconds(ms: float) -> float:
     """Convert ms to seconds."""
     return round(ms / 1000, 6)
+
+
+module_aliases(
+    __name__,
+    COLOURS="COLORS",
+    LINE="SUBTITLE_WIDTH",
+    counted="count_per_window",
+    eventful="initial_range",
+    highest="peak_per_window",
+    line_of="line_style",
+    plain="escape_text",
+)

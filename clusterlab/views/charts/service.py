@@ -13,6 +13,7 @@ from typing import NamedTuple, TypeAlias
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.histories.load import ServiceStats, percentile
@@ -417,3 +418,6 @@ def _natural_sort_key(value: object) -> tuple[str, int, str]:
 
 def _by_name(item: tuple[NodeId, object]) -> tuple[str, int, str]:
     return _natural_sort_key(item[0])
+
+
+module_aliases(__name__, COLOURS="COLORS")

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from clusterlab.core.display.tables import Table, format_cell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.views.charts.parts import DECADES, Chart, escape_text, figure_of
 
 # Okabe and Ito's colors (2008). Bars in one panel also differ in fill pattern.
@@ -250,3 +251,6 @@ def _overlapping_groups(points: list[_Point], width: float, height: float) -> li
         else:
             groups.append([point])
     return [sorted(group, key=lambda p: (-p.y, p.x)) for group in groups]
+
+
+module_aliases(__name__, COLOURS="COLORS", FAR="LOG_SCALE_RATIO", places="scatter")
