@@ -128,7 +128,7 @@ def test_unwritten_methods_are_reported_without_running_the_answer():
         def add_counts(self, piece, counts):
             self.missing.discard(piece)
 
-    assert check_exercise("07/retry", Waits).sentence.startswith("lost is an `async def`")
+    assert check_exercise("07/retry", Waits).sentence.startswith("reassign_work is an `async def`")
     has_none = check_exercise("14/acceptor", OnlyOne)
     assert has_none.sentence == (
         "OnlyOne doesn't define on_accept yet. Add `def on_accept(self, src, m):`."
