@@ -9,7 +9,7 @@ from clusterlab.project.stages import find_tests
 
 def diagnosed(folder, name):
     (test,) = find_tests(name)
-    return run_seed(test, test.system(Code(folder)), 0).explain()
+    return run_seed(test, test.system(Code(folder)), 0).diagnose()
 
 
 def failed(message, **fields):

@@ -103,6 +103,8 @@ def broken_calls(name, before, function):
     new_names = aliases_of(function)
     if isclass(function):
         new_names |= aliases_of(function.__init__)
+    else:  # a function may have become a callable object
+        new_names |= aliases_of(type(function).__call__)
     parts = (one.partition("=") for one in before)
     before = [new_names.get(name, name) + equals + default for name, equals, default in parts]
     if before != now:

@@ -236,12 +236,11 @@ def _membership_changes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
 
 
 @aliases(trial="model", wishes_of="changes_for")
-def with_membership_changes(
-    model: Model, changes_for: MembershipChanges = _membership_changes
-) -> Model:
+def with_membership_changes(model: Model, changes_for: MembershipChanges | None = None) -> Model:
     """Return the model with membership change requests added throughout the run."""
     names = tuple(server.id for server in model.servers())
-    requests = tuple((name, request) for request in changes_for(names) for name in names)
+    changes = (changes_for or _membership_changes)(names)
+    requests = tuple((name, request) for request in changes for name in names)
     kept = (prop for prop in model.properties if prop not in (CONVERGES, *invariants.SAFETY))
     return replace(
         model,
