@@ -17,6 +17,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
@@ -189,6 +190,7 @@ def views_up_to(number: int) -> Any:
     return bound
 
 
+@aliases(world="state")
 def is_read_concurrent(state: GlobalState) -> bool:
     """Prune runs in which c1 starts its read before c2's write has completed."""
     writer, reader = state["c2"], state["c1"]
