@@ -100,7 +100,7 @@ def unpacks_as(cls, names):
 def broken_calls(name, before, function):
     """The ways in which a function rejects or misreads calls that fit the signature `before`."""
     now = arguments(function)
-    new_names = aliases_of(function)
+    new_names = aliases_of(function) or aliases_of(getattr_static(type(function), "__call__", None))
     if isclass(function):
         new_names |= aliases_of(function.__init__)
     else:  # a function may have become a callable object

@@ -5,12 +5,40 @@
 
 # fmt: off
 LATE_NAMES: dict[str, str] = {
+    "clusterlab.check.properties.Property":
+        "needs stays",
+    "clusterlab.check.search.budgets.Budgets":
+        "cuts free used_up",
+    "clusterlab.check.search.node_steps.StepTable":
+        "bare computed_steps cut_by_bound hears_notes letters notes",
     "clusterlab.check.search.report.Report":
         "diagnose require unchecked violation was_to_be_shared",
+    "clusterlab.check.search.symmetry.NodePermutations":
+        "places",
+    "clusterlab.check.search.symmetry.SymmetricStepTable":
+        "last_deaths letter_at local_at renaming",
+    "clusterlab.classroom.sharing.room.Room":
+        "choose_player has_game player reveal",
     "clusterlab.core.cluster.BaseCluster":
         "add_server ensure finish is_running look_ahead recover regions roles situation submit",
+    "clusterlab.core.faults.DiskFault":
+        "change_disk",
     "clusterlab.core.faults.Fault":
-        "strikes",
+        "describe repair strikes undo validate validate_for",
+    "clusterlab.core.faults.Kill":
+        "health_after",
+    "clusterlab.core.faults.Pause":
+        "health_after",
+    "clusterlab.core.faults.Restart":
+        "health_after",
+    "clusterlab.core.faults.Resume":
+        "health_after",
+    "clusterlab.core.faults.Skew":
+        "clock",
+    "clusterlab.core.history.Call":
+        "answer has_caller is_current",
+    "clusterlab.core.network.Switch":
+        "plain",
     "clusterlab.core.node.Node":
         "drawing gauges only_answers replica_state",
     "clusterlab.core.result.Result":
@@ -19,27 +47,44 @@ LATE_NAMES: dict[str, str] = {
         "drawings",
     "clusterlab.exercises.feedback.Feedback":
         "help mistake violation warning",
+    "clusterlab.exercises.labeling.LabelingQuiz":
+        "synonyms",
+    "clusterlab.exercises.state_outside_nodes.SharedState":
+        "changed",
+    "clusterlab.exercises.unit_tests.MethodTest":
+        "at_ms",
+    "clusterlab.exercises.unit_tests.UnitTest":
+        "begins tells",
     "clusterlab.experiments.base.Check":
         "violation",
     "clusterlab.experiments.base.Experiment":
         "carry_out engine figures group labels record record_last results rows start",
     "clusterlab.experiments.base.Outcome":
         "figures findings labels measured table traces violation",
-    "clusterlab.fuzz.fuzzer.SteeredSeeds":
+    "clusterlab.fuzz.fuzzer.CoverageSeeds":
         "trials",
     "clusterlab.fuzz.monitor.MonitoredSimulation":
         "advance_until is_down node",
     "clusterlab.fuzz.monitor.PropertyMonitor":
-        "relapses unmet_needs",
-    "clusterlab.fuzz.nemesis.Swarm":
+        "relapses unmet_preconditions",
+    "clusterlab.fuzz.nemesis.SwarmConfig":
         "late_every_ms mutinies",
     "clusterlab.fuzz.report.FuzzReport":
         "counterexample diagnose effort met models names never_met places require table trials "
         "unchecked unrun violation work_s",
     "clusterlab.fuzz.report.ReportBuilder":
         "trials",
+    "clusterlab.fuzz.run.SeedResult":
+        "elections happened lines place states unmet_needs violation work_s",
+    "clusterlab.fuzz.shrinker.passes.Shrinker":
+        "begin bits fault how make_operations_explicit name of remove_in_bulk remove_spans say "
+        "truncate_after_violation",
+    "clusterlab.fuzz.shrinker.pipeline.Counterexample":
+        "cut_short ok violation",
+    "clusterlab.fuzz.shrinker.pipeline.ShrunkSchedule":
+        "end_ms ok property violation",
     "clusterlab.fuzz.shrinker.step_replay.StepReplayer":
-        "discard may_crash",
+        "discard done flying may_crash",
     "clusterlab.fuzz.trial.Trial":
         "allows clock_error_ms clock_ratio cluster down_max feature_names features for_leaders "
         "hygiene_ignore is_recovering lost may_crash mortal mortals names recovering reliable "
@@ -48,8 +93,12 @@ LATE_NAMES: dict[str, str] = {
         "report_unused",
     "clusterlab.histories.verdict.Verdict":
         "guarantee in_short notes ok violation",
+    "clusterlab.histories.versions.Versions":
+        "judged",
     "clusterlab.interviews.incidents.incident.Incident":
         "based_on differences from_toml option_names terms",
+    "clusterlab.notebook.questions.QuestionWidget":
+        "arrows_choose",
     "clusterlab.protocols.client.BaseClient":
         "complete make_request redirect reject",
     "clusterlab.protocols.computing.leader.JobLeader":
@@ -93,9 +142,15 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.protocols.view_service.ViewService":
         "hear lives",
     "clusterlab.real.cluster.ServerCluster":
-        "uncut",
+        "doors uncut",
     "clusterlab.real.etcd.EtcdCluster":
         "scheme",
+    "clusterlab.replay.reconstruct.Reconstruction":
+        "lives",
+    "clusterlab.sim.recording.Recording":
+        "told",
     "clusterlab.sim.simulation.Simulation":
         "lose",
+    "clusterlab.views.cluster_view.ClusterView":
+        "show watch",
 }

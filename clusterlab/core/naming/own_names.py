@@ -157,7 +157,7 @@ class _Subclass:
             if (name in late or is_private) and (owner := _owner(self.built_ins, name)):
                 definer = _owner(self.users, name)
                 assert definer is not None
-                is_new_here = definer is self.cls or not issubclass(definer, owner)
+                is_new_here = definer is self.cls or owner not in definer.__mro__
                 if is_new_here and (not is_private or _member(definer, name).kind != "constant"):
                     yield name
 

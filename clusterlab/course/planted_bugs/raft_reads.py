@@ -16,6 +16,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.core.faults import Heal, Link, Partition, Schedule, Skew
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
@@ -74,6 +75,7 @@ def isolate_gradually(random: Random, servers: Sequence[NodeId]) -> Schedule:
     return faults
 
 
+@aliases(storm="draw_faults")
 def lease_model(bound: float, draw_faults: DrawSchedule) -> Callable[[type[Any]], Model]:
     """Return a model factory for three servers that assume clock drift is limited by `bound`."""
 

@@ -19,6 +19,7 @@ from clusterlab.check.search.report import Progress as SearchProgress
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
@@ -137,6 +138,7 @@ def count_events(report: Report) -> int:
     return sum(move.kind != "restart" for move in report.path)
 
 
+@aliases(begun="started_s")
 def result_of(
     report: Report,
     nodes: Iterable[Node],

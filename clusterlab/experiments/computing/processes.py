@@ -15,6 +15,7 @@ from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import NoteData
@@ -35,6 +36,7 @@ TEXT_MAX = 1_500_000
 Watch: TypeAlias = Callable[[Trace], None]
 
 
+@aliases(told="map_with_trace")
 class SequentialPool:
     """A stand-in for `Pool` that runs tasks sequentially and estimates the parallel time."""
 

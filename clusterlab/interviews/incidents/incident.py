@@ -188,6 +188,7 @@ class Incident(KeepsOwnNames):
         )
 
     @classmethod
+    @aliases(cures="fixes")
     def from_text(
         cls,
         text: str,
