@@ -25,7 +25,6 @@ from clusterlab.core.naming.own_names import (
     own_names,
     separate_own_names,
 )
-from clusterlab.core.values.shapes import attributes
 
 T = TypeVar("T", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
@@ -185,7 +184,9 @@ def class_names(cls: type) -> tuple[str, ...]:
 def as_current(message: Any) -> Any:
     """Convert a message or timer that was loaded under an old name to its current class."""
     base = type(message).__mro__[1]
-    return base(**attributes(message)) if OLD_CLASSES.get(base) is type(message) else message
+    if OLD_CLASSES.get(base) is not type(message):
+        return message
+    return base(**{one.name: getattr(message, one.name) for one in dataclasses.fields(message)})
 
 
 def with_old_keys(fields: dict[str, Any], cls: type) -> dict[str, Any]:

@@ -44,6 +44,12 @@ def is_built_in(definition: Any) -> bool:
     return str(getattr(definition, "__module__", "")).startswith("clusterlab.")
 
 
+def _users_classes(cls: type) -> list[type]:
+    """A class and its bases, without ours and the classes that ours extend."""
+    inherited = {base for ours in cls.__mro__ if is_built_in(ours) for base in ours.__mro__}
+    return [base for base in cls.__mro__[:-1] if base not in inherited]
+
+
 def annotations_of(cls: type) -> dict[str, Any]:
     """A copy of the annotations in a class's own body, even if their types are undefined."""
     as_written: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}  # FORWARDREF
@@ -58,7 +64,7 @@ def own_names(cls: type) -> dict[str, tuple[str, ...]]:
 
 def override_name(cls: type, name: str) -> str:
     """The name under which a class overrides our method: the old one, if it took the new one."""
-    users = [base for base in cls.__mro__ if not is_built_in(base)]
+    users = _users_classes(cls)
     return next((old for old in own_names(cls).get(name, ()) if _owner(users, old)), name)
 
 
@@ -139,7 +145,7 @@ class _Subclass:
 
     def __init__(self, cls: type) -> None:
         self.cls = cls
-        self.users = [base for base in cls.__mro__[:-1] if not is_built_in(base)]
+        self.users = _users_classes(cls)
         self.built_ins = [base for base in cls.__mro__ if is_built_in(base)]
         self.new_names = {
             old: new
@@ -153,7 +159,7 @@ class _Subclass:
         for base in self.built_ins:
             late.update(LATE_NAMES.get(f"{base.__module__}.{base.__name__}", "").split())
         for name in {name for base in self.users for name in _declared(base)}:
-            is_private = name.startswith("_") and not name.endswith("__")
+            is_private = name.startswith("_") and not name.endswith("_")
             if (name in late or is_private) and (owner := _owner(self.built_ins, name)):
                 definer = _owner(self.users, name)
                 assert definer is not None
