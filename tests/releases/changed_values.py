@@ -27,7 +27,7 @@ def compared():
 def replacements(kind, then, now):
     """Yield each value that is gone, with the new values that could have replaced it."""
     if kind == "messages":
-        then = [NEW_CLASS_NAMES.get(name, name) for name in then]
+        then = [name if name in now else NEW_CLASS_NAMES.get(name, name) for name in then]
     gone, new = ([one for one in a if one not in b] for a, b in ((then, now), (now, then)))
     if kind in IN_ORDER and len(gone) == len(new):
         yield from (((old,), (replacement,)) for old, replacement in zip(gone, new, strict=True))

@@ -271,7 +271,7 @@ def _is_unrelated(theirs: _Member, ours: _Member, *, is_used: bool) -> bool:
     if kinds == {"method"}:
         return _has_other_parameters(theirs.value, ours.value, is_used=is_used)
     if "method" in kinds:
-        return not (callable(theirs.value) and callable(ours.value))
+        return ours.kind == "setting" or not (callable(theirs.value) and callable(ours.value))
     if kinds <= {"durable", "volatile"}:
         is_pointless = theirs.kind == ours.kind and theirs.value == ours.value
         return is_used and (is_pointless or _category(theirs.value) != _category(ours.value))
