@@ -106,6 +106,7 @@ def test_every_submitted_lab_counts_unless_labs_are_chosen():
     assert choose_tasks(works, ["14"], {}).keys() == exercises("14").keys()
 
 
+@pytest.mark.long
 def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_path, capsys):
     def grade(*options):
         out = ["--out", str(tmp_path / "graded"), "--json"]
