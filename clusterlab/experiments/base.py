@@ -28,7 +28,12 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Schedule
-from clusterlab.core.naming.aliases import NEW_EXPERIMENT_NAMES, DictWithAliases, aliases
+from clusterlab.core.naming.aliases import (
+    NEW_EXPERIMENT_NAMES,
+    NEW_ROW_NAMES,
+    DictWithAliases,
+    aliases,
+)
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
@@ -130,11 +135,10 @@ class Outcome(Result):
         return table
 
     def _with_old_name(self, rows: dict[str, Any]) -> dict[str, Any]:
-        """Let the old name of a renamed experiment find the row that is named after it."""
-        old_names = {
-            old: new for old, new in NEW_EXPERIMENT_NAMES.items() if new == self.experiment
-        }
-        return DictWithAliases(rows, old_names) if old_names and self.experiment in rows else rows
+        """Let old names find a row that was renamed, or that is named after the experiment."""
+        new_names = (NEW_EXPERIMENT_NAMES | NEW_ROW_NAMES).items()
+        old_names = {old: new for old, new in new_names if new in rows and old not in rows}
+        return DictWithAliases(rows, old_names) if old_names else rows
 
     @property
     def findings(self) -> str:

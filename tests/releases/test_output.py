@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab import check_exercise
+from clusterlab import check_exercise, run_experiment
+from clusterlab.core.naming.aliases import experiment_name
 from clusterlab.workspace import progress
 from tests.releases.__main__ import solutions_of
 from tests.releases.answers import answers
@@ -50,7 +51,7 @@ def test_every_release_has_all_its_records():
         assert any((HERE / release).glob("programs/*.out"))
 
 
-@pytest.mark.parametrize("path", programs())
+@pytest.mark.parametrize("path", list(programs()))
 def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
     runpy.run_path(str(path), run_name="__main__")
     assert capsys.readouterr().out == path.with_suffix(".out").read_text("utf-8")
@@ -66,6 +67,16 @@ def test_an_old_solution_passes_its_exercise(exercise, text, tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", results_of(RELEASES[-1]))
+@pytest.mark.parametrize("name", list(results_of(RELEASES[-1])))
 def test_an_experiment_gives_the_result_of_the_latest_release(name):
-    assert result_of(name) == results_of(RELEASES[-1])[name]
+    expected = results_of(RELEASES[-1])[name]
+    rows = [experiment_name(row) for row in expected["rows"]]  # a row may be named after it
+    assert result_of(name) == {**expected, "rows": rows}
+
+
+@pytest.mark.long
+def test_a_renamed_row_is_found_under_its_old_name():
+    figures = run_experiment("sinkhole", engine="sim", quiet=True).figures
+    assert [figures[row] for row in results_of("213a389")["sinkhole"]["rows"]] == [
+        *figures.values()
+    ]

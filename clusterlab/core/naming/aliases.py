@@ -94,6 +94,12 @@ NEW_QUESTION_NAMES = {
 }
 """Renamed prediction questions of the labs."""
 
+NEW_ROW_NAMES = {
+    "an error is an answer": "errors do not count",
+    "an error is load": "errors count as load",
+}
+"""Renamed rows in the `figures` of experiments."""
+
 
 def experiment_name(name: str) -> str:
     """Return the current name of a renamed experiment. Any other name is returned unchanged."""
