@@ -48,5 +48,7 @@ def test_complete_raft_documents_the_call_order_of_every_overridden_method():
         ("election", "Elections"),
     ],
 )
-def test_a_former_base_class_is_another_name_for_raft(module, name):
-    assert getattr(import_module(f"clusterlab.protocols.raft.{module}"), name) is Raft
+def test_a_former_base_class_is_a_complete_raft_and_still_counts_as_its_base(module, name):
+    layer = getattr(import_module(f"clusterlab.protocols.raft.{module}"), name)
+    assert issubclass(layer, Raft)
+    assert issubclass(Raft, layer)

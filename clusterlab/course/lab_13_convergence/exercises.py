@@ -265,8 +265,10 @@ def _items(updates: Collection[Update]) -> tuple[str, ...]:
         add.operation.item  # type: ignore[attr-defined]  # an AddItem
         for add in adds
         if not any(
-            remove.operation.item == add.operation.item and remove.saw(add) for remove in removes
-        )  # type: ignore[attr-defined]
+            remove.operation.item == add.operation.item  # type: ignore[attr-defined]
+            and remove.saw(add)
+            for remove in removes
+        )
     }
     return tuple(sorted(present))
 

@@ -74,7 +74,7 @@ def score_alerts(rings: Sequence[range], outages: Sequence[range]) -> AlertScore
     >>> score_alerts(
     ...     [range(3, 4), range(102, 131), range(210, 300)], [range(100, 130), range(200, 230)]
     ... )
-    Rung(noticed=(3, 11), false=(3, 240))
+    AlertScore(noticed=(3, 11), false=(3, 240))
     """
     noticed: list[int | None] = []
     allowed: set[int] = set()
