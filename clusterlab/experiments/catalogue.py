@@ -68,8 +68,9 @@ def _check_options(experiment: type[Experiment], options: Mapping[str, Any]) -> 
     parameters = inspect.signature(experiment).parameters
     if options and not parameters:
         raise ScenarioError(f"{experiment.name} has no options. Remove {', '.join(options)}.")
+    new_names = aliases_of(experiment) | aliases_of(experiment.__init__)
     for option, value in options.items():
-        check_name(aliases_of(experiment).get(option, option), parameters, "option")
+        check_name(new_names.get(option, option), parameters, "option")
         # A clock can be behind as well as ahead. No other option can be negative.
         if isinstance(value, int | float) and value < 0 and option != "ahead_ms":
             raise ScenarioError(f"{option} must be at least 0, but it is {value}.")

@@ -8,7 +8,7 @@ from clusterlab.protocols.load_balancing import Coordinator
 
 
 class UsesNewName(Coordinator):
-    def respond(self):
+    def respond(self, number):
         pass
 
 

@@ -9,6 +9,7 @@ import re
 import sys
 import tomllib
 from functools import cache
+from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
@@ -16,7 +17,8 @@ from typing import NamedTuple
 import pytest
 
 from clusterlab import Raft
-from tests.releases.compare import ROOT, breaks, broken_names, signature_changes
+from clusterlab.experiments.catalogue import _check_options, known
+from tests.releases.compare import ROOT, breaks, broken_names, defaults, signature_changes
 from tests.releases.offer import TABLES, arguments, describe, offer
 
 HERE = Path(__file__).parent
@@ -43,6 +45,20 @@ def test_everything_that_a_release_offered_still_works(release):
     patterns = [name for one in EXCUSED if release in one["releases"] for name in one["breaks"]]
     found = [one for one in breaks_of(release) if not any(matches(p, one) for p in patterns)]
     assert not found, f"{len(found)} breaks since {release}:\n" + "\n".join(found[:60])
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_run_experiment_accepts_every_old_option(release):
+    record, checked = record_of(release), 0
+    for key, described in record["classes"].items():
+        if "experiments.base.Experiment" in described["bases"]:
+            module, _, name = key.rpartition(".")
+            experiment = getattr(import_module(f"clusterlab.{module}"), name, None)
+            if experiment in known().values():
+                options = defaults(described["arguments"])
+                _check_options(experiment, dict.fromkeys(options))
+                checked += len(options)
+    assert checked or release == "61f692c7"  # whose API doesn't include the experiments' classes
 
 
 def test_every_excuse_is_still_needed():
