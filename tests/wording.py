@@ -75,6 +75,7 @@ KEPT_NAMES = {
     "clusterlab/course/planted_bugs/services.py": {"LosesPatience"},  # a node class in traces
     "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
     "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class
+    "clusterlab/interviews/incidents/incident.py": {"cures"},  # for the text format of old releases
     "clusterlab/notebook/questions.py": {"said"},  # stored in notebooks with the widget's state
     "clusterlab/protocols/computing/all_reduce.py": {"said"},  # a durable field
     "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces

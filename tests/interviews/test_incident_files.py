@@ -61,5 +61,5 @@ def test_every_option_that_old_progress_files_refer_to_still_exists():
 
 def test_the_text_format_of_earlier_releases_still_loads():
     text = "Alarm: a\nFirst: b\nCause: c\nCure: d\n  e\nModel: f https://example.org\nLab: 06, g"
-    incident = Incident.from_text(text, first=[None], fixes=[None], scene=None, pager_ms=0)
+    incident = Incident.from_text(text, first=[None], cures=[None], scene=None, pager_ms=0)
     assert (incident.alert, incident.fixes[0].label, incident.question) == ("a", "d e", "g")

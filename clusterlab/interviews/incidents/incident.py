@@ -188,19 +188,18 @@ class Incident(KeepsOwnNames):
         )
 
     @classmethod
-    @aliases(cures="fixes")
     def from_text(
         cls,
         text: str,
         *,
         first: Sequence[Action | None],
-        fixes: Sequence[Action | None],
+        cures: Sequence[Action | None],
         **others: Any,
     ) -> Self:
         """Build an incident from the text format of earlier releases. Prefer `from_toml`.
 
         Each paragraph starts with a label (`Alarm`, `System`, `First`, `Cause`, `Cure`, `Why`,
-        `Model`, `There` or `Lab`). `first` and `fixes` are matched with the paragraphs by position.
+        `Model`, `There` or `Lab`). `first` and `cures` are matched with the paragraphs by position.
         """
         words = defaultdict[str, list[str]](list)
         for kind, paragraph in re.findall(r"^(\w+): (.+(?:\n +.+)*)", text, re.MULTILINE):
@@ -215,7 +214,7 @@ class Incident(KeepsOwnNames):
             system=system,
             mitigations=_choices(words["First"], first),
             causes=words["Cause"],
-            fixes=_choices(words["Cure"], fixes),
+            fixes=_choices(words["Cure"], cures),
             explanation=why,
             postmortem=PostMortem(title, url, summary),
             lab=lab,
