@@ -76,7 +76,7 @@ if TYPE_CHECKING:
     from clusterlab.exercises import check_exercise
     from clusterlab.exercises.courses import use_course
     from clusterlab.experiments import compare, run_experiment
-    from clusterlab.fuzz.combined import deep_search
+    from clusterlab.fuzz.combined_search import deep_search
     from clusterlab.fuzz.fuzzer import fuzz_model
     from clusterlab.fuzz.trial import Trial
     from clusterlab.histories.durability import lost_writes
@@ -121,7 +121,7 @@ _HOMES = {
     "core.trace": "Trace",
     "exercises": "check_exercise",
     "experiments": "compare run_experiment",
-    "fuzz.combined": "deep_search",
+    "fuzz.combined_search": "deep_search",
     "fuzz.fuzzer": "fuzz_model",
     "fuzz.trial": "Trial",
     "check.model.model": "Model",

@@ -7,6 +7,7 @@ itself be redirected. The old names within a module are listed at its end, in `m
 from functools import cache
 
 MOVED = {
+    "check.search.graph": "check.search.graph_builder",
     "_authoring.zoo": "_authoring.planted_bugs",
     "background": "_runtime.background",
     "check.accesses": "histories.versions",

@@ -69,13 +69,13 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.breadth_first import Search, SearchLimits
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.graph import GRAPH_STATES_MAX, build_state_graph
+from clusterlab.check.search.graph_builder import GRAPH_STATES_MAX, build_state_graph
 from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import BoundedClock, StepTable
 from clusterlab.check.search.reductions import build_reductions, build_step_table
 from clusterlab.check.search.report import ProgressHook, ProgressReporter, Report
-from clusterlab.check.search.symmetry import Groups
+from clusterlab.check.search.symmetry import SymmetryGroups
 from clusterlab.check.search.tables import ModelRules, Restarts, TransitionTables
 from clusterlab.check.vacuity import (
     describe_vacuous,
@@ -116,7 +116,7 @@ def explore(
     prune: Callable[[GlobalState], bool] | None = None,
     goal: Callable[[GlobalState], bool] | None = None,
     after: Report | Iterable[Move | str] = (),
-    symmetry: Groups = (),
+    symmetry: SymmetryGroups = (),
     partial_order: bool = False,
     workers: int | None = None,
     address: str | None = None,
@@ -241,7 +241,7 @@ def _explore(
     allow_vacuous: bool,
 ) -> Report:
     bounds = model.bounds
-    servers, nodes, invoke = _participants(model)
+    servers, nodes, invoke = _nodes_and_operations(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
     must_apply = () if allow_vacuous or bounds.goal is not None else properties
     require_any_applicable(must_apply, nodes)
@@ -251,7 +251,9 @@ def _explore(
         nodes, rules, clock, bounds.constraint, properties, bounds.symmetry
     )
     tables = TransitionTables(step_table, rules, budgets, ghosts)
-    evaluator = PropertyEvaluator(tables, properties, _prune(model, servers), bounds.goal)
+    evaluator = PropertyEvaluator(
+        tables, properties, _prune_with_down_max(model, servers), bounds.goal
+    )
     reductions = build_reductions(tables, evaluator, bounds.partial_order)
     states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
     states_max = min(states_max, GRAPH_STATES_MAX) if keep_graph else states_max
@@ -288,7 +290,7 @@ def _unmet_preconditions(properties: Iterable[Property], steps: StepTable) -> se
     }
 
 
-def _participants(model: Model) -> tuple[list[NodeId], list[Node], list[Invocation]]:
+def _nodes_and_operations(model: Model) -> tuple[list[NodeId], list[Node], list[Invocation]]:
     """Return the IDs of the servers, all nodes within the bounds, and their operations."""
     servers, clients = model.cluster()
     check_cluster(model, servers, clients)
@@ -329,7 +331,9 @@ def _rules_and_budgets(
     )
 
 
-def _prune(model: Model, servers: Sequence[NodeId]) -> Callable[[GlobalState], bool] | None:
+def _prune_with_down_max(
+    model: Model, servers: Sequence[NodeId]
+) -> Callable[[GlobalState], bool] | None:
     """Extend the bounds' `prune`, so that no run goes on with more than `down_max` servers down."""
     faults, prune = model.faults, model.bounds.prune
     if (down_max := faults.down_max) is None:

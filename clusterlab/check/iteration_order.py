@@ -64,13 +64,13 @@ def _may_have_an_order(value: Any) -> bool:
 
 def order_dependencies(node: Node, event: Event) -> Iterator[tuple[str, str]]:
     """Yield a (cause, description) pair for each way in which the step depends on order."""
-    description = _order_dependence(node, event, (set, frozenset))
+    description = _describe_order_dependence(node, event, (set, frozenset))
     if description:
         reason = (
             f"which can differ between processes: {description}. Iterate over sorted(...) instead"
         )
         yield "set order", f"depends on the iteration order of a set, {reason}"
-    description = _order_dependence(node, event, (dict,))
+    description = _describe_order_dependence(node, event, (dict,))
     if description:
         fix = "Iterate over sorted(d.items()) or a tuple of node IDs instead"
         reason = "but the checker treats dicts with the same items as equal"
@@ -80,7 +80,7 @@ def order_dependencies(node: Node, event: Event) -> Iterator[tuple[str, str]]:
         )
 
 
-def _order_dependence(node: Node, event: Event, container_types: tuple[type, ...]) -> str:
+def _describe_order_dependence(node: Node, event: Event, container_types: tuple[type, ...]) -> str:
     """Describe how reordering containers of these types changes the step.
 
     Return "" if the order makes no difference.

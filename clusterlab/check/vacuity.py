@@ -110,7 +110,7 @@ def missing_fields(prop: Property, nodes: Sequence[Node]) -> str:
         prop.kind != "sometimes" and any(a is not True for a in results)
     ):
         return ""
-    if probe.read_more_than_nodes:
+    if probe.reads_beyond_fields:
         # The result may still depend on notes or messages, unless the property's `reads` shows that
         # it concerns only the missing fields.
         others = set(prop.reads or ()).difference(*probe.missing_attributes)
@@ -132,7 +132,7 @@ class _Probe:
         self.nodes = nodes
         self.missing_attributes: dict[tuple[str, ...], None] = {}
         """The groups of attributes that were looked for and not found, in order."""
-        self.read_more_than_nodes = False
+        self.reads_beyond_fields = False
         self.is_active = True
 
     def results(self) -> Iterator[Any]:
@@ -174,7 +174,7 @@ class _ProbedState(GlobalState):
 
     def __getattribute__(self, name: str) -> Any:
         if name in ("ghost", "messages", "up"):
-            self._probe.read_more_than_nodes = True
+            self._probe.reads_beyond_fields = True
         return super().__getattribute__(name)
 
     def having(self, *names: str) -> tuple[NodeView, ...]:

@@ -94,7 +94,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     def help_with_protocols() -> str:
         from clusterlab.fuzz import targets
 
-        return targets.table(plain_help())
+        return targets.format_targets(plain_help())
 
     parser.format_help = help_with_protocols  # type: ignore[method-assign]
 
@@ -162,7 +162,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzReport:
     """Run the deep search or plain fuzzing, depending on the options."""
-    from clusterlab.fuzz import combined, fuzzer, targets
+    from clusterlab.fuzz import combined_search, fuzzer, targets
 
     is_plain = options.seeds is not None or options.address is not None
     wants_deep = options.deep or options.runs is not None
@@ -173,8 +173,8 @@ def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzR
         )
     if options.runs is not None and options.seconds is not DEFAULT_SECONDS:
         raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
-    if wants_deep or (not is_plain and targets.is_own_model(options.what)):
-        return combined.deep_search(
+    if wants_deep or (not is_plain and targets.is_user_model(options.what)):
+        return combined_search.deep_search(
             models,
             options.runs,
             seconds=options.seconds if options.runs is None else None,

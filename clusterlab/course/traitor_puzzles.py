@@ -14,7 +14,7 @@ from typing import Literal
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.byzantine import (
-    GENERALS,
+    GENERALS_SAFETY,
     HONEST_REPLICAS_AGREE,
     NO_FORGED_REQUESTS,
 )
@@ -71,12 +71,14 @@ def generals(
     size: int = 3, *, you: NodeId, on_tie: Literal["retreat", "obey"] = "retreat"
 ) -> TraitorGame:
     """You are one of the generals, who use oral messages. Make the loyal ones disagree."""
-    return be_the_traitor(OralGeneral.group(size, on_tie=on_tie), you, GENERALS, SPLIT_THE_GENERALS)
+    return be_the_traitor(
+        OralGeneral.group(size, on_tie=on_tie), you, GENERALS_SAFETY, SPLIT_THE_GENERALS
+    )
 
 
 def signed_generals(size: int = 3, *, you: NodeId) -> TraitorGame:
     """You are one of the generals, who sign their messages. Try to make the loyal ones disagree."""
-    return be_the_traitor(SignedGeneral.group(size), you, GENERALS, SPLIT_THE_GENERALS)
+    return be_the_traitor(SignedGeneral.group(size), you, GENERALS_SAFETY, SPLIT_THE_GENERALS)
 
 
 def pbft(size: int = 4, *, you: NodeId | tuple[NodeId, ...] = "n1") -> TraitorGame:

@@ -11,7 +11,7 @@ from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.core.naming.old_imports import module_aliases
 
 if TYPE_CHECKING:
-    from clusterlab.fuzz.combined import deep_search
+    from clusterlab.fuzz.combined_search import deep_search
     from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
     from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
     from clusterlab.fuzz.report import FuzzReport
@@ -29,7 +29,7 @@ else:
         "scenario",
         "shrinker.pipeline",
         "diagnosis",
-        "combined",
+        "combined_search",
     )
 
 __all__ = [

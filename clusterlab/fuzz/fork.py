@@ -128,13 +128,13 @@ def _snapshot(
             f"The run cannot be forked at event {event.seq}: {problem} Pass all nodes of the "
             "original run, including clients, and choose an event after they have started."
         )
-    by_hand = bool(trace.meta.get("by_hand"))
+    is_scripted = bool(trace.meta.get("by_hand"))
     reader = _TraceReader(past)
     now_ms = max(reader.now_ms, event.at_ms)
     timers = [
         reader.timers[name, timer] for name, pending in replayed.timers.items() for timer in pending
     ]
-    if by_hand:
+    if is_scripted:
         timers = [
             timer._replace(due_ms=now_ms + reader.timer_delays_ms[timer.cause]) for timer in timers
         ]
@@ -151,7 +151,7 @@ def _snapshot(
         faults=reader.faults,
         statuses=reader.statuses,
         events=past,
-        meta={"forked_at": event.seq} | ({"by_hand": True} if by_hand else {}),
+        meta={"forked_at": event.seq} | ({"by_hand": True} if is_scripted else {}),
         initial_nodes=[node.copy() for node in nodes],
     )
 

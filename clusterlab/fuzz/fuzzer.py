@@ -43,7 +43,7 @@ from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.parallel import model_for_seed, run_in_process, run_in_workers, run_on_ray
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
-from clusterlab.fuzz.trial import ModelLike, Trial, as_model, one_or_many
+from clusterlab.fuzz.trial import ModelLike, Trial, as_model, as_model_tuple
 
 DETERMINISM_STEPS = 100
 CANDIDATES_PER_RUN = 4
@@ -185,7 +185,7 @@ def fuzz_model(
         ScenarioError: If `seeds` is empty, `workers` is below 1, the cluster is invalid, a property
             raises an exception, or a property looks for fields or notes that no node has.
     """
-    given = one_or_many(models)
+    given = as_model_tuple(models)
     coverage_seeds = CoverageSeeds(given, first_seed, seconds, seeds_min) if seeds is None else None
     chosen_seeds = coverage_seeds if seeds is None else list(seeds)
     assert chosen_seeds is not None
@@ -277,10 +277,10 @@ class CoverageSeeds:
         self, models: Sequence[ModelLike], first: int, seconds: float, seeds_min: int = 0
     ) -> None:
         self._runners = [runner_for(as_model(model)) for model in models]
-        self._first = first
-        self._end = time.monotonic() + seconds
+        self._first_seed = first
+        self._deadline_s = time.monotonic() + seconds
         self._seeds_min = seeds_min
-        self._names = [
+        self._node_ids = [
             [[node.id for node in nodes] for nodes in runner.cluster(first)]
             for runner in self._runners
         ]
@@ -294,8 +294,8 @@ class CoverageSeeds:
     def __iter__(self) -> Iterator[int]:
         count, run_number = len(self._runners), 0
         # Round up to a multiple of `count`, so that the models still rotate in order.
-        first_block = -(-self._first // count) * count
-        while time.monotonic() < self._end or run_number < self._seeds_min:
+        first_block = -(-self._first_seed // count) * count
+        while time.monotonic() < self._deadline_s or run_number < self._seeds_min:
             position = run_number % count
             block = first_block + (run_number // count) * count * CANDIDATES_PER_RUN + position
             seeds = range(block, block + count * CANDIDATES_PER_RUN, count)
@@ -306,7 +306,7 @@ class CoverageSeeds:
         """Score a seed. Rarely tested pairs of faults and features score higher."""
         position = seed % len(self._runners)
         runner = self._runners[position]
-        _, schedule = runner.fault_schedule(seed, *self._names[position])
+        _, schedule = runner.fault_schedule(seed, *self._node_ids[position])
         planned = {fault_name(fault.kind, fault.data()) for _, fault in schedule}
         names = {*(name for name in planned if name), *runner.feature_names}
         return sum(1 / (1 + self._pair_counts[pair]) for pair in pairs_of(names))
@@ -317,7 +317,7 @@ module_aliases(
     CANDIDATES="CANDIDATES_PER_RUN",
     HYGIENE_STEPS="DETERMINISM_STEPS",
     PEACE_MS="fuzz.run:RECOVERY_PHASE_MS",
-    SLICE_MS="fuzz.run:SLICE_MS",
+    SLICE_MS="fuzz.run:LIVENESS_POLL_MS",
     STORM_MS="fuzz.trial:FAULT_PHASE_MS",
     SteeredSeeds="CoverageSeeds",
     fuzz_trial="fuzz_model",

@@ -423,7 +423,7 @@ class ReportBuilder:
     ) -> None:
         self._seeds_max = seeds_max
         self._seconds_max = seconds
-        self._given = tuple(models)
+        self._models_as_given = tuple(models)
         self._models = tuple(map(as_model, models))
         self._features = {name for m in self._models for name in runner_for(m).feature_names}
         self._progress = ProgressReporter(progress or False)
@@ -473,7 +473,7 @@ class ReportBuilder:
             seeds_max=self._seeds_max,
             violations=list(violations.values()),
             reached=dict(reached),
-            unreached=tuple(name for name in self._sometimes() if not reached[name]),
+            unreached=tuple(name for name in self._sometimes_names() if not reached[name]),
             fault_counts=dict(sorted(fault_counts.items())),
             operations=dict(operations),
             undecided=[result.seed for result in self._results if result.undecided],
@@ -490,7 +490,7 @@ class ReportBuilder:
             ),
             totals=SeedTotals.of(self._results),
             interrupted=self.interrupted,
-            fuzzed=self._given,
+            fuzzed=self._models_as_given,
             vacuous_checks=()
             if violations or self.interrupted
             else tuple(dict.fromkeys(self._vacuous_checks())),
@@ -505,7 +505,7 @@ class ReportBuilder:
             if results:
                 yield model, results
 
-    def _sometimes(self) -> list[str]:
+    def _sometimes_names(self) -> list[str]:
         """The names of the `sometimes` properties of all models that have run."""
         properties = (prop for model, _ in self._by_model() for prop in model.properties)
         return list(dict.fromkeys(prop.name for prop in properties if prop.kind == "sometimes"))

@@ -42,7 +42,7 @@ from clusterlab.histories.linearizability import check_linearizability
 
 RECOVERY_PHASE_MS = 500.0
 """The minimum length of the recovery phase."""
-SLICE_MS = 20.0
+LIVENESS_POLL_MS = 20.0
 LIVENESS_SHARE = 0.15
 """The share of guided runs that always wait for the liveness properties, which doubles their cost.
 
@@ -211,7 +211,7 @@ class _Run:
         self.model = runner.model
         self.faults = runner.model.faults
         self.seed = seed
-        self.root = root_of(seed)
+        self.root_seed = root_of(seed)
         self.guided: GuidedRun | None = None
         self.schedule = schedule
         self.injector: DelayedMessages | LeaderIsolation | None = None
@@ -225,7 +225,7 @@ class _Run:
         violations: list[Violation] = []
         undecided = False
         try:
-            self.sim = sim = self._cluster()
+            self.sim = sim = self._create_simulation()
             self._fault_phase(sim)
             violations = self._recovery_phase(sim)
             if self.model.spec is not None:
@@ -243,9 +243,9 @@ class _Run:
             ]
         return self._result(violations, undecided)
 
-    def _cluster(self) -> MonitoredSimulation:
+    def _create_simulation(self) -> MonitoredSimulation:
         servers, clients = self.runner.cluster(self.seed)
-        sim = MonitoredSimulation(servers, seed=self.root, network=self.model.network)
+        sim = MonitoredSimulation(servers, seed=self.root_seed, network=self.model.network)
         for client in clients:
             sim.add_client(client)
         check_cluster(self.model, servers, clients)
@@ -270,7 +270,7 @@ class _Run:
         has_clock_bounds = faults.clock_ratio is not None or faults.clock_error_ms is not None
         self.schedule = []
         if has_clock_bounds:
-            _, planned = runner.fault_schedule(self.root, sim.servers, sim.clients)
+            _, planned = runner.fault_schedule(self.root_seed, sim.servers, sim.clients)
             self.schedule = [(at_ms, fault) for at_ms, fault in planned if isinstance(fault, Skew)]
         limits = AllowedFaults(
             runner.allows, runner.crashable_nodes(self.seed, sim.servers), not has_clock_bounds
@@ -280,7 +280,7 @@ class _Run:
 
     def _fault_phase(self, sim: MonitoredSimulation) -> None:
         """Inject the faults and submit the operations at their scheduled times."""
-        random = Random(f"operations {self.root}")
+        random = Random(f"operations {self.root_seed}")
         last = random.uniform(0, self.faults.fault_phase_ms)  # so some runs get a burst
         calls = [(random.uniform(0, last), pair) for pair in self.model.invoke]
         actions: list[tuple[float, Fault | tuple[NodeId, Message]]] = [
@@ -338,7 +338,7 @@ class _Run:
     def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
         """Heal all but the tolerated failures, and wait for the liveness properties."""
         assert self.monitor is not None
-        random = Random(f"peace {self.root}")
+        random = Random(f"peace {self.root_seed}")
         crashable = self.runner.crashable_nodes(self.seed, sim.servers)
         left_down = random.sample(
             crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
@@ -366,7 +366,7 @@ class _Run:
             elapsed_ms = sim.now_ms - start_ms
             if any(elapsed_ms >= (prop.within_ms or 0.0) for prop in pending):
                 return self.monitor.liveness_violations(start_ms)
-            sim.run(SLICE_MS)
+            sim.run(LIVENESS_POLL_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
             if any(sim.health(node) == "dead" for node in sim.servers if node not in left_down):
                 self._heal(sim, except_for=left_down)

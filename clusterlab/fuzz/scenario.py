@@ -167,7 +167,7 @@ class _ScenarioPlayer:
     def __init__(self, name: str, nodes: Sequence[Node]) -> None:
         self.name = name
         self.nodes = nodes
-        self.number = 0
+        self.step_number = 0
         self.choices: tuple[int, ...] = ()
         self.clock_ms = 0
         self.crash_after: dict[NodeId, int] = {}
@@ -219,8 +219,8 @@ class _ScenarioPlayer:
         Return False if the move isn't possible.
         """
         move = move._replace(choices=self.choices, effects=self.crash_after.pop(move.node, None))
-        self.number, self.choices = self.number + 1, ()
-        return self.sim.try_step(ReplayStep(self.number, move, message_id, self.clock_ms))
+        self.step_number, self.choices = self.step_number + 1, ()
+        return self.sim.try_step(ReplayStep(self.step_number, move, message_id, self.clock_ms))
 
     def _settle(self, line_number: int, names: Sequence[NodeId]) -> None:
         """Deliver messages between these nodes (by default, all nodes) until none are left."""
@@ -244,7 +244,9 @@ class _ScenarioPlayer:
         for dst in names[1:] or self.sim.servers:
             for message_id in self.sim.undelivered_between(names[0], dst, None):
                 lost = Move("drop", dst, names[0], self.sim.undelivered[message_id][1])
-                self.sim.executed.append(ReplayStep(self.number, lost, message_id, self.clock_ms))
+                self.sim.executed.append(
+                    ReplayStep(self.step_number, lost, message_id, self.clock_ms)
+                )
                 self.sim.discard(message_id)
 
     def _parse_move(self, command: str, arguments: Sequence[str]) -> Move | None:
@@ -289,7 +291,7 @@ class _ScenarioPlayer:
         names = ", ".join(map(repr, pending)) or "none"
         raise ValueError(f"{node} has no such timer; its pending timers are: {names}")
 
-    def _find_message(self, index: int, arguments: Sequence[str]) -> MessageId:
+    def _find_message(self, line_number: int, arguments: Sequence[str]) -> MessageId:
         src, dst, kind = arguments[0], arguments[1], arguments[2] if len(arguments) > 2 else None
         position = int(arguments[3]) if len(arguments) > 3 else 1
         matching = self.sim.undelivered_between(src, dst, kind)
@@ -299,7 +301,7 @@ class _ScenarioPlayer:
                 for message, (sender, _) in self.sim.undelivered.items()
             ]
             raise self._error(
-                index,
+                line_number,
                 f"found {pluralize(len(matching), 'matching message')} in flight from {src} to "
                 f"{dst} (all messages in flight: "
                 f"{', '.join(in_flight[:LISTED_NAMES_MAX]) or 'none'})",

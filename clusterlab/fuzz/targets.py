@@ -10,6 +10,7 @@ from pkgutil import iter_modules
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
@@ -20,25 +21,26 @@ from clusterlab.fuzz.trial import ModelLike, Trial
 for _module in iter_modules(builtin_models.__path__):
     importlib.import_module(f"{builtin_models.__name__}.{_module.name}")  # registers its targets
 
-__all__ = ["TARGETS", "FuzzTarget", "find_models", "table"]
+__all__ = ["TARGETS", "FuzzTarget", "find_models", "format_targets"]
 
 
-def table(above: str = "") -> str:
-    """Return the text in `above`, followed by one line for each target."""
-    wide = max(map(len, TARGETS))
-    lines = [f"  {target.name:{wide}}  {target.about}" for target in TARGETS.values()]
+@aliases(above="header")
+def format_targets(header: str = "") -> str:
+    """Return the text in `header`, followed by one line for each target."""
+    width = max(map(len, TARGETS))
+    lines = [f"  {target.name:{width}}  {target.about}" for target in TARGETS.values()]
     title = "built-in protocols, with their guarantees and assumptions:"
-    return "\n".join([above, title, *lines, ""])
+    return "\n".join([header, title, *lines, ""])
 
 
 def find_models(
-    what: str, like: str | None = None, size: int | None = None
+    target_name: str, like: str | None = None, size: int | None = None
 ) -> tuple[ModelLike, ...]:
     """Return the models for a fuzz target.
 
     Args:
-        what: A built-in target such as `raft`, or `module:NAME`, where NAME is a node class, a
-            `Model` or a tuple of models.
+        target_name: A built-in target such as `raft`, or `module:NAME`, where NAME is a node class,
+            a `Model` or a tuple of models.
         like: The built-in target whose clients and properties to use for a node class. By default,
             this is the protocol that the class inherits from.
         size: The number of servers. By default, the target's usual sizes are used.
@@ -46,34 +48,35 @@ def find_models(
     Raises:
         ScenarioError: If the target can't be imported or doesn't match a built-in protocol.
     """
-    if ":" not in what:
-        check_name(what, TARGETS, "protocol to check")
-        return TARGETS[what].models(None, size)
-    node = _load(what)
-    if isinstance(node, tuple):
+    if ":" not in target_name:
+        check_name(target_name, TARGETS, "protocol to check")
+        return TARGETS[target_name].models(None, size)
+    loaded = _load(target_name)
+    if isinstance(loaded, tuple):
         if like is not None or size is not None:
             raise ScenarioError(
-                f"{what} is a Model, which already defines its cluster. Remove --like and --nodes."
+                f"{target_name} is a Model, which already defines its cluster. Remove --like and "
+                "--nodes."
             )
-        return node
+        return loaded
     if like is not None:
         check_name(like, TARGETS, "protocol to check")
-        return TARGETS[like].models(node, size)
-    for kind in node.__mro__:
+        return TARGETS[like].models(loaded, size)
+    for base in loaded.__mro__:
         for target in TARGETS.values():
-            if kind in (target.base, *target.family):
-                return target.models(node, size)
+            if base in (target.base, *target.family):
+                return target.models(loaded, size)
     raise ScenarioError(
-        f"{node.__name__} doesn't inherit from any protocol listed in `clusterlab check --help`. "
+        f"{loaded.__name__} doesn't inherit from any protocol listed in `clusterlab check --help`. "
         "If it implements one of them, name it with --like NAME. Otherwise, define MODEL = "
         "Model(nodes, properties=...) in the same module and check "
-        f"{what.partition(':')[0]}:MODEL."
+        f"{target_name.partition(':')[0]}:MODEL."
     )
 
 
-def is_own_model(what: str) -> bool:
+def is_user_model(target_name: str) -> bool:
     """Whether a target names the user's own models, rather than a class or a built-in protocol."""
-    return ":" in what and isinstance(_load(what), tuple)
+    return ":" in target_name and isinstance(_load(target_name), tuple)
 
 
 def _load(name: str) -> type[Node] | tuple[ModelLike, ...]:
@@ -116,7 +119,7 @@ module_aliases(
     ANSWERED="fuzz.builtin_models.workloads:ANSWERED",
     CAUGHT_UP="fuzz.builtin_models.paxos:CAUGHT_UP",
     CONVERGES="fuzz.builtin_models.raft:CONVERGES",
-    CONVERGES_MS="fuzz.builtin_models.workloads:CONVERGES_MS",
+    CONVERGES_MS="fuzz.builtin_models.workloads:CONVERGENCE_MS",
     CounterClients="_compat.fuzzing:CounterClients",
     Counting="_compat.fuzzing:Counting",
     DECIDES="fuzz.builtin_models.paxos:DECIDES",
@@ -127,11 +130,12 @@ module_aliases(
     MULTI_PAXOS_PROPERTIES="_compat.fuzzing:MULTI_PAXOS_PROPERTIES",
     PRODUCTION_FEATURES="fuzz.builtin_models.raft:PRODUCTION_FEATURES",
     RAFT_PROPERTIES="_compat.fuzzing:RAFT_PROPERTIES",
-    SKEW_MAX="fuzz.builtin_models.raft:SKEW_MAX",
+    SKEW_MAX="fuzz.builtin_models.raft:CLOCK_RATIO_MAX",
     SLOW="fuzz.builtin_models.paxos:SLOW_NETWORK",
     SNAPSHOT_PROPERTIES="_compat.fuzzing:SNAPSHOT_PROPERTIES",
     SUBJECTS="TARGETS",
     StoreClients="_compat.fuzzing:StoreClients",
     Subject="FuzzTarget",
     find="_compat.trials:find",
+    table="format_targets",
 )

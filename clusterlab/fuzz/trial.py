@@ -175,7 +175,7 @@ def as_model(given: ModelLike) -> Model:
     return given
 
 
-def one_or_many(given: ModelLike | Iterable[ModelLike]) -> tuple[ModelLike, ...]:
+def as_model_tuple(given: ModelLike | Iterable[ModelLike]) -> tuple[ModelLike, ...]:
     """Return an argument that is either one model or several as a tuple."""
     found = tuple(given) if isinstance(given, Iterable) else (given,)
     if not found:
@@ -302,7 +302,7 @@ module_aliases(
     __name__,
     BREAKING="check.model.faults:LOSSY_FAULTS",
     PEACE_MS="fuzz.run:RECOVERY_PHASE_MS",
-    SLICE_MS="fuzz.run:SLICE_MS",
+    SLICE_MS="fuzz.run:LIVENESS_POLL_MS",
     STORM_MS="FAULT_PHASE_MS",
     SeedVerdict="fuzz.run:SeedResult",
 )

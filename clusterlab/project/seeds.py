@@ -75,7 +75,7 @@ def planned_runs(
     if not isinstance(test, FuzzTest) or len(seeds) == 1:
         yield from ((seed, partial(run_seed, test, system, seed, effort)) for seed in seeds)
         return
-    search = GuidedSeeds([_fuzz_model(system)], len(seeds), seconds=0, first=seeds[0])
+    search = GuidedSeeds([_fuzz_model(system)], len(seeds), seconds=0, first_seed=seeds[0])
     yield from ((seed, partial(_run_fuzzer, system, seed, search)) for seed in search)
 
 

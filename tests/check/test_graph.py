@@ -5,7 +5,7 @@ import pytest
 from clusterlab import Message, Node, durable, explore
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always
-from clusterlab.check.search import graph as graphs
+from clusterlab.check.search import graph_builder
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.paxos import Propose, paxos_cluster
@@ -80,7 +80,7 @@ def test_a_violating_step_ends_the_path() -> None:
 
 
 def test_a_graph_too_large_to_draw_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(graphs, "GRAPH_STATES_MAX", 50)
+    monkeypatch.setattr(graph_builder, "GRAPH_STATES_MAX", 50)
     with pytest.raises(ScenarioError, match="more than 50 states, which is too many to draw"):
         paxos()
     shared = paxos(depth_max=3, workers=2)

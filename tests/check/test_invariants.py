@@ -48,7 +48,7 @@ def paxos_state(messages: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -
 
 NOTHING: dict[str, Any] = {}
 RAFT: list[tuple[Property, GlobalState, str]] = [
-    (raft.MORE_THAN_ONE_LEADER, servers(*[{"role": "leader", "current_term": 3}] * 2),
+    (raft.AT_MOST_ONE_LEADER_PER_TERM, servers(*[{"role": "leader", "current_term": 3}] * 2),
      "n1 and n2 are both leader of term 3"),
     (primary_backup.ONE_PRIMARY, servers(*[{"role": "leader"}] * 2),
      "n1 and n2 are primary at the same time"),

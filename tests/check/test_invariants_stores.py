@@ -81,7 +81,7 @@ def test_replicas_that_differ_in_the_end() -> None:
     for node, client in (("n1", "c1"), ("n2", "c2")):
         nodes[node].store_versions("y", (Version(client, (1, client, 1), (("n1", 1),)),))
     expected = "'c1' and 'c2' of 'y' have the same version vector"
-    assert expected in str(quorums.VECTORS_DIFFER.predicate(global_state_of(nodes)))
+    assert expected in str(quorums.VERSION_VECTORS_ARE_UNIQUE.predicate(global_state_of(nodes)))
 
 
 # ---- CRDTs ---------------------------------------------------------------------------------------

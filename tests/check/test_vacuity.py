@@ -127,7 +127,7 @@ def test_a_role_that_never_equals_leader_is_vacuous(check):
         def on_election_due(self, t):
             self.role = Role.LEADER
 
-    report = check(raft.MORE_THAN_ONE_LEADER, partial(self_elected_nodes, Enumerated))
+    report = check(raft.AT_MOST_ONE_LEADER_PER_TERM, partial(self_elected_nodes, Enumerated))
     assert not report.ok
     assert "no run had a node whose `role` is 'leader'" in str(report)
 

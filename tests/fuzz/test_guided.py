@@ -25,11 +25,11 @@ from clusterlab.check.model.model import Model
 from clusterlab.cli import FAILED, USAGE
 from clusterlab.core.faults import Kill, Restart, Skew
 from clusterlab.fuzz import shrink_run
-from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
+from clusterlab.fuzz.model_checking import check_models
 from clusterlab.fuzz.run import SeedResult, runner_for
 from clusterlab.sim import Simulation
 
@@ -91,7 +91,7 @@ def test_the_leader_is_inferred_if_no_server_reports_a_role():
     sim = Simulation(Unlabeled.group(3))
     observer = Observer(sim)
     sim.run(1000)
-    elected = [step.node for step in observer.new_steps() if step.is_elected]
+    elected = [step.node for step in observer.new_steps() if step.wins_election]
     assert elected == [name for name in sim.servers if sim.state(name)["role"] == "leader"]
 
 
@@ -183,7 +183,7 @@ def test_a_model_with_timing_assumptions_is_not_model_checked():
 
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
-    monkeypatch.setattr("clusterlab.fuzz.bounded.CALLS_MIN", 50)
+    monkeypatch.setattr("clusterlab.fuzz.model_checking.HANDLER_CALL_LIMIT_MIN", 50)
     lines, _ = check_models([Model(partial(greeters, options=10**9))], 100)
     assert all("handler calls" in line for line in lines)
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from clusterlab import Cluster, Deliver, Put, Raft, ScenarioError, Trace, explore
-from clusterlab.check.invariants.byzantine import GENERALS
+from clusterlab.check.invariants.byzantine import GENERALS_SAFETY
 from clusterlab.core.node import Send, Start, step
 from clusterlab.experiments.byzantine import check_generals, check_pbft, count_messages
 from clusterlab.fuzz import fuzz_model
@@ -89,7 +89,7 @@ def test_another_round_tolerates_a_second_traitor(kind, size):
 
 def test_signed_generals_need_synchrony():
     nodes = with_lying_general(SignedGeneral.group(3), "commander")
-    assert explore(nodes, properties=GENERALS).property == "LoyalLieutenantsAgree"
+    assert explore(nodes, properties=GENERALS_SAFETY).property == "LoyalLieutenantsAgree"
 
 
 # --- PBFT ----------------------------------------------------------------------------------------
@@ -216,7 +216,7 @@ def test_fuzzing_finds_no_violation(name):
 
 def test_twins_can_have_different_inputs():
     nodes = with_twins(OralGeneral.group(3, on_tie="obey"), "commander", plan="retreat")
-    assert explore(nodes, properties=GENERALS, timers=0).property == "LoyalLieutenantsAgree"
+    assert explore(nodes, properties=GENERALS_SAFETY, timers=0).property == "LoyalLieutenantsAgree"
 
 
 def test_twins_keep_their_disks_and_lose_their_memory_in_a_crash():

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from clusterlab.check.global_state import NodeView
-from clusterlab.check.invariants.raft_logs import votes_as_if_it_had
+from clusterlab.check.invariants.raft_logs import votes_as_if_log_reached
 from clusterlab.core.faults import Damaged
 from clusterlab.protocols.client import Reply, Request
 from clusterlab.protocols.raft import (
@@ -148,7 +148,7 @@ def test_lost_entries_are_compared_by_term_and_then_by_index(
 ) -> None:
     """Its vote is only for logs that end in term 3, which hold entry 6 of term 2 as well."""
     lost: Any = NodeView(damaged(4).node)
-    assert votes_as_if_it_had(lost, end) is stands
+    assert votes_as_if_log_reached(lost, end) is stands
 
 
 def test_a_recovering_server_does_not_campaign() -> None:

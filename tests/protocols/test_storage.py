@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from clusterlab import Cluster, Deliver, Get, Put, explore
-from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, linearizable
 from clusterlab.core.effects import Send
 from clusterlab.core.errors import BadValue, OperationFailed, ScenarioError
 from clusterlab.core.node import step
@@ -254,7 +254,7 @@ def test_callbacks_are_linearizable_in_every_interleaving_and_a_ttl_is_not(polic
     clients = [CachingClient(c, servers=("files",), workload=work[c], every_ms=1) for c in work]
     report = explore(
         [*FileServer.group(policy=policy), *clients],
-        properties=(linearizable(KeyValue()), ALL_ANSWERED),
+        properties=(linearizable(KeyValue()), BOTH_OPERATIONS_ANSWERED),
         timers={"AnswerOverdue": 0, "GiveUp": 0},
         ticks=0,
     )

@@ -33,7 +33,7 @@ __all__ = [
     "transactions",
 ]
 
-RENAMED = {
+OLD_PROPERTY_NAMES = {
     "OneUncommittedConfiguration": "CommittedHeldByQuorum",
     "ConfigurationsIntersect": "CommittedHeldByQuorum",
 }
@@ -49,9 +49,9 @@ def _built_in_properties() -> dict[str, Property]:
 
 def named(name: str) -> Property:
     """Return the built-in property with this name, or raise UnknownName with a suggestion."""
-    name = RENAMED.get(name, name)
+    name = OLD_PROPERTY_NAMES.get(name, name)
     check_name(name, _built_in_properties(), "built-in property")
     return _built_in_properties()[name]
 
 
-module_aliases(__name__)
+module_aliases(__name__, RENAMED="OLD_PROPERTY_NAMES")

@@ -12,6 +12,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import PredicateResult, always, eventually
+from clusterlab.core.naming.old_imports import module_aliases
 
 # --- the generals --------------------------------------------------------------------------------
 
@@ -50,7 +51,7 @@ def LOYAL_GENERALS_DECIDE(state: GlobalState) -> PredicateResult:
     return f"these generals have not decided: {', '.join(undecided)}" if undecided else True
 
 
-GENERALS = (LOYAL_LIEUTENANTS_AGREE, LOYAL_COMMANDER_IS_OBEYED)
+GENERALS_SAFETY = (LOYAL_LIEUTENANTS_AGREE, LOYAL_COMMANDER_IS_OBEYED)
 
 # --- PBFT ----------------------------------------------------------------------------------------
 
@@ -104,3 +105,6 @@ def NO_FORGED_REQUESTS(state: GlobalState) -> PredicateResult:
 
 
 PBFT_SAFETY = (ONE_REQUEST_PER_NUMBER, HONEST_REPLICAS_AGREE, NO_FORGED_REQUESTS)
+
+
+module_aliases(__name__, GENERALS="GENERALS_SAFETY")

@@ -94,7 +94,7 @@ def _is_isolated(level: str, initial: Any, state: GlobalState) -> PredicateResul
     return verdict.violation is None or verdict.explain()
 
 
-ALL_ANSWERED = sometimes(
+BOTH_OPERATIONS_ANSWERED = sometimes(
     "both operations are answered",
     lambda state: len(history(state.ghost).ok()) == 2,
     ghost=HISTORY,
@@ -158,7 +158,9 @@ Each location is a dict that maps a key to its stored values. Missing keys are n
 
 
 @aliases(places="locations", world="state")
-def lost_write(locations: Collection[Mapping[Any, Collection[Any]]], state: GlobalState) -> str:
+def describe_lost_write(
+    locations: Collection[Mapping[Any, Collection[Any]]], state: GlobalState
+) -> str:
     """Describe an acknowledged Put that some location lacks. Return "" if no Put is missing."""
     if not locations:
         return ""
@@ -191,7 +193,7 @@ def no_write_lost(stored_values: StoredValues) -> Callable[[GlobalState], Predic
 
 
 def _has_no_lost_write(stored_values: StoredValues, state: GlobalState) -> PredicateResult:
-    return lost_write(stored_values(state), state) or True
+    return describe_lost_write(stored_values(state), state) or True
 
 
 @aliases(kept="stored_values")
@@ -253,4 +255,6 @@ module_aliases(
     acknowledged_is_kept="acknowledged_writes_survive",
     deleted_stays="deletes_are_permanent",
     none_lost="no_write_lost",
+    ALL_ANSWERED="BOTH_OPERATIONS_ANSWERED",
+    lost_write="describe_lost_write",
 )

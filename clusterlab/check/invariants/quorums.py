@@ -110,7 +110,7 @@ This doesn't hold if wall-clock timestamps decide which write is newer.
 
 
 @always("AVectorNamesOneWrite", reads=("written", "versions", "payload"))
-def VECTORS_DIFFER(state: GlobalState) -> PredicateResult:
+def VERSION_VECTORS_ARE_UNIQUE(state: GlobalState) -> PredicateResult:
     """No two writes have the same version vector ("Dynamo", 2007, section 4.4)."""
     by_vector: dict[tuple[str, Any], Any] = {}
     for node in state.having("written"):
@@ -150,4 +150,5 @@ module_aliases(
     SEEN="check.invariants.clients:HISTORY",
     STORE="STORE_FIELDS",
     in_read_quorums="read_quorum_values",
+    VECTORS_DIFFER="VERSION_VECTORS_ARE_UNIQUE",
 )

@@ -32,7 +32,7 @@ from clusterlab.check.invariants.raft_logs import (
     log_of,
     offset,
     servers,
-    votes_as_if_it_had,
+    votes_as_if_log_reached,
 )
 from clusterlab.check.preconditions import HAS_LEADER, HAS_LEADER_NOTE, NodePrecondition
 from clusterlab.check.properties import (
@@ -43,6 +43,7 @@ from clusterlab.check.properties import (
     always_step,
     sometimes,
 )
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
@@ -82,7 +83,7 @@ def ELECTION_SAFETY(state: GlobalState) -> PredicateResult:
 
 
 @always("MoreThanOneLeaderInv", reads=("role", "current_term", "log"), preconditions=(HAS_LEADER,))
-def MORE_THAN_ONE_LEADER(state: GlobalState) -> PredicateResult:
+def AT_MOST_ONE_LEADER_PER_TERM(state: GlobalState) -> PredicateResult:
     """No two servers are leader of the same term at once. ElectionSafety is stronger."""
     leaders = [server for server in servers(state) if server.role == LEADER]
     for a, b in combinations(leaders, 2):
@@ -234,7 +235,7 @@ def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
             other.id
             for other, log in all_servers
             if (log.offset + len(other.log) < last or log.lacks_entries(committed, last))
-            and not votes_as_if_it_had(other, last_committed(server))
+            and not votes_as_if_log_reached(other, last_committed(server))
         ]
         # If a majority lacks the entries, that majority is a quorum without them.
         if len(lacking) >= majority(len(all_servers)):
@@ -365,7 +366,7 @@ def MONOTONIC_ACROSS_RESTARTS(before: NodeView, after: NodeView) -> PredicateRes
         return True
     if after.current_term < before.current_term:
         return f"{after.id}'s term decreased from {before.current_term} to {after.current_term}"
-    if offset(after) < offset(before) and not votes_as_if_it_had(
+    if offset(after) < offset(before) and not votes_as_if_log_reached(
         after, (before.snapshot.last_term, offset(before))
     ):
         return f"{after.id}'s snapshot index decreased from {offset(before)} to {offset(after)}"
@@ -400,5 +401,13 @@ SAFETY: tuple[Property, ...] = (
     *(LEADER_APPEND_ONLY, MONOTONIC, MONOTONIC_ACROSS_RESTARTS),
 )
 
-ALL: tuple[Property, ...] = (*SAFETY, MORE_THAN_ONE_LEADER, ELECTION_SAFETY_INV, MESSAGE_TERMS)
+ALL: tuple[Property, ...] = (
+    *SAFETY,
+    AT_MOST_ONE_LEADER_PER_TERM,
+    ELECTION_SAFETY_INV,
+    MESSAGE_TERMS,
+)
 """SAFETY plus the etcd invariants that are weaker or that inspect messages."""
+
+
+module_aliases(__name__, MORE_THAN_ONE_LEADER="AT_MOST_ONE_LEADER_PER_TERM")

@@ -108,7 +108,7 @@ def has_lost_entries(server: NodeView) -> bool:
     return bool(read_field(server, "lost", (0, 0)) != (0, 0))
 
 
-def votes_as_if_it_had(server: NodeView, end: tuple[int, int]) -> bool:
+def votes_as_if_log_reached(server: NodeView, end: tuple[int, int]) -> bool:
     """Whether a server that has lost entries votes as if its log reached `end`.
 
     `end` is a (term, index) pair. As in an election, terms are compared first. If a server votes
@@ -147,7 +147,7 @@ module_aliases(
     differ_at="first_difference",
     lacks="lacks_committed",
     misses_entries="has_lost_entries",
-    stands_for="votes_as_if_it_had",
+    stands_for="votes_as_if_log_reached",
     told="format_log",
     told_committed="format_committed",
 )

@@ -24,7 +24,7 @@ from clusterlab.check.invariants.raft_logs import (
     lacks_committed,
     last_committed,
     offset,
-    votes_as_if_it_had,
+    votes_as_if_log_reached,
 )
 from clusterlab.check.preconditions import HAS_LEADER, HAS_LEADER_NOTE
 from clusterlab.check.properties import PredicateResult, Property, always, sometimes
@@ -77,7 +77,7 @@ def _committed_as_leader(server: NodeView, leaderships: frozenset[Leadership]) -
 def _has_committed_entries(server: NodeView, other: NodeView) -> bool:
     last = commit_index(other)
     on_disk = offset(server) + len(server.log) >= last and not lacks_committed(server, other)
-    return on_disk or votes_as_if_it_had(server, last_committed(other))
+    return on_disk or votes_as_if_log_reached(server, last_committed(other))
 
 
 @always("GoesByTheNewestConfiguration", reads=(*LOG_FIELDS, "config"))

@@ -43,7 +43,7 @@ def _applied_states(server: NodeView, up: bool) -> list[AppliedState]:
 @always(
     "StateIsFoldOfLog", reads=(*LOG_FIELDS, "commit_index", "last_applied", "machine", "sessions")
 )
-def STATE_IS_FOLD(state: GlobalState) -> PredicateResult:
+def STATE_MATCHES_LOG(state: GlobalState) -> PredicateResult:
     """Each state machine and snapshot equals the result of applying the log.
 
     Each command must be applied only once.
@@ -127,6 +127,6 @@ SNAPSHOT_SENT = sometimes(
     reads=(*LOG_FIELDS, "transfers"),
 )
 
-SAFETY: tuple[Property, ...] = (STATE_IS_FOLD, LOG_IS_BOUNDED)
+SAFETY: tuple[Property, ...] = (STATE_MATCHES_LOG, LOG_IS_BOUNDED)
 
-module_aliases(__name__, Reached="AppliedState")
+module_aliases(__name__, Reached="AppliedState", STATE_IS_FOLD="STATE_MATCHES_LOG")

@@ -9,6 +9,7 @@ committed transactions.
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import PredicateResult, always
+from clusterlab.core.naming.old_imports import module_aliases
 
 
 @always("AllOrNone", reads=("kept", "booked"))
@@ -38,7 +39,7 @@ def SAGA_IS_ATOMIC(global_state: GlobalState) -> PredicateResult:
 
 
 @always("PlacesAddUp", reads=("taken", "booked"))
-def PLACES_ADD_UP(state: GlobalState) -> PredicateResult:
+def SALES_MATCH_BOOKINGS(state: GlobalState) -> PredicateResult:
     """Each service has sold exactly as many places as it has bookings."""
     for service in state.having("taken", "booked"):
         if service.taken != len(service.booked):
@@ -47,3 +48,6 @@ def PLACES_ADD_UP(state: GlobalState) -> PredicateResult:
                 f"{len(service.booked)} bookings"
             )
     return True
+
+
+module_aliases(__name__, PLACES_ADD_UP="SALES_MATCH_BOOKINGS")

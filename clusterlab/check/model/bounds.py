@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.model.faults import Faults, may_crash_at_all
+from clusterlab.check.model.faults import Faults, allows_any_crash
 from clusterlab.check.search.budgets import Timers
 from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.symmetry import Groups
+from clusterlab.check.search.symmetry import SymmetryGroups
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Link, Partition
 
@@ -80,7 +80,7 @@ class Bounds:
     prune: Callable[[GlobalState], bool] | None = None
     goal: Callable[[GlobalState], bool] | None = None
     after: Sequence[Move | str] = ()
-    symmetry: Groups = ()
+    symmetry: SymmetryGroups = ()
     partial_order: bool = False
     states_max: int | None = None
     depth_max: int | None = None
@@ -144,11 +144,11 @@ def network_model(bounds: Bounds, faults: Faults) -> NetworkName:
     return "set" if is_unlimited and not _counts_message_faults(bounds) else "multiset"
 
 
-def check_within(bounds: Bounds, faults: Faults) -> None:
+def check_bounds_against_faults(bounds: Bounds, faults: Faults) -> None:
     """Raise ScenarioError if the bounds let the model checker inject a fault that is ruled out."""
     loses, duplicates = _allows_losses(faults), _allows_duplicates(faults)
     conflicts = {
-        "crashes": bounds.crashes > 0 and not may_crash_at_all(faults),
+        "crashes": bounds.crashes > 0 and not allows_any_crash(faults),
         "losses": bounds.losses != 0 and not loses,
         "duplicates": bounds.duplicates != 0 and not duplicates,
         "partitions": bounds.partitions > 0 and not faults.allows(Partition),

@@ -136,7 +136,7 @@ class Faults:
         return RECOVERING in (Node.status(node).get("role"), node.status().get("role"))
 
 
-def may_crash_at_all(faults: Faults) -> bool:
+def allows_any_crash(faults: Faults) -> bool:
     """Whether these assumptions leave room for at least one crash."""
     has_candidates = faults.crashable is None or bool(faults.crashable)
     return faults.allows(Kill) and has_candidates and faults.down_max != 0

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import named
-from clusterlab.check.model.bounds import Bounds, check_within
+from clusterlab.check.model.bounds import Bounds, check_bounds_against_faults
 from clusterlab.check.model.faults import Faults, check_crashable_count
 from clusterlab.check.properties import PredicateResult, Property, always, validate_properties
 from clusterlab.core.cluster import check_nodes
@@ -108,7 +108,7 @@ class Model:
                 f"`network` sets the fuzzer's delays, such as Network(delay_ms=(5, 120)). For the "
                 f"model checker's network model, write bounds=Bounds(network={network!r})."
             )
-        check_within(bounds, faults)
+        check_bounds_against_faults(bounds, faults)
         vars(self).update(
             nodes=_nodes_or_factory("nodes", nodes),
             clients=_nodes_or_factory("clients", () if clients is None else clients),

@@ -6,7 +6,7 @@
 | Encoding states as integers | `tables`, `rows`, `node_steps`, `inboxes`, `budgets` |
 | Evaluating properties | `evaluator` |
 | Symmetry and partial-order reduction | `symmetry`, `partial_order`, `reductions` |
-| Counterexample traces and state graphs | `counterexample`, `graph`, `state_graph` |
+| Counterexample traces and state graphs | `counterexample`, `graph_builder`, `state_graph` |
 """
 
 from clusterlab.core.naming.old_imports import module_aliases

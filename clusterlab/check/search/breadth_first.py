@@ -145,7 +145,7 @@ class Search:
         and a dict lookup.
         """
         visited, checked, projections = self.visited, self._checked, self.evaluator.projections
-        divisors, padding = self.tables.split_weights
+        divisors, padding = self.tables.divisors_and_padding
         rows_of, prune = self.tables.rows_by_budget, self.evaluator.prune
         violating_steps = self.tables.violating_steps
         violating_step: ViolatingStep | None = None
@@ -284,7 +284,7 @@ class Search:
         tables = self.tables
         rules = tables.rules
         all_nodes = frozenset(tables.step_table.ids)
-        unrestricted = rules._replace(allows_crashes=True, restarts="either", crashing=all_nodes)
+        unrestricted = rules._replace(allows_crashes=True, restarts="either", crashable=all_nodes)
         tables.rules, tables.budgets.is_exempt = unrestricted, True
         for expected in prefix:
             tables.violating_steps.clear()

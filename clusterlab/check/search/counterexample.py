@@ -49,7 +49,7 @@ class ScriptedSimulation(Simulation):
         self._ticks = 0
         self._step_seq = -1
         """The event that started the current step."""
-        self._effects: int | None = None
+        self._crash_after: int | None = None
         """If the node crashes during this step, the number of effects that it completes first."""
         self._partition_groups: tuple[tuple[NodeId, ...], ...] = ()
         self._sent: dict[Envelope, list[int]] = {}  # sends that are still in flight
@@ -97,7 +97,7 @@ class ScriptedSimulation(Simulation):
 
     def _run_node_move(self, move: Move, host: Host) -> None:
         msg, host.crash_after = move.msg, move.effects
-        self._effects = move.effects
+        self._crash_after = move.effects
         if move.kind == "start":
             self._start(host, None)
         elif move.kind not in ("deliver", "drop"):
@@ -128,7 +128,7 @@ class ScriptedSimulation(Simulation):
     # --- hooks called by the simulator ---
 
     def _start(self, host: Host, cause: int | None) -> None:
-        host.crash_after = self._effects  # restarting has reset this field
+        host.crash_after = self._crash_after  # restarting has reset this field
         super()._start(host, cause)
 
     def _log(self, node: NodeId, kind: EventKind, data: RecordData, cause: int | None) -> int:

@@ -32,20 +32,20 @@ class CachedPredicate:
     other inputs.
     """
 
-    def __init__(self, tables: TransitionTables, prop: Property, ghost: int | None) -> None:
+    def __init__(self, tables: TransitionTables, prop: Property, ghost_index: int | None) -> None:
         self.prop = prop
         self.reads = None if prop.reads is None else frozenset(prop.reads)
         self.reads_undeclared_messages = False
-        self.ghost = ghost
+        self.ghost_index = ghost_index
         self._tables = tables
         self._results: dict[Hashable, Any] = {}
         self._views: list[dict[int, NodeView]] = [{} for _ in tables.step_table.ids]
-        self._node_keys = [LazyTable(partial(self._node_key, i)) for i in range(tables.nodes)]
-        self.projections = [_id_table(partial(self._cell_key, i)) for i in range(tables.nodes)]
+        self._node_keys = [LazyTable(partial(self._node_key, i)) for i in range(tables.node_count)]
+        self.projections = [_id_table(partial(self._cell_key, i)) for i in range(tables.node_count)]
         """For each node, a map from a cell to an ID for the part that the predicate can see."""
-        if ghost is not None:
+        if ghost_index is not None:
             self.projections.append(
-                _id_table(lambda ghost_id: freeze(tables.ghost_values[ghost_id][ghost]))
+                _id_table(lambda ghost_id: freeze(tables.ghost_values[ghost_id][ghost_index]))
             )
 
     def _cell_key(self, i: int, cell_id: int) -> Hashable:
@@ -90,13 +90,13 @@ class CachedPredicate:
             views[name] = view
             if states[i][local_id].up:
                 up.append(name)
-        nodes, cells = self._tables.nodes, self._tables.cells
-        ghosts = () if self.ghost is None else self._tables.ghost_values[fields[nodes]]
+        node_count, cells = self._tables.node_count, self._tables.cells
+        ghosts = () if self.ghost_index is None else self._tables.ghost_values[fields[node_count]]
         return GlobalState(
             views,
             frozenset(up),
-            lambda: self._visible_messages([cells[i][fields[i]] for i in range(nodes)]),
-            None if self.ghost is None else ghosts[self.ghost],
+            lambda: self._visible_messages([cells[i][fields[i]] for i in range(node_count)]),
+            None if self.ghost_index is None else ghosts[self.ghost_index],
         )
 
     def evaluate(self, fields: Fields) -> Any:
@@ -169,7 +169,7 @@ class PropertyEvaluator:
         def projection(i: int, cell_id: int) -> Hashable:
             return tuple(predicate.projections[i][cell_id] for predicate in all_predicates)
 
-        self.projections = [_id_table(partial(projection, i)) for i in range(tables.nodes)]
+        self.projections = [_id_table(partial(projection, i)) for i in range(tables.node_count)]
         if ghosts:
             self.projections.append(LazyTable(lambda ghost: ghost))
 

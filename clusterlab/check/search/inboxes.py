@@ -12,7 +12,7 @@ MessageRenaming: TypeAlias = Callable[[int], int]
 Inbox: TypeAlias = Any
 """The messages in flight to a node, as a tuple whose layout depends on the network model."""
 
-EMPTY: Inbox = ()
+EMPTY_INBOX: Inbox = ()
 
 
 # All network models share one signature, so some arguments are unused.

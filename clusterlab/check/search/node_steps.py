@@ -60,7 +60,7 @@ class LocalState(NamedTuple):
         return (self.node.frozen_key(), self.timers, self.up, self.clock)
 
 
-NoteKey: TypeAlias = "tuple[NodeId, str, Any]"
+NodeNote: TypeAlias = "tuple[NodeId, str, Any]"
 
 
 class StepOutcome(NamedTuple):
@@ -70,7 +70,7 @@ class StepOutcome(NamedTuple):
     """The ID of the node's new state, or -1 if the handler failed (see `violation`)."""
     sends: tuple[tuple[int, int], ...]
     """The messages sent, in order, as (receiver index, message ID)."""
-    notes: tuple[NoteKey, ...]
+    notes: tuple[NodeNote, ...]
     move: Move
     violation: Violation | None = None
     """The violation that this step causes, if any."""
@@ -117,7 +117,8 @@ Trigger: TypeAlias = "int | Timer | None"
     deaths="crash_outcomes",
     runs="run_with_all_choices",
     died="crash_violation",
-    cut_by_bound="steps_beyond_bound",
+    cut_by_bound="steps_outside_constraint",
+    bound="constraint",
     bare="initial_nodes",
     letters="messages",
     hears_notes="keeps_notes",
@@ -125,26 +126,27 @@ Trigger: TypeAlias = "int | Timer | None"
 class StepTable:
     """Tables of every node's local states, all messages, and the cached outcomes of each step."""
 
+    @aliases(bound="constraint")
     def __init__(
         self,
         nodes: Sequence[Node],
         *,
         clock: BoundedClock,
-        bound: Callable[[NodeView], bool] | None,
+        constraint: Callable[[NodeView], bool] | None,
         properties: Sequence[Property] = (),
     ) -> None:
         self.ids: tuple[NodeId, ...] = tuple(node.id for node in nodes)
         self.index = {name: i for i, name in enumerate(self.ids)}
         self.initial_nodes = tuple(nodes)
         self.clock = clock
-        self.bound = bound
+        self.constraint = constraint
         self.step_properties = [prop for prop in properties if prop.kind == "step"]
         self.keeps_notes = any(prop.ghost is not None or prop.preconditions for prop in properties)
         self.states: list[list[LocalState]] = [[] for _ in nodes]
         self.ordered_timers: list[list[tuple[Timer, ...]]] = [[] for _ in nodes]
         self.messages: list[Envelope] = []
         self.handler_calls = 0
-        self.steps_beyond_bound = 0
+        self.steps_outside_constraint = 0
         self._ids: list[dict[Hashable, int]] = [{} for _ in nodes]
         self._message_ids: dict[Envelope, int] = {}
         self._steps: list[dict[Any, tuple[StepOutcome, ...]]] = [{} for _ in nodes]
@@ -199,7 +201,7 @@ class StepTable:
             if len(key) == 2  # mid-step crashes repeat the same steps
         ]
 
-    def notes(self) -> Iterator[NoteKey]:
+    def notes(self) -> Iterator[NodeNote]:
         """Yield the notes of every computed step. Notes are kept only if a property uses them."""
         for cached in self._steps:
             for outcomes in cached.values():
@@ -294,8 +296,8 @@ class StepTable:
                 )
                 continue
             node, effects = result
-            if self.bound is not None and not self._is_within_bound(node):
-                self.steps_beyond_bound += 1
+            if self.constraint is not None and not self._satisfies_constraint(node):
+                self.steps_outside_constraint += 1
                 continue
             timers = set(local.timers)
             if isinstance(trigger, Timer):
@@ -329,7 +331,7 @@ class StepTable:
         outcomes: dict[Any, StepOutcome] = {}
         for choices, result in self.run_with_all_choices(i, local_id, trigger):
             if isinstance(result, NodeError) or (
-                self.bound and not self._is_within_bound(result.node)
+                self.constraint and not self._satisfies_constraint(result.node)
             ):
                 continue  # already handled by the same step without a crash
             for count in range(len(result.effects)):
@@ -348,10 +350,10 @@ class StepTable:
 
     def _sends_and_notes(
         self, i: int, effects: Sequence[Effect]
-    ) -> tuple[tuple[tuple[int, int], ...], tuple[NoteKey, ...]]:
+    ) -> tuple[tuple[tuple[int, int], ...], tuple[NodeNote, ...]]:
         name = self.ids[i]
         sends: list[tuple[int, int]] = []
-        notes: list[NoteKey] = []
+        notes: list[NodeNote] = []
         for effect in effects:
             if isinstance(effect, Note):
                 notes.append((name, effect.name, effect.data))
@@ -396,9 +398,9 @@ class StepTable:
                 return Violation(prop.name, _describe_changes(before, after, prop))
         return None
 
-    def _is_within_bound(self, node: Node) -> bool:
-        assert self.bound is not None
-        result = call_user_code("`constraint`", self.bound, NodeView(node))
+    def _satisfies_constraint(self, node: Node) -> bool:
+        assert self.constraint is not None
+        result = call_user_code("`constraint`", self.constraint, NodeView(node))
         if not isinstance(result, bool):
             raise ScenarioError(
                 f"`constraint` returned {result!r} for {node}, but it must return True or False."

@@ -127,7 +127,9 @@ class PartialOrderReduction:
         next_states = {tables.cells[i][cell_id + delta // weight].local for _, delta, _ in moves}
         ignored = set()
         for message_id in network.deliverable(cell.inbox):
-            without = tables.cell(i, cell._replace(inbox=network.take(cell.inbox, message_id)))
+            without = tables.intern_cell(
+                i, cell._replace(inbox=network.take(cell.inbox, message_id))
+            )
             if projections[without] == projections[cell_id] and all(
                 self._is_ignored(i, local, message_id) for local in {cell.local, *next_states}
             ):

@@ -12,9 +12,9 @@ from clusterlab.check.search.node_steps import BoundedClock, StepTable
 from clusterlab.check.search.partial_order import PartialOrderReduction
 from clusterlab.check.search.rows import Cell, DeltaTable, Fields, LazyTable
 from clusterlab.check.search.symmetry import (
-    Groups,
     NodePermutations,
     SymmetricStepTable,
+    SymmetryGroups,
     rename_nodes,
 )
 from clusterlab.check.search.tables import ModelRules, TransitionTables
@@ -40,7 +40,10 @@ class Orbits:
         self._permutations = step_table.permutations
         candidates = range(len(self._permutations.names))
         self._cells = [
-            [LazyTable(partial(self._rename_cell, permutation, i)) for i in range(tables.nodes)]
+            [
+                LazyTable(partial(self._rename_cell, permutation, i))
+                for i in range(tables.node_count)
+            ]
             for permutation in candidates
         ]
         """Indexed by permutation, node and cell: the corresponding cell after renaming."""
@@ -73,15 +76,17 @@ class Orbits:
         weights, new_indexes = self._tables.weights, self._permutations.new_indexes[permutation]
         cells = self._cells[permutation]
 
-        def part(i: int) -> Callable[[int], int]:
+        def cell_part(i: int) -> Callable[[int], int]:
             return lambda cell_id: cells[i][cell_id] * weights[new_indexes[i]]
 
-        def ghost(ghost_id: int) -> int:
+        def ghost_part(ghost_id: int) -> int:
             if not self._tables.ghosts:
                 return 0
             values = self._tables.ghost_values[ghost_id]
             return (
-                self._tables.ghost(rename_nodes(values, self._permutations.names[permutation]))
+                self._tables.intern_ghost(
+                    rename_nodes(values, self._permutations.names[permutation])
+                )
                 * weights[-2]
             )
 
@@ -92,12 +97,12 @@ class Orbits:
             partitions = self._tables.rules.partitions
             side = frozenset(new_indexes[i] for i in partitions[partition - 1])
             if 0 in side:  # a partition is named by the side without the first node
-                side = frozenset(range(self._tables.nodes)) - side
+                side = frozenset(range(self._tables.node_count)) - side
             return self._tables.budgets.with_partition(budget, partitions.index(side) + 1)
 
         return [
-            *(LazyTable(part(i)) for i in range(self._tables.nodes)),
-            LazyTable(ghost),
+            *(LazyTable(cell_part(i)) for i in range(self._tables.node_count)),
+            LazyTable(ghost_part),
             LazyTable(budget_part),
         ]
 
@@ -111,18 +116,18 @@ class Orbits:
         local = self._step_table.renamed_state[permutation][i][cell.local]
         inbox = network.renamed(cell.inbox, renamed_message.__getitem__, new_indexes)
         requests = tuple(sorted(renamed_message[request] for request in cell.requests))
-        return self._tables.cell(new_indexes[i], Cell(local, inbox, requests))
+        return self._tables.intern_cell(new_indexes[i], Cell(local, inbox, requests))
 
     def _signature_function(self, i: int) -> Callable[[int], int]:
         new_indexes, step_table = self._permutations.new_indexes, self._step_table
         candidates = range(len(new_indexes))
 
-        def orbit(message_id: int) -> int:
+        def canonical_message(message_id: int) -> int:
             return min(
                 step_table.renamed_message[permutation][message_id] for permutation in candidates
             )
 
-        def make(cell_id: int) -> int:
+        def signature_id(cell_id: int) -> int:
             cell = self._tables.cells[i][cell_id]
             messages = self._tables.rules.network.message_ids(cell.inbox)
             signature: Any = (
@@ -133,12 +138,12 @@ class Orbits:
                     )
                     for permutation in candidates
                 ),
-                tuple(sorted(map(orbit, messages))),
-                tuple(sorted(map(orbit, cell.requests))),
+                tuple(sorted(map(canonical_message, messages))),
+                tuple(sorted(map(canonical_message, cell.requests))),
             )
             return self._signature_ids.setdefault(signature, len(self._signature_ids))
 
-        return make
+        return signature_id
 
     def _permutations_that_sort(self, signatures: tuple[int, ...]) -> list[list[DeltaTable]]:
         signature_of = {
@@ -162,13 +167,14 @@ class Reductions(NamedTuple):
     describe: Callable[[], Sequence[str]]
 
 
+@aliases(bound="constraint")
 def build_step_table(
     nodes: list[Node],
     rules: ModelRules,
     clock: BoundedClock,
-    bound: Callable[[NodeView], bool] | None,
+    constraint: Callable[[NodeView], bool] | None,
     properties: tuple[Property, ...],
-    symmetry: Groups,
+    symmetry: SymmetryGroups,
 ) -> tuple[StepTable, list[Ghost]]:
     """Build the step table and the ghost variables.
 
@@ -176,14 +182,14 @@ def build_step_table(
     """
     with_ghost = [(prop, prop.ghost) for prop in properties if prop.ghost is not None]
     if not symmetry:
-        step_table = StepTable(nodes, clock=clock, bound=bound, properties=properties)
+        step_table = StepTable(nodes, clock=clock, constraint=constraint, properties=properties)
         return step_table, [ghost for _, ghost in with_ghost]
     permutations = NodePermutations(nodes, symmetry)
     for group in permutations.groups:
-        crashable = [name for name in group if name in rules.crashing]
+        crashable = [name for name in group if name in rules.crashable]
         if rules.allows_crashes and crashable and len(crashable) < len(group):
             raise ScenarioError(
-                f"crashable={tuple(rules.crashing)!r} includes only some of {', '.join(group)}, "
+                f"crashable={tuple(rules.crashable)!r} includes only some of {', '.join(group)}, "
                 "but `symmetry` declares them interchangeable. Include all of them or none."
             )
     network = rules.network
@@ -194,7 +200,7 @@ def build_step_table(
         crashes_after_broadcast=network.redelivers
         and not any(prop.messages is not None for prop in properties),
         clock=clock,
-        bound=bound,
+        constraint=constraint,
         properties=properties,
     )
     return symmetric, [permutations.checked_ghost(ghost, prop.name) for prop, ghost in with_ghost]

@@ -186,8 +186,8 @@ class Report(Result):
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:
         """Whether the search finished and found nothing wrong, or reached its goal."""
-        violation = self.unreached or self.vacuous_checks or self.determinism_problems
-        return (self.verdict == "holds" and not violation) or self.verdict == "reached"
+        problems = self.unreached or self.vacuous_checks or self.determinism_problems
+        return (self.verdict == "holds" and not problems) or self.verdict == "reached"
 
     @builtins.property
     def violation(self) -> Violation | None:
@@ -241,7 +241,7 @@ class Report(Result):
         )
         if self.reached:
             conditions = ", ".join(
-                f"{name} (depth {index})" for name, index in self.reached.items()
+                f"{name} (depth {depth})" for name, depth in self.reached.items()
             )
             lines.append(f"Conditions reached: {conditions}.")
         if self.unreached:

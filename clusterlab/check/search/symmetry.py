@@ -44,7 +44,7 @@ from clusterlab.core.values.shapes import SHAPES, constant_name
 PERMUTATIONS_MAX = 720
 """The maximum number of permutations. A group of six nodes has 720."""
 
-Groups: TypeAlias = "Sequence[NodeId] | Sequence[Sequence[NodeId]]"
+SymmetryGroups: TypeAlias = "Sequence[NodeId] | Sequence[Sequence[NodeId]]"
 
 REMOVE_SYMMETRY_HINT = "or remove `symmetry`"
 
@@ -68,7 +68,7 @@ def rename_nodes(value: Any, names: Mapping[str, str]) -> Any:
 class NodePermutations:
     """All permutations of the nodes within each group; the first is the identity."""
 
-    def __init__(self, nodes: Sequence[Node], groups: Groups) -> None:
+    def __init__(self, nodes: Sequence[Node], groups: SymmetryGroups) -> None:
         by_name = {node.id: node for node in nodes}
         self.groups = _check_groups(by_name, groups)
         self.index = {node.id: i for i, node in enumerate(nodes)}
@@ -118,7 +118,9 @@ class NodePermutations:
         return "; ".join(", ".join(group) for group in self.groups)
 
 
-def _check_groups(by_name: Mapping[NodeId, Node], groups: Groups) -> list[tuple[NodeId, ...]]:
+def _check_groups(
+    by_name: Mapping[NodeId, Node], groups: SymmetryGroups
+) -> list[tuple[NodeId, ...]]:
     """Normalize `symmetry` to a list of groups, and raise ScenarioError if it is invalid."""
     if isinstance(groups, str):
         raise ScenarioError(f"symmetry={groups!r} is a string. Pass a tuple of node names instead.")
@@ -223,7 +225,7 @@ class SymmetricStepTable(StepTable):
     def after_crash(self, i: int, local_id: int) -> int:
         """The state after a crash, checked with the nodes renamed."""
         crashed = super().after_crash(i, local_id)
-        if self._mark_verified(i, local_id, "kill"):
+        if self._test_and_set_verified(i, local_id, "kill"):
             return crashed
         violation = self.crash_violation(i, local_id)
         for permutation, names, new_indexes in self.permutations.non_identity():
@@ -246,7 +248,7 @@ class SymmetricStepTable(StepTable):
     ) -> tuple[int, tuple[StepOutcome, ...]]:
         """The state and outcomes of a restart, checked with the nodes renamed."""
         before_start, outcomes = super().restart_outcomes(i, local_id, disk)
-        if self._mark_verified(i, local_id, disk):
+        if self._test_and_set_verified(i, local_id, disk):
             return before_start, outcomes
         for permutation, names, new_indexes in self.permutations.non_identity():
             j, other = new_indexes[i], self.renamed_state[permutation][i][local_id]
@@ -285,7 +287,7 @@ class SymmetricStepTable(StepTable):
         is_crash: bool,
     ) -> None:
         """Check that renaming the nodes before a step is equivalent to renaming its outcomes."""
-        if self._mark_verified(i, local_id, (trigger, is_crash)):
+        if self._test_and_set_verified(i, local_id, (trigger, is_crash)):
             return
         for permutation, names, new_indexes in self.permutations.non_identity():
             j = new_indexes[i]
@@ -305,7 +307,7 @@ class SymmetricStepTable(StepTable):
                 subject = "the effect of a mid-step crash" if is_crash else "the result"
                 self._raise_asymmetry(i, j, names, self._handler_name(trigger), subject)
 
-    def _mark_verified(self, i: int, local_id: int, case: Any) -> bool:
+    def _test_and_set_verified(self, i: int, local_id: int, case: Any) -> bool:
         """Mark this case as verified, and return whether it had been verified before."""
         before = len(self._verified)
         self._verified.add((i, local_id, case))

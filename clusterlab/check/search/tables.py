@@ -16,9 +16,9 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost
 from clusterlab.check.search.budgets import Budgets, Timers, timer_kind
-from clusterlab.check.search.inboxes import EMPTY, NetworkModel
+from clusterlab.check.search.inboxes import EMPTY_INBOX, NetworkModel
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import NoteKey, StepOutcome, StepTable
+from clusterlab.check.search.node_steps import NodeNote, StepOutcome, StepTable
 from clusterlab.check.search.rows import (
     Cell,
     DeltaTable,
@@ -52,7 +52,7 @@ class ModelRules(NamedTuple):
     network: NetworkModel
     timers: Timers
     restarts: Restarts
-    crashing: Collection[str]
+    crashable: Collection[str]
     ticks: int
     allows_crashes: bool
     """Whether the model allows any crashes."""
@@ -70,9 +70,9 @@ class TransitionTables:
         self.rules = rules
         self.budgets = budgets
         self.ghosts = ghosts
-        self.nodes = len(step_table.ids)
+        self.node_count = len(step_table.ids)
         self.weights = weights_for(
-            [1 << CELL_BITS] * self.nodes + [1 << GHOST_BITS if ghosts else 1, budgets.size]
+            [1 << CELL_BITS] * self.node_count + [1 << GHOST_BITS if ghosts else 1, budgets.size]
         )
         self.cells: list[list[Cell]] = [[] for _ in step_table.ids]
         self.ghost_values: list[tuple[Any, ...]] = []
@@ -86,14 +86,16 @@ class TransitionTables:
             self._send_deltas
         )
         self._note_tables: dict[Hashable, DeltaTable] = {}
-        self._tick_tables = [LazyTable(partial(self._tick_delta, j)) for j in range(self.nodes)]
+        self._tick_tables = [
+            LazyTable(partial(self._tick_delta, j)) for j in range(self.node_count)
+        ]
         self.rows_by_budget = [
-            [LazyTable(partial(self._row, i, budget)) for i in range(self.nodes)]
+            [LazyTable(partial(self._row, i, budget)) for i in range(self.node_count)]
             for budget in range(budgets.size)
         ]
         """Indexed by budget, node and cell: the enabled moves."""
         ones = [index for index, weight in enumerate(self.weights) if weight == 1]
-        self.split_weights = self.weights[: ones[0]], [0] * (len(ones) - 1)
+        self.divisors_and_padding = self.weights[: ones[0]], [0] * (len(ones) - 1)
         """A pair: the divisors for unpacking a state, and zeros for the unused trailing fields.
 
         The remainder of the last division is the field between those two groups.
@@ -107,14 +109,14 @@ class TransitionTables:
 
     def unpack(self, state: int) -> list[int]:
         """Unpack a state into its fields."""
-        divisors, padding = self.split_weights
+        divisors, padding = self.divisors_and_padding
         fields = []
         for weight in divisors:
             field, state = divmod(state, weight)
             fields.append(field)
         return [*fields, state, *padding]
 
-    def cell(self, i: int, cell: Cell) -> int:
+    def intern_cell(self, i: int, cell: Cell) -> int:
         """Return the ID of a cell of node `i`. A new cell is assigned a new ID."""
         cached = self._cell_ids[i].get(cell)
         if cached is None:
@@ -127,7 +129,7 @@ class TransitionTables:
                 )
         return cached
 
-    def ghost(self, values: tuple[Any, ...]) -> int:
+    def intern_ghost(self, values: tuple[Any, ...]) -> int:
         """Return the ID of this combination of ghost values, assigning a new ID if necessary."""
         key = freeze(values)
         cached = self._ghost_ids.get(key)
@@ -172,7 +174,7 @@ class TransitionTables:
     def successors(self, fields: Fields) -> Iterator[tuple[Move, int]]:
         """Yield each enabled move in a state, with the state that it leads to."""
         state = self.pack(fields)
-        for i in range(self.nodes):
+        for i in range(self.node_count):
             for move, delta, field_deltas in self.enabled_moves(i, fields[i], fields[-1]):
                 yield move, state + delta + sum(table[fields[j]] for j, table in field_deltas)
 
@@ -238,7 +240,7 @@ class TransitionTables:
                     yield from self._to_enabled_move(i, cell, after, outcome, remaining - budget)
 
     def _may_crash(self, i: int) -> bool:
-        return self.rules.allows_crashes and self.step_table.ids[i] in self.rules.crashing
+        return self.rules.allows_crashes and self.step_table.ids[i] in self.rules.crashable
 
     def _crash_moves(self, i: int, cell: Cell, budget: int) -> Iterator[EnabledMove]:
         if not self._may_crash(i):
@@ -313,7 +315,7 @@ class TransitionTables:
     def _tick_delta(self, j: int, cell_id: int) -> int:
         cell = self.cells[j][cell_id]
         after = cell._replace(local=self.step_table.after_tick(j, cell.local))
-        return (self.cell(j, after) - cell_id) * self.weights[j]
+        return (self.intern_cell(j, after) - cell_id) * self.weights[j]
 
     # --- deltas ---
 
@@ -341,9 +343,9 @@ class TransitionTables:
                 for j, message_ids in by_node.items()
             ]
         if outcome.notes:
-            field_deltas.append((self.nodes, self._note_deltas(outcome.notes)))
-        new = self.cell(i, Cell(outcome.local, inbox, after.requests))
-        delta = (new - self.cell(i, cell)) * self.weights[i] + spent
+            field_deltas.append((self.node_count, self._note_deltas(outcome.notes)))
+        new = self.intern_cell(i, Cell(outcome.local, inbox, after.requests))
+        delta = (new - self.intern_cell(i, cell)) * self.weights[i] + spent
         return (EnabledMove(outcome.move, delta, tuple(field_deltas)),)
 
     def _send_deltas(self, sent: tuple[int, int, tuple[int, ...]]) -> DeltaTable:
@@ -354,11 +356,11 @@ class TransitionTables:
         def make(cell_id: int) -> int:
             cell = cells[cell_id]
             after = Cell(cell.local, put(cell.inbox, message_ids, i), cell.requests)
-            return (self.cell(j, after) - cell_id) * weight
+            return (self.intern_cell(j, after) - cell_id) * weight
 
         return LazyTable(make)
 
-    def _note_deltas(self, notes: tuple[NoteKey, ...]) -> DeltaTable:
+    def _note_deltas(self, notes: tuple[NodeNote, ...]) -> DeltaTable:
         key = freeze(notes)
         cached = self._note_tables.get(key)
         if cached is None:
@@ -368,7 +370,7 @@ class TransitionTables:
                 for node, name, data in notes:
                     for index, ghost in enumerate(self.ghosts):
                         values[index] = ghost.fold(values[index], node, name, data)
-                return (self.ghost(tuple(values)) - ghost_id) * self.weights[self.nodes]
+                return (self.intern_ghost(tuple(values)) - ghost_id) * self.weights[self.node_count]
 
             cached = self._note_tables[key] = LazyTable(make)
         return cached
@@ -380,7 +382,7 @@ class TransitionTables:
             for kind, limit in self.budgets.limits.items()
             if kind in self.budgets.exhausted
         ]
-        if skipped := self.step_table.steps_beyond_bound:
+        if skipped := self.step_table.steps_outside_constraint:
             limits.append(f"states beyond the bound ({skipped:,} distinct steps were skipped)")
         return [*limits, *([f"the successors of {pruned:,} pruned states"] if pruned else [])]
 
@@ -394,21 +396,21 @@ class TransitionTables:
         There is one initial state for each combination of choices.
         """
         cells = [
-            self.cell(
+            self.intern_cell(
                 i,
                 Cell(
                     self.step_table.initial_state(i),
-                    EMPTY,
+                    EMPTY_INBOX,
                     tuple(request for j, request in requests if i == j),
                 ),
             )
-            for i in range(self.nodes)
+            for i in range(self.node_count)
         ]
-        ghost = self.ghost(tuple(variable.initial for variable in self.ghosts))
+        ghost = self.intern_ghost(tuple(variable.initial for variable in self.ghosts))
         states: list[tuple[tuple[Move, ...], int]] = [
             ((), self.pack([*cells, ghost, self.budgets.start]))
         ]
-        for i in range(self.nodes):
+        for i in range(self.node_count):
             next_states = []
             for moves, state in states:
                 fields = self.unpack(state)

@@ -6,7 +6,12 @@ from itertools import combinations, permutations, product
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.invariants.clients import ALL_ANSWERED, HISTORY, history, linearizable
+from clusterlab.check.invariants.clients import (
+    BOTH_OPERATIONS_ANSWERED,
+    HISTORY,
+    history,
+    linearizable,
+)
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
@@ -139,7 +144,7 @@ def _write_then_read(r: int, w: int) -> ExerciseCheck:
         f"every interleaving of a write and a later read, with N=2, R={r} and W={w}",
         lambda answer: Model(
             one_reader(WithQuorumSizes(answer, r, w)),
-            properties=(linearizable(KeyValue()), ALL_ANSWERED),
+            properties=(linearizable(KeyValue()), BOTH_OPERATIONS_ANSWERED),
             invoke=WRITE_THEN_READ,
             bounds=replace(QUORUM_BOUNDS, prune=read_starts_early, duplicates=1),
         ),

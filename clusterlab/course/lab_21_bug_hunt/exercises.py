@@ -9,9 +9,9 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.paxos import CHOSEN_AGREEMENT
 from clusterlab.check.invariants.raft import (
+    AT_MOST_ONE_LEADER_PER_TERM,
     ELECTION_SAFETY,
     LEADER_COMPLETENESS,
-    MORE_THAN_ONE_LEADER,
 )
 from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.core.errors import ScenarioError
@@ -165,7 +165,7 @@ def _is_on_a_majority(state: GlobalState) -> PredicateResult:
 LEADERS = PropertyExercise(
     "21/leaders",
     "def holds(state): ...  # False if two leaders exist when only one is allowed",
-    MORE_THAN_ONE_LEADER,
+    AT_MOST_ONE_LEADER_PER_TERM,
     bugs.ELECTIONS,
     models.CORRECT,
     models.TWO_LEADERS,

@@ -5,7 +5,11 @@ from itertools import product
 from typing import Any
 
 from clusterlab.check.invariants.clients import isolated
-from clusterlab.check.invariants.transactions import ALL_OR_NONE, PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.invariants.transactions import (
+    ALL_OR_NONE,
+    SAGA_IS_ATOMIC,
+    SALES_MATCH_BOOKINGS,
+)
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
@@ -223,7 +227,7 @@ COMPENSATE = Exercise(
                 _full_hotel(answer),
                 properties=(
                     SAGA_IS_ATOMIC,
-                    PLACES_ADD_UP,
+                    SALES_MATCH_BOOKINGS,
                     sometimes(
                         "the trip is canceled", lambda w: "canceled" in w["desk"].sagas.values()
                     ),

@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, linearizable
 from clusterlab.check.invariants.primary_backup import (
     ACKED_IS_KEPT,
     ACKNOWLEDGED,
@@ -202,7 +202,7 @@ def is_read_concurrent(state: GlobalState) -> bool:
     "DSLabs, lab 2",
     linearizable(Register()),
     two_readers,
-    (ALL_ANSWERED,),
+    (BOTH_OPERATIONS_ANSWERED,),
     invoke=(("c2", Write(1)), ("c1", Read())),
     bounds=Bounds(
         network="fifo",

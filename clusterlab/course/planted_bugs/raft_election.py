@@ -10,12 +10,12 @@ from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants.raft import (
+    AT_MOST_ONE_LEADER_PER_TERM,
     ELECTION_SAFETY,
     ENTRY_COMMITTED,
     LEADER,
     LEADER_COMPLETENESS,
     LEADER_ELECTED,
-    MORE_THAN_ONE_LEADER,
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
 from clusterlab.check.model.bounds import Bounds
@@ -148,7 +148,13 @@ class CountsOldReplies(Raft):
 
 
 @election_bug(
-    "R4", "Ongaro and Ousterhout 2014, Figure 2", MORE_THAN_ONE_LEADER, 2, (2, 2), (2, 0), depth=7
+    "R4",
+    "Ongaro and Ousterhout 2014, Figure 2",
+    AT_MOST_ONE_LEADER_PER_TERM,
+    2,
+    (2, 2),
+    (2, 0),
+    depth=7,
 )
 class LeadsOnInAHigherTerm(Raft):
     """A leader adopts a higher term without stepping down."""

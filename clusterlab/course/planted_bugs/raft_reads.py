@@ -10,7 +10,7 @@ from functools import partial
 from random import Random
 from typing import Any, TypeAlias
 
-from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.invariants.raft_membership import LEASE_IS_EXCLUSIVE, LEASE_IS_PROMISED
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
@@ -30,7 +30,7 @@ from clusterlab.course.planted_bugs.searches import (
 )
 from clusterlab.experiments.raft.models import reads, timer_limits
 from clusterlab.experiments.raft.reads import ReadsLocally
-from clusterlab.fuzz.builtin_models.raft import SKEW_MAX, writer_and_readers
+from clusterlab.fuzz.builtin_models.raft import CLOCK_RATIO_MAX, writer_and_readers
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Command, Raft
 from clusterlab.protocols.raft.leader_contact import CalledElection
@@ -121,7 +121,7 @@ class ReadsWithoutARound(ReadIndex):
     "R45",
     "Ongaro's dissertation, section 6.4.1; armon on Consul's ?consistent",
     LINEARIZABLE,
-    by_seeds(lease_model(SKEW_MAX, isolate_and_skew), range(60)),
+    by_seeds(lease_model(CLOCK_RATIO_MAX, isolate_and_skew), range(60)),
 )
 class LeaseWithoutMargin(LeaseReads):
     """Uses the whole election timeout as its lease, with no margin for clock drift."""
@@ -215,7 +215,7 @@ def one_server(server: type[Any]) -> list[Node]:
     "Ongaro's dissertation, chapter 6; DSLabs, at-most-once",
     linearizable(Counter()),
     one_server,
-    (ALL_ANSWERED,),
+    (BOTH_OPERATIONS_ANSWERED,),
     invoke=(("c1", Add()), ("c1", Read())),
     bounds=Bounds(
         network="multiset", losses=1, timers={**timer_limits(1), "AnswerOverdue": 1, "TryAgain": 0}

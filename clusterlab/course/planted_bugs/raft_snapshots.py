@@ -11,7 +11,7 @@ from clusterlab.check.invariants.raft import (
     LOG_MATCHING,
     MONOTONIC_ACROSS_RESTARTS,
 )
-from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
+from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_MATCHES_LOG
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
@@ -122,7 +122,7 @@ class AppendsBehindTheSnapshot(Snapshots):
 @snapshot_bug(
     "R26",
     "WRaft #118.2, RedisRaft #47",
-    STATE_IS_FOLD,
+    STATE_MATCHES_LOG,
     servers(3, "n1"),
     (1, 2),
     (1, 2),
@@ -203,7 +203,7 @@ class KeepsWhatDiffers(Snapshots):
 @checked_bug(
     "R30",
     "Raft §7, Figure 13",
-    STATE_IS_FOLD,
+    STATE_MATCHES_LOG,
     servers(3, "n1", snapshot_entries=2, chunk_pieces=2),
     REACHABLE,
     invoke=WRITE,
@@ -229,7 +229,7 @@ class TakesPiecesAsTheyCome(Snapshots):
 @checked_bug(
     "R33",
     "etcd raft, commit 8ecce32",
-    STATE_IS_FOLD,
+    STATE_MATCHES_LOG,
     servers(1, "n1", snapshot_entries=3),
     (LEADER_ELECTED, ENTRY_COMMITTED),
     invoke=WRITE,

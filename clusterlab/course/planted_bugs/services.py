@@ -14,7 +14,7 @@ from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.crdt import STRONG_CONVERGENCE
 from clusterlab.check.invariants.membership import ACCURACY
 from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY
-from clusterlab.check.invariants.quorums import VECTORS_DIFFER
+from clusterlab.check.invariants.quorums import VERSION_VECTORS_ARE_UNIQUE
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
 from clusterlab.check.model.model import Model
 from clusterlab.core.naming.old_imports import module_aliases
@@ -106,7 +106,7 @@ class KeepsWhatBothHave(VectorSet):
         self.held |= kept
 
 
-@bug("C3", "riak_kv, issue 679", VECTORS_DIFFER, by_fuzz_target("convergent", 90, 1))
+@bug("C3", "riak_kv, issue 679", VERSION_VECTORS_ARE_UNIQUE, by_fuzz_target("convergent", 90, 1))
 class CountsFromOneAgain(ConvergentStore):
     """A replica that has lost its disk reuses old version numbers for new writes."""
 

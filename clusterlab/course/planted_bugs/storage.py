@@ -6,7 +6,11 @@ Each source states the rule that the bug violates. None is cited as a report of 
 from dataclasses import replace
 from typing import Any
 
-from clusterlab.check.invariants.clients import ALL_ANSWERED, EVERY_CLIENT_IS_ANSWERED, LINEARIZABLE
+from clusterlab.check.invariants.clients import (
+    BOTH_OPERATIONS_ANSWERED,
+    EVERY_CLIENT_IS_ANSWERED,
+    LINEARIZABLE,
+)
 from clusterlab.check.invariants.storage import (
     BLOCKS_ARE_INTACT,
     CHUNKS_ARE_REPLICATED,
@@ -57,7 +61,7 @@ def _two_writes(*clients: tuple[str, ...], bounds: Bounds) -> BugSearch:
         return [*MetadataServer.group(2, replicas=2, chunk_server=chunk_server), *writers]
 
     timers = dict.fromkeys(TIMERS, 0) | {"LeaseExpired": len(clients) - 1}
-    properties = (CURRENT_REPLICAS_ARE_FRESH, ALL_ANSWERED)
+    properties = (CURRENT_REPLICAS_ARE_FRESH, BOTH_OPERATIONS_ANSWERED)
     bounds = replace(bounds, timers=timers)
     return by_model(lambda server: Model(nodes(server), properties=properties, bounds=bounds))
 

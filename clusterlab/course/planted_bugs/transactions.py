@@ -6,7 +6,7 @@ Each source states the rule that the bug violates. None is cited as a report of 
 from dataclasses import replace
 from typing import Any
 
-from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.invariants.transactions import SAGA_IS_ATOMIC, SALES_MATCH_BOOKINGS
 from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.registry import bug
@@ -109,7 +109,7 @@ class KeepsLocksAfterAbort(Shard):
 @bug(
     "T10",
     "Richardson 2018, Microservices Patterns, section 3.3.6",
-    PLACES_ADD_UP,
+    SALES_MATCH_BOOKINGS,
     by_fuzz_target("saga", 20),
 )
 class RefundsTwice(SagaService):

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import NodeView
-from clusterlab.check.invariants.byzantine import GENERALS, ONE_REQUEST_PER_NUMBER
+from clusterlab.check.invariants.byzantine import GENERALS_SAFETY, ONE_REQUEST_PER_NUMBER
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import sometimes
@@ -43,7 +43,7 @@ def check_generals(size: int, traitor: NodeId, **options: Any) -> Report:
     """
     _check_size(size)
     nodes = with_lying_general(OralGeneral.group(size, **options), traitor)
-    return explore(Model(nodes, properties=(*GENERALS, ALL_DECIDE), bounds=Bounds(timers=0)))
+    return explore(Model(nodes, properties=(*GENERALS_SAFETY, ALL_DECIDE), bounds=Bounds(timers=0)))
 
 
 def is_before_commit_phase(node: NodeView) -> bool:

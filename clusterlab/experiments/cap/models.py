@@ -5,7 +5,7 @@ from itertools import pairwise
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
@@ -161,7 +161,7 @@ def write_then_read(
         node,
         lambda kind: Model(
             one_reader(kind),
-            properties=(linearizable(KeyValue()), ALL_ANSWERED),
+            properties=(linearizable(KeyValue()), BOTH_OPERATIONS_ANSWERED),
             invoke=WRITE_THEN_READ,
             bounds=replace(QUORUM_BOUNDS, prune=read_starts_early),
         ),

@@ -11,8 +11,8 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
-from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
-from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, linearizable
+from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_MATCHES_LOG
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -290,7 +290,7 @@ def reads(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
         node,
         lambda kind: Model(
             two_clients(kind),
-            properties=(linearizable(Register()), ALL_ANSWERED),
+            properties=(linearizable(Register()), BOTH_OPERATIONS_ANSWERED),
             invoke=(("c1", Write(1)), ("c2", Read())),
             bounds=Bounds(
                 network="fifo",
@@ -372,7 +372,7 @@ def snapshots(node: type[raft.Raft]) -> BoundedModel:
         node,
         lambda kind: Model(
             with_a_client(kind),
-            properties=(STATE_IS_FOLD, *PROGRESS, SNAPSHOT_TAKEN),
+            properties=(STATE_MATCHES_LOG, *PROGRESS, SNAPSHOT_TAKEN),
             invoke=WRITE,
             bounds=Bounds(constraint=up_to(1, 2), timers=timer_limits(1, 1)),
         ),

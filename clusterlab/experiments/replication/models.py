@@ -1,6 +1,6 @@
 """Bounded models in which followers serve reads."""
 
-from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.core.naming.old_imports import module_aliases
@@ -16,7 +16,7 @@ def follower_read_model(nodes: Nodes) -> Model:
     """Return a model without failover, in which all reads must be linearizable."""
     return Model(
         nodes,
-        properties=(linearizable(KeyValue()), ALL_ANSWERED),
+        properties=(linearizable(KeyValue()), BOTH_OPERATIONS_ANSWERED),
         bounds=Bounds(
             network="multiset",
             timers={

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model, Nodes
@@ -71,7 +71,7 @@ def slot_model(nodes: Nodes) -> Model:
     """Return a model in which any message can be delayed or duplicated."""
     return Model(
         nodes,
-        properties=(linearizable(TextStore()), ALL_ANSWERED),
+        properties=(linearizable(TextStore()), BOTH_OPERATIONS_ANSWERED),
         invoke=WRITE_THEN_READ,
         bounds=Bounds(network="set", timers=TIMERS, prune=read_starts_early),
     )

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from clusterlab.check.invariants.clients import ALL_ANSWERED
+from clusterlab.check.invariants.clients import BOTH_OPERATIONS_ANSWERED
 from clusterlab.check.invariants.storage import READS_ARE_FRESH
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
@@ -46,7 +46,7 @@ def _bounded_model(meta: type[MetadataServer], about: str, breaks: str | None) -
         meta,
         lambda kind: Model(
             _write_then_read(kind),
-            properties=(READS_ARE_FRESH, ALL_ANSWERED),
+            properties=(READS_ARE_FRESH, BOTH_OPERATIONS_ANSWERED),
             faults=Faults(crashable=(META, "a1", "b1")),
             bounds=Bounds(
                 timers=dict.fromkeys(TIMERS, 0) | {"ServerTimeout": 1, "NextOperation": 1},

@@ -24,7 +24,7 @@ from clusterlab.core.node import Node
 from clusterlab.fuzz.trial import Trial, as_model, as_trial
 
 Models: TypeAlias = tuple[Model, ...]
-Make = TypeVar("Make", bound="Callable[[type[Any], Any], Model | Models]")
+ModelBuilder = TypeVar("ModelBuilder", bound="Callable[[type[Any], Any], Model | Models]")
 
 
 def _from_subject(*args: Any, **kwargs: Any) -> Arguments:
@@ -105,10 +105,10 @@ TARGETS: dict[str, FuzzTarget] = {}
 
 def target(
     name: str, base: type[Node], *family: type[Node], sizes: tuple[int | None, ...] = (3,)
-) -> Callable[[Make], Make]:
+) -> Callable[[ModelBuilder], ModelBuilder]:
     """Register the decorated function as the target that `clusterlab check NAME` runs."""
 
-    def add(make: Make) -> Make:
+    def add(make: ModelBuilder) -> ModelBuilder:
         existing = TARGETS.get(name)
         if existing is not None and existing.make.__module__ != make.__module__:  # allow a reload
             raise ScenarioError(f"A target named {name!r} already exists. Choose a different name.")
@@ -118,4 +118,4 @@ def target(
     return add
 
 
-module_aliases(__name__)
+module_aliases(__name__, Make="ModelBuilder")

@@ -4,7 +4,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from clusterlab.check.invariants.byzantine import GENERALS, LOYAL_GENERALS_DECIDE, PBFT_SAFETY
+from clusterlab.check.invariants.byzantine import (
+    GENERALS_SAFETY,
+    LOYAL_GENERALS_DECIDE,
+    PBFT_SAFETY,
+)
 from clusterlab.check.invariants.clients import answered
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -18,7 +22,7 @@ from clusterlab.protocols.client import mixed_workload
 
 OPERATIONS = 8
 """The number of operations per client, which is enough for several checkpoints."""
-ANSWERED_MS = 30_000
+REPLY_DEADLINE_MS = 30_000
 """A generous deadline, because each failed view doubles the timeout."""
 
 
@@ -28,7 +32,7 @@ def _generals(node: type[Any], size: int, traitor: NodeId) -> list[Node]:
 
 
 def _generals_models(node: type[Any], size: int) -> Models:
-    properties = (*GENERALS, LOYAL_GENERALS_DECIDE)
+    properties = (*GENERALS_SAFETY, LOYAL_GENERALS_DECIDE)
     model = Model(list, properties=properties, faults=Faults(fault_phase_ms=0, without=(Fault,)))
     return tuple(
         replace(model, nodes=partial(_generals, node, size, traitor))
@@ -48,15 +52,15 @@ def signed_generals_models(node: type[Any], size: int) -> Models:
     return _generals_models(node, size)
 
 
-def _clients(kind: type[Any], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+def _clients(client_class: type[Any], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     return [
-        kind(
+        client_class(
             f"c{n}",
             servers=servers,
             workload=mixed_workload(f"c{n}", seed=2 * seed + n, keys=("x",)),
             every_ms=(0, 300),
             retry_ms=150,
-            give_up_ms=2 * ANSWERED_MS,
+            give_up_ms=2 * REPLY_DEADLINE_MS,
             operations=OPERATIONS,
         )
         for n in (1, 2)
@@ -79,7 +83,7 @@ def _pbft_model(nodes: Any, client: type[Any]) -> Model:
     return Model(
         nodes,
         clients=partial(_clients, client),
-        properties=(*PBFT_SAFETY, answered(ANSWERED_MS)),
+        properties=(*PBFT_SAFETY, answered(REPLY_DEADLINE_MS)),
         spec=KeyValue(),
         features=(("view change", "NewView"), ("state transfer", "StateTransfer")),
     )

@@ -9,7 +9,7 @@ from clusterlab.check.properties import PredicateResult, always, always_step, ev
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree
 from clusterlab.protocols.computing.batch import Job, Scheduler
 from clusterlab.protocols.computing.checkpoints import Checkpointed
@@ -28,19 +28,20 @@ ROUNDS = 20
 def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
     members = state.having("sums", "numbers")
     for member in members:
-        times = member.round - 1  # each round adds every member's numbers once more
+        completed_rounds = member.round - 1  # each round adds every member's numbers once more
         sums = tuple(
-            times * sum(column) for column in zip(*(m.numbers for m in members), strict=True)
+            completed_rounds * sum(column)
+            for column in zip(*(m.numbers for m in members), strict=True)
         )
         if member.sums and member.sums != sums:
             return (
-                f"{member.id} computed {member.sums} in round {times}, but the correct sums are "
-                f"{sums}"
+                f"{member.id} computed {member.sums} in round {completed_rounds}, but the correct "
+                f"sums are {sums}"
             )
     return True
 
 
-@eventually("EveryRoundEnds", within_ms=4 * CONVERGES_MS)
+@eventually("EveryRoundEnds", within_ms=4 * CONVERGENCE_MS)
 def ALL_ROUNDS_FINISH(state: GlobalState) -> PredicateResult:
     rounds = {member.id: member.round for member in state.having("sums", "numbers")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
@@ -74,9 +75,9 @@ CHECKPOINTS_ARE_KEPT = always_step(
 )
 
 
-@eventually("JobsGetOn", within_ms=CONVERGES_MS)
+@eventually("JobsGetOn", within_ms=CONVERGENCE_MS)
 def JOBS_MAKE_PROGRESS(state: GlobalState) -> PredicateResult:
-    return all(job.saved_ms >= CONVERGES_MS / 5 for job in state.having("saved_ms"))
+    return all(job.saved_ms >= CONVERGENCE_MS / 5 for job in state.having("saved_ms"))
 
 
 def _checkpointed_jobs(node: type[Any], count: int) -> list[Node]:
@@ -100,21 +101,21 @@ JOBS = (
 )
 
 
-@eventually("EveryJobEnds", within_ms=2 * CONVERGES_MS)
+@eventually("EveryJobEnds", within_ms=2 * CONVERGENCE_MS)
 def ALL_JOBS_FINISH(state: GlobalState) -> PredicateResult:
     for scheduler in state.having("ended", "runs"):
-        left = {job.number for job in JOBS} - scheduler.ended.keys()
-        if left:
-            return f"these jobs have not finished: {', '.join(map(str, sorted(left)))}"
+        unfinished = {job.number for job in JOBS} - scheduler.ended.keys()
+        if unfinished:
+            return f"these jobs have not finished: {', '.join(map(str, sorted(unfinished)))}"
     return True
 
 
 @always("NoJobAfterItsEnd", reads=("ended", "runs"))
 def NO_JOB_RUNS_AGAIN(state: GlobalState) -> PredicateResult:
     for scheduler in state.having("ended", "runs"):
-        again = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
-        if again:
-            return f"job {min(again)} has finished, but was assigned machines again"
+        rerun = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
+        if rerun:
+            return f"job {min(rerun)} has finished, but was assigned machines again"
     return True
 
 

@@ -19,7 +19,7 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Put, Read
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.quorums import GIVE_UP_MS
-from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGENCE_MS
 from clusterlab.protocols.active_active import ActiveActive, AddItem
 from clusterlab.protocols.client import Client, scramble
 from clusterlab.protocols.clocks import (
@@ -51,31 +51,31 @@ def _pinned_clients(
     servers: tuple[NodeId, ...],
     seed: int,
     *,
-    work: Callable[[int], Message],
-    kind: type[Client] = Client,
+    make_operation: Callable[[int], Message],
+    client_class: type[Client] = Client,
     give_up_ms: int | None = None,
-    each: int = 1,
+    clients_per_server: int = 1,
 ) -> list[Node]:
-    """Create `each` clients per replica, and pin them to that replica.
+    """Create `clients_per_server` clients for each replica, and pin them to that replica.
 
     If `give_up_ms` is set, the clients don't retry.
     """
     return [
-        kind(
+        client_class(
             f"c{number}",
             servers=(server,),
-            workload=partial(_operation, work, seed * len(servers) + number),
+            workload=partial(_operation, make_operation, seed * len(servers) + number),
             every_ms=(0, 80),
-            retry_ms=100 if give_up_ms is None else 2 * CONVERGES_MS,
-            give_up_ms=give_up_ms or 2 * CONVERGES_MS,
+            retry_ms=100 if give_up_ms is None else 2 * CONVERGENCE_MS,
+            give_up_ms=give_up_ms or 2 * CONVERGENCE_MS,
             operations=OPERATIONS,
         )
-        for number, server in enumerate(servers * each, 1)
+        for number, server in enumerate(servers * clients_per_server, 1)
     ]
 
 
-def _operation(work: Callable[[int], Message], seed: int, serial: int) -> Message:
-    return work(scramble(scramble(seed) + serial))
+def _operation(make_operation: Callable[[int], Message], seed: int, serial: int) -> Message:
+    return make_operation(scramble(scramble(seed) + serial))
 
 
 # --- sets ----------------------------------------------------------------------------------------
@@ -90,14 +90,16 @@ def _add_item(draw: int) -> Message:
     return AddItem(f"{ITEMS[draw % len(ITEMS)]} {draw // 10 % 7}")
 
 
-def _items_are_kept(state: GlobalState, *, again: bool) -> PredicateResult:
+def _items_are_kept(state: GlobalState, *, allows_readding: bool) -> PredicateResult:
     operations = history(state.ghost)
     removes = [op for op in operations if isinstance(op.call, RemoveItem)]
     for add in operations.ok():
         if not isinstance(add.call, AddItem):
             continue
         item = add.call.item
-        if any(op.call.item == item and not (again and _before(op, add)) for op in removes):  # type: ignore[attr-defined]
+        if any(
+            op.call.item == item and not (allows_readding and _precedes(op, add)) for op in removes
+        ):  # type: ignore[attr-defined]
             continue
         for replica in state.nodes:
             held = getattr(replica, "shown", None) or getattr(replica, "items", None) or ()
@@ -109,22 +111,22 @@ def _items_are_kept(state: GlobalState, *, again: bool) -> PredicateResult:
     return True
 
 
-def _before(first: Operation, other: Operation) -> bool:
+def _precedes(first: Operation, other: Operation) -> bool:
     return first.outcome == "ok" and (first.returned_ms or 0.0) < other.invoked_ms
 
 
 ADDED_ITEMS_ARE_KEPT = eventually(
     "AddsStay",
-    partial(_items_are_kept, again=False),
-    within_ms=CONVERGES_MS,
+    partial(_items_are_kept, allows_readding=False),
+    within_ms=CONVERGENCE_MS,
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 """Every acknowledged item that no client tried to remove eventually reaches all replicas."""
 READDED_ITEMS_ARE_KEPT = eventually(
     "AddsAgainStay",
-    partial(_items_are_kept, again=True),
-    within_ms=CONVERGES_MS,
+    partial(_items_are_kept, allows_readding=True),
+    within_ms=CONVERGENCE_MS,
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
@@ -138,7 +140,7 @@ def set_models(node: type[Any], size: int) -> Models:
     return tuple(
         Model(
             partial(node.group, size, send_deltas=send_deltas),
-            clients=partial(_pinned_clients, work=_add_or_remove),
+            clients=partial(_pinned_clients, make_operation=_add_or_remove),
             properties=(
                 *(() if send_deltas else (crdt.STRONG_CONVERGENCE,)),  # needs full states
                 *(crdt.EVENTUAL_CONVERGENCE, ANSWERED),
@@ -152,7 +154,7 @@ def set_models(node: type[Any], size: int) -> Models:
 @target("baskets", ActiveActive, sizes=())
 def basket_model(node: type[Any], _: None) -> Model:
     """Two active-active servers merge their baskets without losing items."""
-    clients = partial(_pinned_clients, work=_add_item)
+    clients = partial(_pinned_clients, make_operation=_add_item)
     return Model(node.pair, clients=clients, properties=(ADDED_ITEMS_ARE_KEPT, ANSWERED))
 
 
@@ -169,20 +171,21 @@ def _decrement(draw: int) -> Message:
 
 @eventually(
     "EverythingCountsOnce",
-    within_ms=CONVERGES_MS,
+    within_ms=CONVERGENCE_MS,
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 def COUNTED_ONCE(state: GlobalState) -> PredicateResult:
     """Eventually, each replica counts every acknowledged increment exactly once."""
     adds = [op for op in history(state.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
-    least = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
-    most = sum(op.call.amount for op in adds)  # type: ignore[attr-defined]
+    acknowledged = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
+    attempted = sum(op.call.amount for op in adds)  # type: ignore[attr-defined]
     for replica in state.having("shown"):
         shown = replica.shown or 0
-        if not min(least, most) <= shown <= max(least, most):
+        if not min(acknowledged, attempted) <= shown <= max(acknowledged, attempted):
             return (
-                f"{replica.id} has the value {shown}, but it should be between {least} and {most}"
+                f"{replica.id} has the value {shown}, but it should be between {acknowledged} "
+                f"and {attempted}"
             )
     return True
 
@@ -193,7 +196,7 @@ def counter_models(node: type[Any], size: int) -> Models:
     return tuple(
         Model(
             partial(node.group, size, send_deltas=send_deltas),
-            clients=partial(_pinned_clients, work=_increment_or_read),
+            clients=partial(_pinned_clients, make_operation=_increment_or_read),
             properties=(crdt.EVENTUAL_CONVERGENCE, COUNTED_ONCE, ANSWERED),
         )
         for send_deltas in (False, True)
@@ -212,7 +215,7 @@ def stock_model(node: type[Any], size: int) -> Model:
     """The stock never goes below zero, even during a partition."""
     return Model(
         partial(node.holding, 20, size),
-        clients=partial(_pinned_clients, work=_decrement),
+        clients=partial(_pinned_clients, make_operation=_decrement),
         properties=(NEVER_BELOW_ZERO, crdt.EVENTUAL_CONVERGENCE, ANSWERED),
     )
 
@@ -225,16 +228,16 @@ def CLOCK_CONDITION(state: GlobalState) -> PredicateResult:
     """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
     for replica in state.having("kept", "current_timestamp", "is_superseded"):
         for written in (version for versions in replica.kept.values() for version in versions):
-            mine = type(written)(written.key, None, replica.current_timestamp(), replica.id)
-            if replica.is_superseded(mine, written):
+            own_version = type(written)(written.key, None, replica.current_timestamp(), replica.id)
+            if replica.is_superseded(own_version, written):
                 return (
                     f"{replica.id} has a write with timestamp {written.time}, but its own clock "
-                    f"is only at {mine.time}"
+                    f"is only at {own_version.time}"
                 )
     return True
 
 
-@eventually("KeepsTheSame", within_ms=CONVERGES_MS)
+@eventually("KeepsTheSame", within_ms=CONVERGENCE_MS)
 def REPLICAS_CONVERGE(global_state: GlobalState) -> PredicateResult:
     kept = [replica.kept for replica in global_state.having("kept")]
     return all(state == kept[0] for state in kept)
@@ -262,7 +265,7 @@ def REAL_TIME_ORDER(state: GlobalState) -> PredicateResult:
     by_value = {put.call.value: put for put in puts}  # type: ignore[attr-defined]
     for replica in state.having("kept"):
         for held in (by_value[version.value] for kept in replica.kept.values() for version in kept):
-            later = (put for put in puts if put.client == replica.id and _before(held, put))
+            later = (put for put in puts if put.client == replica.id and _precedes(held, put))
             for put in later:
                 return (
                     f"{replica.id} received {put.call!r}, but still has the earlier {held.call!r}"
@@ -273,12 +276,12 @@ def REAL_TIME_ORDER(state: GlobalState) -> PredicateResult:
 @target("commit-wait", CommitWaitStore)
 def commit_wait_model(node: type[Any], size: int) -> Model:
     """Timestamps follow real time. Assumes no loss and clock error up to 7 ms."""
-    usual = clock_model(node, size)
-    kept = (prop for prop in usual.properties if prop is not CLOCK_CONDITION)
+    base_model = clock_model(node, size)
+    kept = (prop for prop in base_model.properties if prop is not CLOCK_CONDITION)
     return replace(
-        usual,
+        base_model,
         properties=(REAL_TIME_ORDER, *kept),
-        faults=replace(usual.faults, clock_error_ms=node.uncertainty_ms),
+        faults=replace(base_model.faults, clock_error_ms=node.uncertainty_ms),
     )
 
 
@@ -290,11 +293,11 @@ def _put_in_cart(draw: int) -> Message:
 
 
 @eventually(
-    "CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, preconditions=(HAS_SUCCESSFUL_OPERATION,)
+    "CartsKeep", within_ms=CONVERGENCE_MS, ghost=HISTORY, preconditions=(HAS_SUCCESSFUL_OPERATION,)
 )
 def CART_ITEMS_ARE_KEPT(state: GlobalState) -> PredicateResult:
-    for place in read_quorum_values(state):
-        held = {item for cart in place.get("cart", ()) for item in cart}
+    for quorum in read_quorum_values(state):
+        held = {item for cart in quorum.get("cart", ()) for item in cart}
         for put in history(state.ghost).ok():
             if put.call.value not in held:  # type: ignore[attr-defined]
                 return f"{put.client}'s {put.call!r} was acknowledged, but is missing from the cart"
@@ -307,7 +310,11 @@ def cart_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size),
         clients=partial(
-            _pinned_clients, work=_put_in_cart, kind=Shopper, give_up_ms=GIVE_UP_MS, each=2
+            _pinned_clients,
+            make_operation=_put_in_cart,
+            client_class=Shopper,
+            give_up_ms=GIVE_UP_MS,
+            clients_per_server=2,
         ),
         properties=(CART_ITEMS_ARE_KEPT, ANSWERED),
         determinism_ignore=("restart",),

@@ -11,7 +11,7 @@ from clusterlab.check.properties import PredicateResult, always, eventually
 from clusterlab.core.faults import Pause
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.fuzz.builtin_models import target
-from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.election.bully import Bully
 from clusterlab.protocols.election.lease import LeaseCandidate, Worker
 from clusterlab.protocols.election.ring import Ring
@@ -33,7 +33,7 @@ def failure_detector_model(node: type[Any], size: int) -> Model:
     )
 
 
-@eventually("TheHighestLeads", within_ms=CONVERGES_MS)
+@eventually("TheHighestLeads", within_ms=CONVERGENCE_MS)
 def HIGHEST_LEADS(state: GlobalState) -> PredicateResult:
     """Eventually, all healthy nodes follow the healthy node with the highest ID."""
     servers = [node for node in state.having("role", "leader") if node.id in state.up]
@@ -69,7 +69,7 @@ def AT_MOST_ONE_LEADER(state: GlobalState) -> PredicateResult:
     return len(leading) <= 1 or f"{' and '.join(leading)} are leader at the same time"
 
 
-LEADER_EXISTS = eventually("SomebodyLeads", lambda state: bool(_leaders(state)), CONVERGES_MS)
+LEADER_EXISTS = eventually("SomebodyLeads", lambda state: bool(_leaders(state)), CONVERGENCE_MS)
 LEASE_MS, DEADLINE_MS = 150, 100
 
 

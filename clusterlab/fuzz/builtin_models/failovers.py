@@ -149,8 +149,11 @@ def view_service_models(node: type[Any], size: int) -> Models:
     )
 
 
-def _two_clients(kind: type[Client], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
-    return [client(servers, n, mixed_workload(f"c{n}", seed=seed + n), kind=kind) for n in (1, 2)]
+def _two_clients(client_class: type[Client], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+    return [
+        client(servers, n, mixed_workload(f"c{n}", seed=seed + n), kind=client_class)
+        for n in (1, 2)
+    ]
 
 
 @target(
@@ -178,24 +181,24 @@ def replication_model(node: type[Any], size: int) -> Model:
     )
 
 
-def _servers_with_directory(guide: Node, count: int) -> list[Node]:
-    manager_options = {"listeners": (guide.id,)}
+def _servers_with_directory(directory: Node, count: int) -> list[Node]:
+    manager_options = {"listeners": (directory.id,)}
     return [
         *Reachable.group(count, manager_class=Announcer, manager_options=manager_options),
-        guide,
+        directory,
     ]
 
 
-def _directory_clients(kind: type[Client], _: tuple[NodeId, ...], seed: int) -> list[Node]:
-    return _two_clients(kind, ("guide",), seed)
+def _directory_clients(client_class: type[Client], _: tuple[NodeId, ...], seed: int) -> list[Node]:
+    return _two_clients(client_class, ("guide",), seed)
 
 
 @target("finding", OneAddress, OneAddress, OneName, sizes=(2,))
 def discovery_model(node: type[Any], size: int) -> Model:
     """After a failover, clients find the new primary by virtual IP or DNS."""
-    guide = NameServer("guide", ttl_ms=300) if issubclass(node, OneName) else Address("guide")
+    directory = NameServer("guide", ttl_ms=300) if issubclass(node, OneName) else Address("guide")
     return _key_value_model(
-        partial(_servers_with_directory, guide, size),
+        partial(_servers_with_directory, directory, size),
         clients=partial(_directory_clients, node),
         properties=(FAILOVER_HAPPENS, ANSWERED),
         spec=None,
@@ -209,7 +212,7 @@ def ONE_HOLDER(state: GlobalState) -> PredicateResult:
     return len(holding) <= 1 or f"{' and '.join(holding)} hold the lock at the same time"
 
 
-DISK_MS = 200
+DISK_TIMEOUT_MS = 200
 """The timeout for disk requests, which is much shorter than the fault phase."""
 
 DRIFT = 0.4
@@ -224,7 +227,7 @@ def lease_model(node: type[Any], _: None) -> Model:
     is therefore checked only without pauses.
     """
     return _key_value_model(
-        partial(node.with_disk, FencedStorage, disk_ms=DISK_MS, drift=DRIFT),
+        partial(node.with_disk, FencedStorage, disk_ms=DISK_TIMEOUT_MS, drift=DRIFT),
         properties=(
             *(ONE_HOLDER, invariants.GRANTS_GROW, invariants.FENCING, invariants.EPOCHS_GROW),
             *(FAILOVER_HAPPENS, ANSWERED),
@@ -236,11 +239,15 @@ def lease_model(node: type[Any], _: None) -> Model:
 @target("shared-disk", DiskPair, DiskPair, Managed, sizes=())
 def shared_disk_model(node: type[Any], _: None) -> Model:
     """Fencing keeps a deposed primary from corrupting the shared disk."""
-    disk: Callable[[], Sequence[Node]] = partial(node.with_disk, FencedStorage, disk_ms=DISK_MS)
+    nodes: Callable[[], Sequence[Node]] = partial(
+        node.with_disk, FencedStorage, disk_ms=DISK_TIMEOUT_MS
+    )
     if issubclass(node, Managed):
-        disk = partial(node.with_disk, DiskManager("m"), storage=FencedStorage, disk_ms=DISK_MS)
+        nodes = partial(
+            node.with_disk, DiskManager("m"), storage=FencedStorage, disk_ms=DISK_TIMEOUT_MS
+        )
     properties = (invariants.FENCING, NEW_EPOCH_AFTER_RESTART, FAILOVER_HAPPENS, ANSWERED)
-    return _key_value_model(disk, properties=properties)
+    return _key_value_model(nodes, properties=properties)
 
 
 @target("failover-elected", LeasedStore)
@@ -270,4 +277,5 @@ module_aliases(
     shared_disk="_compat.trials:shared_disk_model",
     trio="_compat.trials:witness_models",
     views="_compat.trials:view_service_models",
+    DISK_MS="DISK_TIMEOUT_MS",
 )

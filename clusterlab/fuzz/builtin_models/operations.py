@@ -19,7 +19,7 @@ from clusterlab.fuzz.builtin_models.services import (
     users,
     with_hosts,
 )
-from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.load_balancing import Visit, behind_balancer
 from clusterlab.protocols.load_balancing.deployments import Customers, Install, Version, Versioned
 from clusterlab.protocols.load_balancing.sessions import (
@@ -49,8 +49,12 @@ def SESSIONS_SURVIVE(state: GlobalState) -> PredicateResult:
     visits = history(state.ghost).ok()
     for later in visits:
         for earlier in visits:
-            known = earlier.call.key == later.call.key and later.value <= earlier.value  # type: ignore[attr-defined]
-            if known and earlier.returned_ms is not None and earlier.returned_ms < later.invoked_ms:
+            is_not_higher = earlier.call.key == later.call.key and later.value <= earlier.value  # type: ignore[attr-defined]
+            if (
+                is_not_higher
+                and earlier.returned_ms is not None
+                and earlier.returned_ms < later.invoked_ms
+            ):
                 return (
                     f"{later.call!r} returned the visit count {later.value}, but an earlier visit "
                     f"had already returned {earlier.value}"
@@ -66,13 +70,13 @@ def web_session_model(node: type[Any], size: int) -> Model:
         options["store"] = "store"
     if issubclass(node, MemberServer):
         options["members"] = tuple(f"n{number}" for number in range(1, size + 1))
-    lasting = () if options.get("members") else (SESSIONS_SURVIVE,)
+    session_properties = () if options.get("members") else (SESSIONS_SURVIVE,)
     return Model(
         partial(_balanced_servers, node, size, **options),
         # As a client, the store never crashes.
         clients=(users("lb", **LIGHT_LOAD), SessionServer("store", service_ms=1)),
         invoke=(("users", Visit(1)),),
-        properties=(*lasting, SERVICE_RECOVERS),
+        properties=(*session_properties, SERVICE_RECOVERS),
     )
 
 
@@ -98,8 +102,8 @@ def _servers_that_read_both_formats(node: type[Any], count: int) -> list[Node]:
 @target("versions", Versioned)
 def rolling_upgrade_model(node: type[Any], size: int) -> Model:
     """Sessions survive a rolling upgrade. Assumes all servers read both formats."""
-    news = Install(Version(2, reads=2, writes=2))
-    installs = tuple((f"n{number}", news) for number in range(1, size + 1))
+    upgrade = Install(Version(2, reads=2, writes=2))
+    installs = tuple((f"n{number}", upgrade) for number in range(1, size + 1))
     return Model(
         partial(_servers_that_read_both_formats, node, size),
         clients=(users("lb", Customers, **LIGHT_LOAD),),
@@ -166,7 +170,7 @@ def CAUSAL_ORDER(state: GlobalState) -> PredicateResult:
     return True
 
 
-@eventually("EveryLineIsMerged", within_ms=CONVERGES_MS)
+@eventually("EveryLineIsMerged", within_ms=CONVERGENCE_MS)
 def ALL_MERGED(state: GlobalState) -> PredicateResult:
     merged = sum(len(collector.merged) for collector in state.having("merged"))
     written = sum(machine.lines for machine in state.having("lines", "members"))
@@ -188,7 +192,7 @@ def log_collector_model(node: type[Any], size: int) -> Model:
 # --- controllers ---------------------------------------------------------------------------------
 
 
-@eventually("PodsAsWanted", within_ms=CONVERGES_MS, stays=True)
+@eventually("PodsAsWanted", within_ms=CONVERGENCE_MS, stays=True)
 def PODS_CONVERGE(state: GlobalState) -> PredicateResult:
     (api,) = state.having("pods", "wanted")
     names = tuple(f"web-{number}" for number in range(api.wanted))

@@ -14,10 +14,10 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
 from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.raft import only_leader
+from clusterlab.fuzz.builtin_models.raft import sole_leader
 from clusterlab.fuzz.builtin_models.workloads import (
     ANSWERED,
-    CONVERGES_MS,
+    CONVERGENCE_MS,
     counter_clients,
     store_clients,
 )
@@ -37,7 +37,7 @@ class Decision(Register):
         return decided, decided
 
 
-@eventually("Decides", within_ms=CONVERGES_MS)
+@eventually("Decides", within_ms=CONVERGENCE_MS)
 def DECIDES(state: GlobalState) -> PredicateResult:
     """Every proposer eventually learns the chosen value.
 
@@ -76,11 +76,11 @@ def paxos_model(node: type[Any], size: int) -> Model:
 # --- a log of decisions --------------------------------------------------------------------------
 
 
-@eventually("CaughtUp", within_ms=CONVERGES_MS)
+@eventually("CaughtUp", within_ms=CONVERGENCE_MS)
 def CAUGHT_UP(state: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have executed the leader's whole log."""
     replicas = [node for node in slot_invariants.replicas(state) if node.id in state.up]
-    leader = only_leader(replicas)
+    leader = sole_leader(replicas)
     if isinstance(leader, str):
         return leader
     last = leader.snapshot.slot + len(leader.log)
@@ -106,8 +106,8 @@ LEASE_MS = 120
 def multi_paxos_models(node: type[Any], size: int | None) -> Models:
     """One value is chosen per slot. Leases assume bounded clock drift."""
 
-    def model(usual: int, clients: Clients, spec: Spec, **options: Any) -> Model:
-        servers = usual if size is None else size
+    def model(default_size: int, clients: Clients, spec: Spec, **options: Any) -> Model:
+        servers = default_size if size is None else size
         return Model(
             partial(node.group, servers, spec=spec, **options),
             clients=clients,

@@ -19,7 +19,7 @@ from clusterlab.check.invariants.clients import (
 )
 from clusterlab.check.invariants.quorums import (
     REGULARITY,
-    VECTORS_DIFFER,
+    VERSION_VECTORS_ARE_UNIQUE,
     read_quorum_values,
     values_of,
 )
@@ -153,11 +153,11 @@ def _values_in_cluster(state: GlobalState) -> list[dict[str, list[Any]]]:
             key: values_of(
                 servers[0],
                 (
-                    kept
+                    versions
                     for server in servers
-                    for kept in (
+                    for versions in (
                         server.versions.get(key, ()),
-                        *(some for (_, hinted), some in server.hints.items() if hinted == key),
+                        *(hint for (_, hinted), hint in server.hints.items() if hinted == key),
                     )
                 ),
             )
@@ -175,11 +175,15 @@ def dynamo_models(node: type[Any], size: int | None) -> Models:
     """
     disk_loss = Faults(restarts="either", lost_disks=1, clock_ratio=1.0)
 
-    def model(servers: int, kept: StoredValues, **options: Any) -> Model:
+    def model(servers: int, stored_values: StoredValues, **options: Any) -> Model:
         return Model(
             partial(node.group, size or servers, order="vector", **options),
             clients=non_retrying_clients,
-            properties=(acknowledged_writes_survive(kept, stays=True), VECTORS_DIFFER, ANSWERED),
+            properties=(
+                acknowledged_writes_survive(stored_values, stays=True),
+                VERSION_VECTORS_ARE_UNIQUE,
+                ANSWERED,
+            ),
             features=(("hinted hand-off", "HandOff"),) if "sloppy" in options else (),
             determinism_ignore=("restart",),
             faults=disk_loss if "synchronize_ms" in options else Faults(),
@@ -208,21 +212,21 @@ def convergent_store_models(node: type[Any], size: int | None) -> Models:
     other properties still hold.
     """
     laws = (
-        *(crdt.MERGE_COMMUTATIVE, crdt.MERGE_IDEMPOTENT, crdt.INFLATES, VECTORS_DIFFER),
+        *(crdt.MERGE_COMMUTATIVE, crdt.MERGE_IDEMPOTENT, crdt.INFLATES, VERSION_VECTORS_ARE_UNIQUE),
         crdt.EVENTUAL_CONVERGENCE,
     )
-    whole = Model(
+    keeping_disks = Model(
         partial(node.group, size or 3),
         clients=non_retrying_clients,
         properties=(*laws, acknowledged_writes_survive(_values_per_replica), ANSWERED),
     )
-    losing = Model(
+    losing_disks = Model(
         partial(node.group, size or 5),
         clients=non_retrying_clients,
         properties=(*laws, ANSWERED),
         faults=Faults(restarts="either", clock_ratio=1.0, lost_disks=2),
     )
-    return whole, losing
+    return keeping_disks, losing_disks
 
 
 module_aliases(

@@ -22,7 +22,7 @@ from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.workloads import (
     ANSWERED,
-    CONVERGES_MS,
+    CONVERGENCE_MS,
     KEYS,
     counter_clients,
     store_clients,
@@ -38,7 +38,7 @@ from clusterlab.protocols.raft.transfer import TransferLeadership
 from clusterlab.protocols.systems.mongodb import ReplicaSetMember
 
 
-def only_leader(servers: Iterable[NodeView]) -> NodeView | str:
+def sole_leader(servers: Iterable[NodeView]) -> NodeView | str:
     """Return the leader, or an explanation if there isn't exactly one."""
     leaders = [server for server in servers if server.role == "leader"]
     if len(leaders) == 1:
@@ -65,11 +65,11 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResul
     return True
 
 
-@eventually("Converges", within_ms=CONVERGES_MS)
+@eventually("Converges", within_ms=CONVERGENCE_MS)
 def CONVERGES(state: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have committed the leader's whole log."""
     servers = [node for node in state.having("current_term", "log") if node.id in state.up]
-    leader = only_leader(servers)
+    leader = sole_leader(servers)
     return leader if isinstance(leader, str) else _all_follow(leader, servers)
 
 
@@ -83,8 +83,8 @@ PROPERTIES = (
 def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
     """The paper's five safety properties, linearizability and liveness."""
 
-    def model(usual: int, clients: Clients, spec: Spec, **more: Any) -> Model:
-        servers = usual if size is None else size
+    def model(default_size: int, clients: Clients, spec: Spec, **more: Any) -> Model:
+        servers = default_size if size is None else size
         return Model(
             partial(node.group, servers, spec=spec, **options, **more),
             clients=clients,
@@ -129,14 +129,20 @@ def session_models(node: type[Any], size: int | None) -> Models:
 @target("raft-snapshots", Snapshots, sizes=(None,))
 def snapshot_models(node: type[Any], size: int | None, **options: Any) -> Models:
     """Raft with short logs, so snapshots are taken and sent constantly."""
-    taken = (*raft_snapshots.SAFETY, raft_snapshots.SNAPSHOT_TAKEN, raft_snapshots.SNAPSHOT_SENT)
+    snapshot_properties = (
+        *raft_snapshots.SAFETY,
+        raft_snapshots.SNAPSHOT_TAKEN,
+        raft_snapshots.SNAPSHOT_SENT,
+    )
     models = raft_models(node, size, snapshot_entries=6, chunk_pieces=2, **options)
-    return tuple(replace(model, properties=(*model.properties, *taken)) for model in models)
+    return tuple(
+        replace(model, properties=(*model.properties, *snapshot_properties)) for model in models
+    )
 
 
 # --- leadership transfer and leases --------------------------------------------------------------
 
-SKEW_MAX = 4.0
+CLOCK_RATIO_MAX = 4.0
 """The maximum ratio between two clock rates. Each clock runs at 0.5 to 2 times normal speed."""
 
 PRODUCTION_FEATURES = (
@@ -196,29 +202,29 @@ def production_models(node: type[Any], size: int | None) -> Models:
     return (*transfer_models(node, size), read_model(node, size))
 
 
-LEASE_BOUND = 1.25
+LEASE_CLOCK_RATIO = 1.25
 """The maximum ratio between two clock rates that leases tolerate."""
 
 
 def lease_read_model(node: type[Any], size: int | None) -> Model:
     """Return a model with lease-based reads."""
-    model = read_model(node, size, clock_rate_bound=LEASE_BOUND)
+    model = read_model(node, size, clock_rate_bound=LEASE_CLOCK_RATIO)
     lease_invariants = (raft_membership.LEASE_IS_EXCLUSIVE, raft_membership.LEASE_IS_PROMISED)
     properties = (*model.properties, *lease_invariants)
     return replace(
         model,
         properties=properties,
-        faults=replace(model.faults, clock_ratio=LEASE_BOUND, without=(Pause,)),
+        faults=replace(model.faults, clock_ratio=LEASE_CLOCK_RATIO, without=(Pause,)),
     )
 
 
 # --- membership changes --------------------------------------------------------------------------
 
 
-@eventually("MembersConverge", within_ms=2 * CONVERGES_MS)
+@eventually("MembersConverge", within_ms=2 * CONVERGENCE_MS)
 def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
     """The current members agree on a leader and have committed the leader's whole log."""
-    leader = only_leader(state.having("current_term", "config"))
+    leader = sole_leader(state.having("current_term", "config"))
     if isinstance(leader, str):
         return leader
     return _all_follow(leader, (state[name] for name in leader.config.servers))
@@ -241,14 +247,16 @@ def with_membership_changes(model: Model, changes_for: MembershipChanges | None 
     names = tuple(server.id for server in model.servers())
     changes = (changes_for or _membership_changes)(names)
     requests = tuple((name, request) for request in changes for name in names)
-    kept = (prop for prop in model.properties if prop not in (CONVERGES, *invariants.SAFETY))
+    other_properties = (
+        prop for prop in model.properties if prop not in (CONVERGES, *invariants.SAFETY)
+    )
     return replace(
         model,
         invoke=(*model.invoke, *requests),
         properties=(
             *raft_membership.SAFETY,
             *(raft_membership.CONFIGURATION_CHANGED, raft_membership.JOINT_CONSENSUS),
-            *kept,
+            *other_properties,
             MEMBERS_CONVERGE,
         ),
         faults=replace(
@@ -283,11 +291,13 @@ def with_disk_corruption(model: Model, voters_min: int) -> Model:
         invariants.INDICES_MONOTONIC if prop is invariants.MONOTONIC else prop
         for prop in changing.properties
     )
-    damaged = (voters_min - 1) // 2
-    if damaged:
+    corrupted_disks = (voters_min - 1) // 2
+    if corrupted_disks:
         properties += (CORRUPTION_DETECTED,)
     return replace(
-        changing, properties=properties, faults=replace(changing.faults, corrupted_disks=damaged)
+        changing,
+        properties=properties,
+        faults=replace(changing.faults, corrupted_disks=corrupted_disks),
     )
 
 
@@ -295,21 +305,21 @@ def with_disk_corruption(model: Model, voters_min: int) -> Model:
 def membership_models(node: type[Any], size: int | None) -> Models:
     """Raft with membership changes. Leases assume clock rates within 4x."""
     voters = ("n1", "n2", "n3")[:size]
-    models = transfer_models(node, size or 5, voters=voters, clock_rate_bound=SKEW_MAX)
+    models = transfer_models(node, size or 5, voters=voters, clock_rate_bound=CLOCK_RATIO_MAX)
     return (*(with_membership_changes(model) for model in models), lease_read_model(node, size))
 
 
 @target("raft-complete", CompleteRaft, sizes=(None,))
 def complete_raft_models(node: type[Any], size: int | None) -> Models:
     """Raft with every extension enabled, plus disk corruption."""
-    options = {"clock_rate_bound": SKEW_MAX, "sync_ms": (1, 60), "sync_entries_max": 2}
-    three = transfer_models(node, size or 4, voters=("n1", "n2", "n3")[:size], **options)[0]
-    five, always_five = transfer_models(node, size or 5, **options)[1:]
-    fewest = min(3, size or 3)
+    options = {"clock_rate_bound": CLOCK_RATIO_MAX, "sync_ms": (1, 60), "sync_entries_max": 2}
+    three_voters = transfer_models(node, size or 4, voters=("n1", "n2", "n3")[:size], **options)[0]
+    five_voters, fixed_membership = transfer_models(node, size or 5, **options)[1:]
+    voters_min = min(3, size or 3)
     return (
-        with_disk_corruption(three, fewest),
-        with_disk_corruption(five, fewest),
-        with_disk_corruption(always_five, size or 5),
+        with_disk_corruption(three_voters, voters_min),
+        with_disk_corruption(five_voters, voters_min),
+        with_disk_corruption(fixed_membership, size or 5),
     )
 
 
@@ -329,4 +339,7 @@ module_aliases(
     transfers="_compat.trials:transfer_models",
     with_changes="_compat.trials:with_membership_changes",
     with_damage="_compat.trials:with_disk_corruption",
+    SKEW_MAX="CLOCK_RATIO_MAX",
+    LEASE_BOUND="LEASE_CLOCK_RATIO",
+    only_leader="sole_leader",
 )

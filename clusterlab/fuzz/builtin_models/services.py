@@ -22,7 +22,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import KeyValue
 from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS, KEYS, store_clients
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGENCE_MS, KEYS, store_clients
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.word_count import count_words
 from clusterlab.protocols.delivery import Bank, IdempotentBank, OrderedBank, Shop
@@ -47,7 +47,7 @@ from clusterlab.protocols.two_phase_commit import Book, Participant
 # --- slot migration ------------------------------------------------------------------------------
 
 SLOTS = 3
-PLAN = (
+MIGRATION_PLAN = (
     *(Move(2, 0, "n1", "n3"), Move(2, 1, "n1", "n2"), Move(3, 0, "n3", "n2")),
     *(Move(4, 1, "n2", "n1"), Move(5, 0, "n2", "n1"), Move(6, 2, "n2", "n3")),
 )
@@ -69,13 +69,13 @@ def ONE_OWNER_PER_SLOT(state: GlobalState) -> PredicateResult:
     return True
 
 
-@eventually("AllSlotsMoved", within_ms=CONVERGES_MS)
+@eventually("AllSlotsMoved", within_ms=CONVERGENCE_MS)
 def ALL_MOVED(state: GlobalState) -> PredicateResult:
     return any(mover.done == len(mover.plan) for mover in state.having("plan", "done"))
 
 
 def _with_movers(node: type[Any], size: int) -> list[Node]:
-    movers = [Mover(name, plan=PLAN, retry_ms=100) for name in ("m1", "m2")]
+    movers = [Mover(name, plan=MIGRATION_PLAN, retry_ms=100) for name in ("m1", "m2")]
     return [*node.group(size, slots=SLOTS, serving=2), *movers]
 
 
@@ -95,7 +95,7 @@ def slot_migration_model(node: type[Any], size: int) -> Model:
 
 @eventually(
     "WorksAgain",
-    within_ms=4 * CONVERGES_MS,
+    within_ms=4 * CONVERGENCE_MS,
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
@@ -134,14 +134,14 @@ def word_count_models(node: type[Any], size: int) -> Models:
                 word_ms=(5, 40),
                 leader=node,
                 pieces=4,
-                backup_tasks=copies,
+                backup_tasks=backup_tasks,
                 failure_timeout_ms=400,
             ),
             clients=[JobClient(f"c{n}", timeout_ms=1_000, attempts=9) for n in (1, 2, 3)],
             invoke=visits,
             properties=(COUNTS_ARE_CORRECT, SERVICE_RECOVERS),
         )
-        for copies in (False, True)
+        for backup_tasks in (False, True)
     )
 
 
@@ -154,7 +154,7 @@ def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max:
     return kind("users", to=(to,), per_s=20, keys=keys, requests_max=requests_max, **retries)
 
 
-@eventually("WhoIsWellGetsWork", within_ms=CONVERGES_MS)
+@eventually("WhoIsWellGetsWork", within_ms=CONVERGENCE_MS)
 def ALL_SERVERS_IN_SERVICE(state: GlobalState) -> PredicateResult:
     for balancer in state.having("up", "in_flight"):
         if set(balancer.up) != set(balancer.servers):
@@ -192,9 +192,9 @@ def balancer_models(node: type[Any], size: int) -> Models:
 def REPLIES_ARE_COMPLETE(state: GlobalState) -> PredicateResult:
     """Without a deadline, every reply includes the results from all servers."""
     for op in history(state.ghost).ok():
-        came, count = op.value
-        if came < count:
-            return f"the reply to {op.call!r} has only {came} of {count} parts"
+        received, count = op.value
+        if received < count:
+            return f"the reply to {op.call!r} has only {received} of {count} parts"
     return True
 
 
@@ -224,11 +224,14 @@ def _record_charge(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> t
 
 @always("MadeOnce", ghost=Ghost((), _record_charge), reads=())
 def CHARGED_ONCE(state: GlobalState) -> PredicateResult:
-    made = state.ghost
-    return len(set(made)) == len(made) or f"{made[-1][0]}'s payment {made[-1][1]} was charged twice"
+    charges = state.ghost
+    return (
+        len(set(charges)) == len(charges)
+        or f"{charges[-1][0]}'s payment {charges[-1][1]} was charged twice"
+    )
 
 
-@eventually("AllPaid", within_ms=CONVERGES_MS)
+@eventually("AllPaid", within_ms=CONVERGENCE_MS)
 def ALL_PAID(state: GlobalState) -> PredicateResult:
     for shop in state.having("waiting", "customers"):
         if shop.waiting or shop.customers < shop.sales:
@@ -261,7 +264,7 @@ def SNAPSHOT_IS_CONSISTENT(state: GlobalState) -> PredicateResult:
 
 @eventually(
     "SnapshotIsThere",
-    within_ms=CONVERGES_MS,
+    within_ms=CONVERGENCE_MS,
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
@@ -283,7 +286,7 @@ def global_snapshot_model(node: type[Any], size: int) -> Model:
 # --- transactions --------------------------------------------------------------------------------
 
 
-@eventually("NobodyIsInDoubt", within_ms=CONVERGES_MS)
+@eventually("NobodyIsInDoubt", within_ms=CONVERGENCE_MS)
 def NOBODY_IS_IN_DOUBT(state: GlobalState) -> PredicateResult:
     for participant in state.having("kept"):
         if participant.kept:
@@ -307,12 +310,12 @@ def two_phase_commit_model(node: type[Any], size: int) -> Model:
 @always("OneOfAName", reads=("running",))
 def ONE_POD_PER_NAME(state: GlobalState) -> PredicateResult:
     """A StatefulSet runs at most one pod of each name at a time."""
-    runs: dict[str, NodeId] = {}
+    host_by_pod: dict[str, NodeId] = {}
     for host in state.having("running"):
         for name, _, _ in host.running.values():
-            if name in runs and name.startswith("db-") and host.id in state.up:
-                return f"{runs[name]} and {host.id} both run {name}"
-            runs[name] = host.id
+            if name in host_by_pod and name.startswith("db-") and host.id in state.up:
+                return f"{host_by_pod[name]} and {host.id} both run {name}"
+            host_by_pod[name] = host.id
     return True
 
 
@@ -322,9 +325,9 @@ def _is_in_desired_state(
     (manager,) = state.having("units", "hosts")
     for name, (count, version) in desired(manager).items():
         ready = sum(
-            runs == version and unit.startswith(name) and is_ready
+            running_version == version and unit.startswith(name) and is_ready
             for host in state.having("running")
-            for unit, runs, is_ready in host.running.values()
+            for unit, running_version, is_ready in host.running.values()
         )
         if ready != count:
             return f"{name} has {ready} ready replicas instead of {count}"
@@ -337,7 +340,9 @@ def reaches_desired_state(desired: Callable[[NodeView], dict[str, tuple[int, int
 
     `desired(manager)` maps each workload's name to its desired (count, version).
     """
-    return eventually("AsDeclared", partial(_is_in_desired_state, desired), within_ms=CONVERGES_MS)
+    return eventually(
+        "AsDeclared", partial(_is_in_desired_state, desired), within_ms=CONVERGENCE_MS
+    )
 
 
 def _workloads(manager: NodeView) -> dict[str, tuple[int, int]]:
@@ -386,4 +391,5 @@ module_aliases(
     payments="_compat.trials:payment_model",
     slots="_compat.trials:slot_migration_model",
     transactions="_compat.trials:two_phase_commit_model",
+    PLAN="MIGRATION_PLAN",
 )

@@ -27,7 +27,7 @@ from clusterlab.protocols.storage import (
     Repairer,
 )
 
-FAST = {"timeout_ms": 300, "lease_ms": 300, "repair_ms": 100}
+SHORT_TIMEOUTS = {"timeout_ms": 300, "lease_ms": 300, "repair_ms": 100}
 """Short timeouts, so that a run contains many leases and repairs."""
 
 
@@ -38,16 +38,16 @@ def _operation(seed: int, number: int, serial: int) -> Message:
     return Get(file) if draw % 2 else Put(file, f"c{number}:{serial}")
 
 
-def _clients(kind: Any, servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+def _clients(client_class: Any, servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     return [
-        client(servers[:1], n, partial(_operation, seed, n), every_ms=(0, 200), kind=kind)
+        client(servers[:1], n, partial(_operation, seed, n), every_ms=(0, 200), kind=client_class)
         for n in (1, 2, 3)
     ]
 
 
-def _file_system(meta: type[Any], size: int, **options: Any) -> Model:
+def _file_system_model(meta: type[Any], size: int, **options: Any) -> Model:
     return Model(
-        partial(meta.group, size, **FAST, **options),
+        partial(meta.group, size, **SHORT_TIMEOUTS, **options),
         clients=partial(_clients, FileClient),
         properties=(READS_ARE_FRESH, CURRENT_REPLICAS_ARE_FRESH, CHUNKS_ARE_REPLICATED, answered()),
         features=(("re-replication", "CopyChunk"), ("garbage collection", "DeleteChunk")),
@@ -57,13 +57,13 @@ def _file_system(meta: type[Any], size: int, **options: Any) -> Model:
 @target("file-system", MetadataServer, sizes=(4,))
 def file_system_model(node: type[Any], size: int) -> Model:
     """No acknowledged write is lost or missed by a later read, and lost replicas are replaced."""
-    return _file_system(node, size)
+    return _file_system_model(node, size)
 
 
 @target("chunk-servers", ChunkServer, sizes=(4,))
 def chunk_server_model(node: type[Any], size: int) -> Model:
     """The same guarantees as file-system, with two replicas of each chunk."""
-    return _file_system(MetadataServer, size, replicas=2, chunk_server=node)
+    return _file_system_model(MetadataServer, size, replicas=2, chunk_server=node)
 
 
 @target("parity", Repairer, sizes=(4,))
@@ -76,8 +76,8 @@ def parity_model(node: type[Any], size: int) -> Model:
 def _cache_nodes(server: type[Any], policy: str) -> list[Node]:
     """Create the server and a client that counts as a server, so that it is crashed and cut off."""
     work = partial(_operation, 0, 4)
-    remote = client(("files",), 4, work, every_ms=(0, 200), kind=CachingClient)
-    return [*server.group(policy=policy, ttl_ms=500), remote]
+    caching_client = client(("files",), 4, work, every_ms=(0, 200), kind=CachingClient)
+    return [*server.group(policy=policy, ttl_ms=500), caching_client]
 
 
 @target("file-cache", FileServer, sizes=())

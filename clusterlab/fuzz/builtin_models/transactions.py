@@ -5,14 +5,14 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import isolated
-from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.invariants.transactions import SAGA_IS_ATOMIC, SALES_MATCH_BOOKINGS
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, eventually
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Txn
 from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS, client
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGENCE_MS, client
 from clusterlab.protocols.transactions import (
     LockingStore,
     OptimisticStore,
@@ -33,8 +33,8 @@ UNCERTAINTY_MS = 100
 
 
 def _client(servers: tuple[NodeId, ...], number: int, workload: Any) -> Node:
-    made = client(servers, number, workload, every_ms=(0, 150))
-    return type(made)(**{**made.configuration(), "operations": TRANSACTIONS})
+    template = client(servers, number, workload, every_ms=(0, 150))
+    return type(template)(**{**template.configuration(), "operations": TRANSACTIONS})
 
 
 def _store_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
@@ -73,7 +73,7 @@ def optimistic_models(node: type[Any], _: None) -> Models:
     return _store_model(node), _store_model(node, lock_writes=True)
 
 
-@eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
+@eventually("LocksAreReleased", within_ms=2 * CONVERGENCE_MS, stays=True)
 def LOCKS_ARE_RELEASED(state: GlobalState) -> PredicateResult:
     """After the faults stop and the clients finish, no shard holds any locks."""
     for node in state.having("operation", "begun"):
@@ -85,7 +85,7 @@ def LOCKS_ARE_RELEASED(state: GlobalState) -> PredicateResult:
     return True
 
 
-def _audit(_: int) -> Txn:
+def _read_all_accounts(_: int) -> Txn:
     return Txn(tuple(("r", key, None) for key in ACCOUNTS))
 
 
@@ -96,7 +96,13 @@ def _sharded_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
         _client(coordinators, n, transaction_workload(f"c{n}", 2 * seed + n, ACCOUNTS))
         for n in (1, 2)
     ]
-    return [*writers, *(_client((at,), n, _audit) for n, at in enumerate(coordinators, 3))]
+    return [
+        *writers,
+        *(
+            _client((coordinator,), n, _read_all_accounts)
+            for n, coordinator in enumerate(coordinators, 3)
+        ),
+    ]
 
 
 def _sharded_model(coordinator: type[Any], size: int, **options: Any) -> Model:
@@ -120,7 +126,7 @@ def replicated_shard_model(node: type[Any], size: int) -> Model:
     return _sharded_model(ShardCoordinator, 1, replicas=size, shard=node)
 
 
-@eventually("SagasEnd", within_ms=CONVERGES_MS)
+@eventually("SagasEnd", within_ms=CONVERGENCE_MS)
 def SAGAS_END(global_state: GlobalState) -> PredicateResult:
     """Every saga is eventually completed or compensated."""
     for orchestrator in global_state.having("sagas"):
@@ -136,5 +142,5 @@ def saga_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size, capacity=4),
         invoke=tuple(("desk", Book(f"trip{number}")) for number in range(1, 9)),
-        properties=(SAGA_IS_ATOMIC, PLACES_ADD_UP, SAGAS_END),
+        properties=(SAGA_IS_ATOMIC, SALES_MATCH_BOOKINGS, SAGAS_END),
     )

@@ -12,10 +12,10 @@ from clusterlab.protocols.client import Client, Workload, mixed_workload, scramb
 
 CLIENTS, OPERATIONS = 3, 30
 KEYS = ("x", "y", "z")
-CONVERGES_MS = 5_000
+CONVERGENCE_MS = 5_000
 
 
-@eventually("EveryClientIsAnswered", within_ms=CONVERGES_MS)
+@eventually("EveryClientIsAnswered", within_ms=CONVERGENCE_MS)
 def ANSWERED(state: GlobalState) -> PredicateResult:
     """At some point after the faults stop, no client is waiting for a reply."""
     waiting = [node.id for node in state.having("operation", "workload") if node.operation]
@@ -64,7 +64,7 @@ def client(
         every_ms=every_ms,
         retry_ms=150,  # retry while the first request may still be in flight
         backoff_ms=(5, 30),
-        give_up_ms=2 * CONVERGES_MS,
+        give_up_ms=2 * CONVERGENCE_MS,
         operations=OPERATIONS,
         **options,
     )
@@ -75,4 +75,5 @@ module_aliases(
     CounterClients="_compat.fuzzing:CounterClients",
     Counting="_compat.fuzzing:Counting",
     StoreClients="_compat.fuzzing:StoreClients",
+    CONVERGES_MS="CONVERGENCE_MS",
 )

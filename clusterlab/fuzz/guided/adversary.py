@@ -28,7 +28,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.fuzz.guided.observer import ObservedStep, Observer, SentMessage
 from clusterlab.fuzz.monitor import MonitoredSimulation
 
-INSTANT_MS = 0.01
+FAULT_GAP_MS_MIN = 0.01
 """The minimum time between two groups of faults. A replay runs no steps within a group."""
 FAST_CLOCK_RATE = 8.0
 """The clock rate that makes a chosen server time out first."""
@@ -95,7 +95,7 @@ class Adversary:
         """Advance the simulation to `until_ms`, resuming the plans whose waits end."""
         sim = self.sim
         while sim.now_ms < until_ms:
-            earliest = self._resumed_ms + INSTANT_MS
+            earliest = self._resumed_ms + FAULT_GAP_MS_MIN
             deadline = min((task.until_ms for task in self._tasks), default=inf)
             sim.advance_until(self._observe, min(max(deadline, earliest), until_ms))
             if earliest <= sim.now_ms < until_ms:
@@ -149,7 +149,7 @@ class Adversary:
         """Speed up a server's clock until the server starts a campaign."""
         if self._allowed.may_skew and self.inject(Skew(node, 0, FAST_CLOCK_RATE)):
             yield Wait(
-                150, lambda step: step.node == node and (step.starts_election or step.is_elected)
+                150, lambda step: step.node == node and (step.starts_election or step.wins_election)
             )
             self.inject(Skew(node))
 

@@ -15,9 +15,9 @@ from clusterlab.core.node import NodeId
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait, links_between
 from clusterlab.fuzz.guided.observer import ObservedStep, SentMessage
 
-ELECTION_MS = 500
+ELECTION_WAIT_MS = 500
 """How long to wait for a new leader before trying a different partition."""
-EVENT_MS = 300
+EVENT_WAIT_MS = 300
 """How long to wait for any other event."""
 
 Tactic: TypeAlias = Callable[[NodeId], Plan]
@@ -31,7 +31,7 @@ class LeaderAttacks:
         self._random = random
         self._servers = adversary.sim.servers
         self._clients = adversary.sim.clients
-        self._minority = (len(self._servers) - 1) // 2
+        self._minority_size = (len(self._servers) - 1) // 2
         self._deposed: list[NodeId] = []
         self._last_step: ObservedStep | None = None
         self._election: ObservedStep | None = None
@@ -78,7 +78,7 @@ class LeaderAttacks:
         while True:
             elected = None
             if observer.leader in (None, attacked):
-                elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+                elected = yield Wait(ELECTION_WAIT_MS, lambda step: step.wins_election)
                 if elected is None:
                     self._reconnect()
             leader = observer.leader or self._random.choice(self._servers)
@@ -110,18 +110,18 @@ class LeaderAttacks:
 
     def _after_steps(self, leader: NodeId) -> Plan:
         for _ in range(1 + int(self._random.expovariate(0.4))):
-            self._last_step = yield Wait(EVENT_MS, lambda step: step.node == leader)
+            self._last_step = yield Wait(EVENT_WAIT_MS, lambda step: step.node == leader)
 
     def _after_request(self, leader: NodeId) -> Plan:
-        yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
+        yield Wait(EVENT_WAIT_MS, lambda step: step.node == leader and step.src in self._clients)
 
     def _after_reply(self, leader: NodeId) -> Plan:
         self._last_step = yield Wait(
-            EVENT_MS, lambda step: step.node == leader and step.replies_to_client
+            EVENT_WAIT_MS, lambda step: step.node == leader and step.replies_to_client
         )
 
     def _after_delay(self, leader: NodeId) -> Plan:
-        yield Wait(self._random.uniform(30, EVENT_MS))
+        yield Wait(self._random.uniform(30, EVENT_WAIT_MS))
         if self._clients:
             yield from self._random.choice((self._after_request, self._after_reply))(leader)
 
@@ -129,16 +129,16 @@ class LeaderAttacks:
 
     def _isolate(self, leader: NodeId) -> Plan:
         """Put the leader in a minority. Clients can end up on either side, or reach both."""
-        side = [leader, *self._sample(self._others(leader), 0, self._minority - 1)]
+        side = [leader, *self._sample(self._others(leader), 0, self._minority_size - 1)]
         self._partition(side)
         yield from self._choose_successor(self._others(*side))
 
     def _replicate_partially(self, leader: NodeId) -> Plan:
         """Let the leader's entries reach some servers without being committed, then isolate it."""
         others = self._others(leader)
-        receivers = self._sample(others, 0, max(1, self._minority))
+        receivers = self._sample(others, 0, max(1, self._minority_size))
         blocked = links_between([leader], [name for name in others if name not in receivers])
-        if len(receivers) >= self._minority:
+        if len(receivers) >= self._minority_size:
             blocked |= {(name, leader) for name in receivers}
         self._reconnect()
         self._adversary.block(blocked)
@@ -148,7 +148,9 @@ class LeaderAttacks:
     def _create_log_gap(self, leader: NodeId) -> Plan:
         """Lose everything that the leader sends for one request, but not for the next one."""
         self._reconnect()
-        step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
+        step = yield Wait(
+            EVENT_WAIT_MS, lambda step: step.node == leader and step.src in self._clients
+        )
         for message in step.sent if step is not None else ():
             self._adversary.drop(message)
         yield from self._after_request(leader)
@@ -159,20 +161,20 @@ class LeaderAttacks:
         """Lose the replies to this leader and maybe the next, so that clients have to retry."""
         self._reconnect()
         self._adversary.block((name, leader) for name in self._others(leader))
-        yield Wait(self._random.uniform(50, EVENT_MS))
+        yield Wait(self._random.uniform(50, EVENT_WAIT_MS))
         if self._chance(0.7):
             yield from self._isolate(leader)
-            elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+            elected = yield Wait(ELECTION_WAIT_MS, lambda step: step.wins_election)
             leader = leader if elected is None else elected.node
             self._adversary.block((name, leader) for name in self._others(leader))
-            yield Wait(self._random.uniform(50, ELECTION_MS))
+            yield Wait(self._random.uniform(50, ELECTION_WAIT_MS))
         self._reconnect()
         if self._chance(0.6):  # the first answers get lost too
             self._adversary.block((leader, client) for client in self._clients)
             yield from self._after_reply(leader)
             yield Wait(30)
             self._reconnect()
-        yield Wait(self._random.uniform(50, EVENT_MS))
+        yield Wait(self._random.uniform(50, EVENT_WAIT_MS))
 
     def _crash(self, leader: NodeId) -> Plan:
         """Crash the leader, and lose some of the messages that it has just sent."""
@@ -185,7 +187,7 @@ class LeaderAttacks:
     def _reboot(self, leader: NodeId) -> Plan:
         """Restart the leader and other servers at once, so that only their disks survive."""
         if self._chance(0.5):
-            self._partition(self._sample(self._servers, 0, self._minority))
+            self._partition(self._sample(self._servers, 0, self._minority_size))
         for name in (leader, *self._sample(self._others(leader), 0)):
             self._adversary.reboot(name)
         yield from self._choose_successor(self._servers)
@@ -194,7 +196,9 @@ class LeaderAttacks:
         """Make a client send its next request to this leader after another one has taken over."""
         step = self._last_step
         if step is None or not step.replies_to_client:
-            step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.replies_to_client)
+            step = yield Wait(
+                EVENT_WAIT_MS, lambda step: step.node == leader and step.replies_to_client
+            )
         sent = step.sent if step is not None else []
         held = [
             message
@@ -202,7 +206,7 @@ class LeaderAttacks:
             if message.dst in self._clients and self._adversary.hold(message)
         ]
         stranded = [message.dst for message in held]
-        side = [leader, *self._sample(self._others(leader), 0, self._minority - 1)]
+        side = [leader, *self._sample(self._others(leader), 0, self._minority_size - 1)]
         self._reconnect()
         self._adversary.block(links_between(side, [*self._others(*side), *self._clients]))
         self._adversary.block(links_between(stranded, self._servers))
@@ -235,31 +239,31 @@ class LeaderAttacks:
             [second, *voters[exclusive_voters : 2 * exclusive_voters]],
         )
         self._adversary.block(blocked)
-        duplicates = self._chance(0.3)
+        should_duplicate = self._chance(0.3)
         requests: dict[NodeId, list[SentMessage]] = {}
         for name in (first, second):
             self._adversary.start(self._adversary.force_timeout(name))
         while len(requests) < 2:
             step = yield Wait(
-                EVENT_MS,
+                EVENT_WAIT_MS,
                 lambda step: step.starts_election and step.node in {first, second} - {*requests},
             )
             if step is None:
                 break
             sent = [message for message in step.sent if message.dst in voters]
-            if duplicates:
+            if should_duplicate:
                 sent += filter(None, [self._adversary.duplicate(message) for message in sent])
             requests[step.node] = [message for message in sent if self._adversary.hold(message)]
         yield Wait(20)
-        reboots = self._chance(0.6)
+        should_reboot = self._chance(0.6)
         for name in self._random.sample(sorted(requests), len(requests)):
             yield from self._adversary.release(
                 message for message in requests[name] if (name, message.dst) not in blocked
             )
-            for voter in voters[2 * exclusive_voters :] if reboots else ():
+            for voter in voters[2 * exclusive_voters :] if should_reboot else ():
                 self._adversary.reboot(voter)
             yield Wait(self._random.choice((0, 0, 0, 20, 50)))
-        yield Wait(self._random.choice((30, 150, EVENT_MS)))
+        yield Wait(self._random.choice((30, 150, EVENT_WAIT_MS)))
 
     def _separate_one_follower(self, leader: NodeId) -> Plan:
         """Separate one server from the leader only, so that both can reach the others."""
@@ -270,10 +274,10 @@ class LeaderAttacks:
 
     def _isolate_minority(self, leader: NodeId) -> Plan:
         """Cut off a minority, so that it falls behind and the leader has no vote to spare."""
-        behind = self._sample(self._others(leader), self._minority, self._minority)
+        behind = self._sample(self._others(leader), self._minority_size, self._minority_size)
         self._reconnect()
         self._adversary.block(links_between(behind, self._others(*behind)))
-        yield Wait(self._random.uniform(30, 2 * EVENT_MS))
+        yield Wait(self._random.uniform(30, 2 * EVENT_WAIT_MS))
         self._deposed += behind[:1]
 
     def _replay_old_messages(self, leader: NodeId) -> Plan:
@@ -286,7 +290,7 @@ class LeaderAttacks:
                 copy = self._adversary.duplicate(message) if message.dst in peers else None
                 if copy is not None and self._adversary.hold(copy):
                     copies.append(copy)
-            step = yield Wait(EVENT_MS, lambda step: step.node == leader and bool(step.sent))
+            step = yield Wait(EVENT_WAIT_MS, lambda step: step.node == leader and bool(step.sent))
         for _ in range(self._random.randint(1, 3) if self._clients else 0):
             yield from self._after_reply(leader)
         self._partition([leader])
@@ -299,7 +303,9 @@ class LeaderAttacks:
         Its uncommitted entries are overwritten in between, so anything that it remembers about
         them is now wrong. It is then left one server short of a majority.
         """
-        same_side = self._sample(self._others(leader), self._minority - 1, self._minority - 1)
+        same_side = self._sample(
+            self._others(leader), self._minority_size - 1, self._minority_size - 1
+        )
         reachable = same_side or self._sample(self._others(leader), 1, 1)
         self._reconnect()
         self._adversary.block(links_between([leader], self._others(*reachable)))
@@ -311,7 +317,7 @@ class LeaderAttacks:
         self._adversary.start(
             self._force_election(self._random.choice(self._others(*side) or side))
         )
-        elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+        elected = yield Wait(ELECTION_WAIT_MS, lambda step: step.wins_election)
         self._adversary.block_only(client_links)
         yield Wait(self._random.uniform(60, 120))
         for _ in self._servers:  # where leaders take turns, the others must go first
@@ -319,7 +325,7 @@ class LeaderAttacks:
                 break
             self._adversary.block_only(links_between([elected.node], self._servers) | client_links)
             self._adversary.start(self._force_election(leader))
-            elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+            elected = yield Wait(ELECTION_WAIT_MS, lambda step: step.wins_election)
         yield Wait(self._random.choice((0, 16, 16, 50)))
         side = [
             leader,
@@ -370,14 +376,15 @@ class LeaderAttacks:
         """Hurry a server again if it loses, as it does when its epoch is out of date."""
         for _ in range(3):
             yield from self._adversary.force_timeout(name)
-            if (yield Wait(50, lambda step: step.is_elected)):
+            if (yield Wait(50, lambda step: step.wins_election)):
                 return
 
     def _wait_for_replies(self, old_leader: NodeId) -> Plan:
         for _ in range(self._random.randint(2, 6)):
             if not (
                 yield Wait(
-                    ELECTION_MS, lambda step: step.replies_to_client and step.node != old_leader
+                    ELECTION_WAIT_MS,
+                    lambda step: step.replies_to_client and step.node != old_leader,
                 )
             ):
                 return

@@ -42,7 +42,7 @@ class ObservedStep:
     """How long ago this node last took a step of the same signature."""
     starts_election: bool = False
     """Whether a timer made a server other than the leader contact its peers."""
-    is_elected: bool = False
+    wins_election: bool = False
     replies_to_client: bool = False
     """Whether a leader sent something to a client."""
 
@@ -100,7 +100,7 @@ class Observer:
             self._record_election(step, epoch)
 
     def _record_election(self, step: ObservedStep, epoch: object) -> None:
-        self._leading[step.node], self.leader, step.is_elected = epoch, step.node, True
+        self._leading[step.node], self.leader, step.wins_election = epoch, step.node, True
 
     def _step_down(self, node: NodeId | None) -> None:
         self._leading.pop(node or "", None)

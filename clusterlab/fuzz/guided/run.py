@@ -62,7 +62,7 @@ class GuidedRun:
         position = int(sim.now_ms / self._position_ms) + 1
         role = sim.status(step.node).get("role")
         self.reached.setdefault((role, step.signature, step.saved), position)
-        if step.is_elected or (step.replies_to_client and step.since_last_ms > 200):
+        if step.wins_election or (step.replies_to_client and step.since_last_ms > 200):
             self.reached.setdefault(self._abstract_state(step), position)
 
     def _abstract_state(self, step: ObservedStep) -> Hashable:
@@ -77,7 +77,7 @@ class GuidedRun:
             )
             for name, other_metrics in metrics.items()
         }
-        return step.is_elected, frozenset(others)
+        return step.wins_election, frozenset(others)
 
     def _progress_metrics(self, node: Node) -> list[int]:
         replica = snapshot_replica(node)

@@ -35,19 +35,19 @@ BRANCHES_MAX = 4
 class GuidedSeeds:
     """Yields seeds until `runs` have been yielded or, if `runs` is None, `seconds` have passed.
 
-    `first` selects one of many searches.
+    `first_seed` selects one of many searches.
     """
 
     def __init__(
-        self, models: Sequence[Model], runs: int | None, seconds: float, first: int = 0
+        self, models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
     ) -> None:
-        self._models = len(models)
+        self._model_count = len(models)
         # Nearly every event-triggered fault loses a message, which a reliable network rules out.
         self._rotation = "r" if all(model.faults.reliable for model in models) else RUN_ROTATION
         self._runs = runs
-        self._end = time.monotonic() + seconds
-        self._first = abs(first)
-        self._random = Random(f"search {first}")
+        self._deadline_s = time.monotonic() + seconds
+        self._first_seed = abs(first_seed)
+        self._random = Random(f"search {first_seed}")
         self._finished: deque[SeedResult] = deque()
         self._visits: Counter[Hashable] = Counter()
         self._branch_points: dict[
@@ -59,9 +59,9 @@ class GuidedSeeds:
         self._finished.append(result)
 
     def __iter__(self) -> Iterator[int]:
-        random_seeds, roots = count(self._first), count(self._first)
+        random_seeds, roots = count(self._first_seed), count(self._first_seed)
         for run_number in count() if self._runs is None else range(self._runs):
-            if self._runs is None and run_number and time.monotonic() > self._end:
+            if self._runs is None and run_number and time.monotonic() > self._deadline_s:
                 return
             if run_number >= FEEDBACK_LAG:
                 self._count_states(self._finished.popleft())
@@ -87,5 +87,5 @@ class GuidedSeeds:
         self._visits[state] += 1
         seed, position = self._branch_points[state]
         # The variant is chosen so that `seed % models`, which selects the model, stays the same.
-        variants = range(-position * VARIANTS % self._models, VARIANTS, self._models)
+        variants = range(-position * VARIANTS % self._model_count, VARIANTS, self._model_count)
         return branched(seed, Branch(position, self._random.choice(variants or [0])))

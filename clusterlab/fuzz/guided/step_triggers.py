@@ -13,10 +13,10 @@ from typing import NamedTuple
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
 from clusterlab.fuzz.guided.observer import ObservedStep, SentMessage
 
-RARE_MS = 200
+RARE_INTERVAL_MS = 200
 """A step is rare if its node hasn't taken one of the same signature for this long."""
 HELD_MAX = 16
-HELD_MS = 1_500
+HOLD_MS_MAX = 1_500
 """The longest time for which a message is held."""
 
 
@@ -33,7 +33,7 @@ class StepTriggers:
     def __init__(self, adversary: Adversary, random: Random) -> None:
         self._adversary = adversary
         self._random = random
-        self._held = 0
+        self._held_count = 0
         self.draw_weights()
 
     def draw_weights(self) -> None:
@@ -67,7 +67,9 @@ class StepTriggers:
         trigger = self._triggers[step.signature]
         if trigger is None:
             return False
-        return self._random.random() < trigger.probability * min(1.0, step.since_last_ms / RARE_MS)
+        return self._random.random() < trigger.probability * min(
+            1.0, step.since_last_ms / RARE_INTERVAL_MS
+        )
 
     def _draw_trigger(self) -> _Trigger | None:
         if self._random.random() >= self._trigger_chance:
@@ -86,7 +88,7 @@ class StepTriggers:
         """Crash a receiver partway through its next step, which is often handling this message."""
         receiver = self._random.choice(step.sent).dst
         if self._adversary.crash(receiver, effects=int(variant * 4)):
-            yield Wait(RARE_MS, lambda step: step.node == receiver)
+            yield Wait(RARE_INTERVAL_MS, lambda step: step.node == receiver)
             self._adversary.restart(receiver)
 
     def _drop(self, step: ObservedStep, _: float) -> Plan:
@@ -106,34 +108,39 @@ class StepTriggers:
 
     def _replay(self, step: ObservedStep, variant: float) -> Plan:
         for message in self._sample_sent(step):
-            if self._held < HELD_MAX and (copy := self._adversary.duplicate(message)):
+            if self._held_count < HELD_MAX and (copy := self._adversary.duplicate(message)):
                 self._adversary.start(self._deliver_late(copy, variant))
         yield Wait(0)
 
     def _deliver_late(self, message: SentMessage, variant: float) -> Plan:
         """Hold a message until its receiver is likely to mistake it for a current one."""
-        if self._held >= HELD_MAX or not self._adversary.hold(message):
+        if self._held_count >= HELD_MAX or not self._adversary.hold(message):
             return
-        self._held += 1
+        self._held_count += 1
         receiver = message.dst
         sim = self._adversary.sim
         if variant < 0.15 or (message.src in sim.clients and variant < 0.8):
             for _ in range(self._random.randint(1, 4)):  # until newer messages have superseded it
-                yield Wait(RARE_MS, lambda step: step.node == message.src and bool(step.sent))
+                yield Wait(
+                    RARE_INTERVAL_MS, lambda step: step.node == message.src and bool(step.sent)
+                )
             yield Wait(self._random.uniform(0, 60))
         elif variant < 0.35 or receiver not in sim.servers:
-            yield Wait(self._random.uniform(0, self._random.choice((60, RARE_MS, HELD_MS))))
+            yield Wait(
+                self._random.uniform(0, self._random.choice((60, RARE_INTERVAL_MS, HOLD_MS_MAX)))
+            )
         elif variant < 0.6:
             for _ in range(self._random.choice((1, 1, 2))):
-                yield Wait(HELD_MS, lambda step: step.node == receiver and step.starts_election)
+                yield Wait(HOLD_MS_MAX, lambda step: step.node == receiver and step.starts_election)
         else:
             is_any_node = variant > 0.8
             yield Wait(
-                HELD_MS, lambda step: step.is_elected and (is_any_node or step.node == receiver)
+                HOLD_MS_MAX,
+                lambda step: step.wins_election and (is_any_node or step.node == receiver),
             )
             for _ in range(int(self._random.expovariate(0.3))):
-                yield Wait(RARE_MS, lambda step: step.node == receiver)
-        self._held -= 1
+                yield Wait(RARE_INTERVAL_MS, lambda step: step.node == receiver)
+        self._held_count -= 1
         yield from self._adversary.release([message])
 
     def _sample_sent(self, step: ObservedStep) -> list[SentMessage]:

@@ -243,7 +243,7 @@ class Shrinker:
         while len(self.best.steps) < before:
             before = len(self.best.steps)
 
-            def used(part: list[ReplayStep]) -> list[ReplayStep] | bool:
+            def oracle(part: list[ReplayStep]) -> list[ReplayStep] | bool:
                 result = self._reproduce(part)
                 if result is None:
                     return False
@@ -254,7 +254,7 @@ class Shrinker:
 
             group_size_max = 2 if before <= PAIR_REMOVAL_STEPS_MAX else 1
             shrunk = delta_debug(
-                self.best.steps, used, group_size_max=group_size_max, tries_max=EVENT_TRIES_MAX
+                self.best.steps, oracle, group_size_max=group_size_max, tries_max=EVENT_TRIES_MAX
             )
             result = self._reproduce(shrunk)
             assert result is not None, "delta_debug has verified it"

@@ -231,10 +231,10 @@ def shrink_to_counterexample(
             "shrink_schedule(model, run) to shrink the fault schedule instead."
         )
     start_s = time.process_time()
-    rerun, shrink_log = _shrink_faults(
+    rerun, message = _shrink_faults(
         model, run, property_name, start_s + shrink_s / 3, steps_max / 10
     )
-    on_progress(shrink_log)
+    on_progress(message)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
     counterexample = shrink_trace(
         min(run, rerun, key=lambda seed_run: seed_run.events).trace,
@@ -253,7 +253,7 @@ def shrink_to_counterexample(
         counterexample,
         seed=run.seed,
         schedule=rerun.schedule,
-        shrink_log=(shrink_log, *counterexample.shrink_log),
+        shrink_log=(message, *counterexample.shrink_log),
     )
 
 

@@ -162,7 +162,9 @@ class _StepExtractor:
                     event, Move("deliver", node, event.data["src"], event.data["msg"]), message_id
                 )
             case "kill" if event.cause is not None and event.cause in self.source:
-                self._crashes_during(self.source[event.cause], fault_of(event, Kill).effects or 0)
+                self._mark_crash_during(
+                    self.source[event.cause], fault_of(event, Kill).effects or 0
+                )
             case "kill":
                 self._add_step(event, Move("kill", node))
             case "restart":
@@ -194,7 +196,7 @@ class _StepExtractor:
         self.message_ids[event.seq] = MessageId(*key, self.sent[key])
         self.sent[key] += 1
 
-    def _crashes_during(self, source: MessageSource, effects: int) -> None:
+    def _mark_crash_during(self, source: MessageSource, effects: int) -> None:
         if isinstance(source, int):
             step = self.steps[source]
             self.steps[source] = step._replace(move=step.move._replace(effects=effects))
@@ -227,7 +229,13 @@ class _ScriptEnv(Env):
         return options[self.choices_made[-1]]
 
 
-@aliases(do="try_step", on_the_way="undelivered_between", done="executed", flying="undelivered")
+@aliases(
+    on_link="undelivered_by_link",
+    do="try_step",
+    on_the_way="undelivered_between",
+    done="executed",
+    flying="undelivered",
+)
 class StepReplayer(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
@@ -236,7 +244,9 @@ class StepReplayer(MonitoredSimulation):
     @aliases(begin="start")
     def __init__(self, nodes: Iterable[Node], start: StartConditions = DEFAULT_START) -> None:
         self.undelivered: dict[MessageId, tuple[NodeId, Message]] = {}
-        self.on_link: dict[tuple[NodeId, NodeId, str], dict[MessageId, None]] = defaultdict(dict)
+        self.undelivered_by_link: dict[tuple[NodeId, NodeId, str], dict[MessageId, None]] = (
+            defaultdict(dict)
+        )
         self.env = _ScriptEnv()
         self.executed: list[ReplayStep] = []
         self._start_conditions = start
@@ -303,13 +313,13 @@ class StepReplayer(MonitoredSimulation):
         if message_id in self.undelivered:
             return message_id
         kind = type(as_current(move.msg)).__name__ if message_id is None else message_id.kind
-        return next(reversed(self.on_link[move.src or "", move.node, kind]), None)
+        return next(reversed(self.undelivered_by_link[move.src or "", move.node, kind]), None)
 
     @aliases(letter="message_id")
     def discard(self, message_id: MessageId) -> None:
         """Take a message off the network."""
         src, _ = self.undelivered.pop(message_id)
-        del self.on_link[src, message_id.dst, message_id.kind][message_id]
+        del self.undelivered_by_link[src, message_id.dst, message_id.kind][message_id]
 
     def timers_of(self, node: NodeId) -> tuple[Timer, ...]:
         """The pending timers of a node."""
@@ -350,7 +360,7 @@ class StepReplayer(MonitoredSimulation):
         message_id = MessageId(self._source, *key, self._sent_counts[key])
         self._sent_counts[key] += 1
         self.undelivered[message_id] = (channel.src, msg)
-        self.on_link[channel.src, dst, name][message_id] = None
+        self.undelivered_by_link[channel.src, dst, name][message_id] = None
         return self._push()
 
 

@@ -55,7 +55,7 @@ def build_state_graph(search: Search, path: Sequence[Move]) -> StateGraph:
 def _graph_state(search: Search, state: int, depth: int) -> GraphState:
     tables = search.tables
     fields = tables.unpack(state)
-    cells = [tables.cells[i][fields[i]] for i in range(tables.nodes)]
+    cells = [tables.cells[i][fields[i]] for i in range(tables.node_count)]
     local_states = [tables.step_table.states[i][cell.local] for i, cell in enumerate(cells)]
     return GraphState(
         depth,

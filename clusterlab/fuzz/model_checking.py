@@ -12,7 +12,7 @@ from typing import NamedTuple
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.model.bounds import Bounds
-from clusterlab.check.model.faults import Faults, may_crash_at_all
+from clusterlab.check.model.faults import Faults, allows_any_crash
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import LimitReached, ScenarioError
@@ -21,9 +21,9 @@ from clusterlab.core.node import Node
 from clusterlab.fuzz.run import runner_for
 from clusterlab.histories.verdict import pluralize
 
-CALLS_MIN = 5_000
+HANDLER_CALL_LIMIT_MIN = 5_000
 """A model may make this many handler calls, or one per state. A `choose` multiplies the calls."""
-BOUNDS = tuple(
+AUTOMATIC_BOUNDS = tuple(
     Bounds(clients=clients, timers=timers, crashes=crashes, operations=2, ticks=0)
     for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
 )
@@ -97,9 +97,9 @@ def _bounds_for(faults: Faults, clients: int) -> list[Bounds]:
         replace(
             bounds,
             clients=min(bounds.clients or 0, clients),
-            crashes=bounds.crashes if may_crash_at_all(faults) else 0,
+            crashes=bounds.crashes if allows_any_crash(faults) else 0,
         )
-        for bounds in BOUNDS
+        for bounds in AUTOMATIC_BOUNDS
     )
     return list(dict.fromkeys(fitted))
 
@@ -116,7 +116,7 @@ def _title(servers: int, bounds: Bounds) -> str:
 
 
 def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:
-    limit = _call_limit(max(CALLS_MIN, states_max))
+    limit = _call_limit(max(HANDLER_CALL_LIMIT_MIN, states_max))
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
     return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
 

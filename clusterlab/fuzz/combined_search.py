@@ -6,14 +6,14 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
+from clusterlab.fuzz.model_checking import check_models
 from clusterlab.fuzz.parallel import TASKS_PER_WORKER
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
-from clusterlab.fuzz.trial import ModelLike, as_model, one_or_many
+from clusterlab.fuzz.trial import ModelLike, as_model, as_model_tuple
 
-RUNS = 200
+DEFAULT_RUNS = 200
 STATES_PER_RUN = 300
 """The model checker's effort, which is about a tenth of the fuzzer's for a typical protocol."""
 STATES_MAX = 1_000_000
@@ -69,7 +69,7 @@ def deep_search(
         >>> deep_search(model, runs=4).ok
         True
     """
-    given = one_or_many(models)
+    given = as_model_tuple(models)
     converted = tuple(map(as_model, given))
     if runs is not None and seconds is not None:
         raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
@@ -77,7 +77,7 @@ def deep_search(
         raise ScenarioError(f"runs={runs!r} is not valid. Use a whole number of at least 1.")
     if seconds is not None and not seconds > 0:
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
-    runs = RUNS if runs is None and seconds is None else runs
+    runs = DEFAULT_RUNS if runs is None and seconds is None else runs
     fuzzing_s = (seconds or 0.0) * (FUZZING_SHARE if model_check else 1.0)
     seeds = GuidedSeeds(converted, runs, fuzzing_s, first_seed)
     report = run_seeds(
