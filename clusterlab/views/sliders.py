@@ -15,6 +15,7 @@ import traitlets
 
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
@@ -120,15 +121,17 @@ def _defaults(function: Callable[..., Plot], sliders: Mapping[str, object]) -> d
     if len(sliders) not in (1, 2):
         raise ScenarioError(f"An explorable figure needs one or two sliders, as in {EXAMPLE}.")
     signature = inspect.signature(function)
+    arguments = {name: aliases_of(function).get(name, name) for name in sliders}
     try:
-        signature.bind(**sliders)
+        signature.bind(**dict.fromkeys(arguments.values()))
     except TypeError as error:
         raise ScenarioError(
             f"The sliders don't match the function: {error}. Name each slider after one of its "
             f"arguments ({', '.join(signature.parameters) or 'it has none'}), and give the other "
             "arguments default values."
         ) from None
-    return {name: getattr(signature.parameters.get(name), "default", None) for name in sliders}
+    parameters = {name: signature.parameters.get(new) for name, new in arguments.items()}
+    return {name: getattr(parameter, "default", None) for name, parameter in parameters.items()}
 
 
 def _start(values: list[Any], default: object) -> int:

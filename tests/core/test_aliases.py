@@ -20,6 +20,7 @@ from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.shrinker.pipeline import shrink_trace
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
+from clusterlab.views.sliders import _defaults
 
 
 @formerly("OldStep")
@@ -96,6 +97,14 @@ def test_the_state_of_a_cluster_can_be_indexed_by_old_names_but_lists_only_new_o
     assert state["old_total"] == state.get("old_total") == state["new_total"] > 0
     with pytest.raises(KeyError):
         state["old_ms"]
+
+
+def test_a_slider_can_have_the_old_name_of_an_argument():
+    @aliases(old="new")
+    def figure(new=2):
+        return new
+
+    assert _defaults(figure, {"old": [1, 2]}) == {"old": 2}
 
 
 def test_dataclasses_replace_accepts_the_old_name():

@@ -192,7 +192,8 @@ def as_current(message: Any) -> Any:
     base = type(message).__mro__[1]
     if OLD_CLASSES.get(base) is not type(message):
         return message
-    return base(**{one.name: getattr(message, one.name) for one in dataclasses.fields(message)})
+    current: Any = base
+    return current(**{one.name: getattr(message, one.name) for one in dataclasses.fields(current)})
 
 
 def with_old_keys(fields: dict[str, Any], cls: type) -> dict[str, Any]:

@@ -10,7 +10,7 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.check.search.budgets.Budgets":
         "cuts free used_up",
     "clusterlab.check.search.node_steps.StepTable":
-        "bare computed_steps cut_by_bound hears_notes letters notes",
+        "bare bound computed_steps cut_by_bound hears_notes letters notes",
     "clusterlab.check.search.report.Report":
         "diagnose require unchecked violation was_to_be_shared",
     "clusterlab.check.search.symmetry.NodePermutations":
@@ -84,7 +84,7 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.fuzz.shrinker.pipeline.ShrunkSchedule":
         "end_ms ok property violation",
     "clusterlab.fuzz.shrinker.step_replay.StepReplayer":
-        "discard done flying may_crash",
+        "discard done flying may_crash on_link",
     "clusterlab.fuzz.trial.Trial":
         "allows clock_error_ms clock_ratio cluster down_max feature_names features for_leaders "
         "hygiene_ignore is_recovering lost may_crash mortal mortals names recovering reliable "
