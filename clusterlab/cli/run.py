@@ -166,5 +166,7 @@ def _save(outcome: Outcome, options: argparse.Namespace, console: Console) -> No
     if options.html is not None:
         from clusterlab.views import show
 
-        show(outcome.trace if outcome.found is None else outcome.found).save_html(options.html)
+        show(outcome.trace if outcome.counterexample is None else outcome.counterexample).save_html(
+            options.html
+        )
         console.print(f"The replay is in {options.html}", markup=False)

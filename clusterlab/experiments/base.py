@@ -81,7 +81,7 @@ class Check(Result):
         return (self.name,)
 
 
-@aliases(passed="ok")
+@aliases(passed="ok", found="counterexample")
 @dataclass
 class Outcome(Result):
     """The result of a run: its checks, metrics and trace."""
@@ -100,8 +100,8 @@ class Outcome(Result):
     """The number of distinct states that the model checker visited."""
     traces: Mapping[str, Trace] = field(default_factory=dict, repr=False)
     """In a comparison, the trace of each part, keyed by the part's name."""
-    found: Report | None = field(default=None, repr=False)
-    """The model checker's report on the first violation. `trace` is its counterexample."""
+    counterexample: Report | None = field(default=None, repr=False)
+    """The model checker's report on the first violation. `trace` is the run that leads to it."""
     labels: Mapping[str, str] = field(default_factory=dict, repr=False)
     """The labels that `table` displays for the keys of `figures`. See `Experiment.labels`."""
 
@@ -402,7 +402,7 @@ class Experiment(KeepsOwnNames, ABC):
             0.0,
             trace,
             states=states,
-            found=found,
+            counterexample=found,
         )
 
 

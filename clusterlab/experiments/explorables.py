@@ -34,7 +34,7 @@ def queue_length(requests_per_s: float = 45, service_ms: float = 20) -> Plot:
     server = Server("n1", service_ms=Exponential(service_ms))
     cluster = Simulation([server], network=NEAR, record=False)
     cluster.add_client(
-        Users("users", to=("n1",), per_s=requests_per_s, timeout_ms=None, in_history=False)
+        Users("users", to=("n1",), requests_per_s=requests_per_s, timeout_ms=None, in_history=False)
     )
     samples = [(0.0, 0)]
     for _ in range(DURATION_MS // SAMPLE_MS):

@@ -29,13 +29,13 @@ class CrashTest(NamedTuple):
 
 def _requests_served(crashed: int) -> float:
     nodes = behind_balancer(
-        "round robin", servers=5, service_ms=25, queue_max=10, balancer={"check_ms": 100}
+        "round robin", servers=5, service_ms=25, queue_max=10, balancer={"health_check_ms": 100}
     )
     site = Simulation(nodes, record=False)
     for number in range(1, crashed + 1):
         site.kill(f"n{number}")
     site.run(1_000)  # long enough for the health checks to notice
-    site.add_client(Users("users", to=("lb",), per_s=105, requests_max=1_500))
+    site.add_client(Users("users", to=("lb",), requests_per_s=105, requests_max=1_500))
     site.run(20_000)
     return 100 * sum(request.outcome == "ok" for request in site.history) / len(site.history)
 

@@ -55,7 +55,7 @@ def slow_query_share() -> float:
     """The percentage of queries that have to wait for a slow shard."""
     part = Sometimes(5, LATE_MS, 0.001)
     users = Users(
-        "users", to=("leader",), per_s=50, timeout_ms=5_000, requests_max=SHARDS_PER_QUERY
+        "users", to=("leader",), requests_per_s=50, timeout_ms=5_000, requests_max=SHARDS_PER_QUERY
     )
     search = Simulation([*scatter_gather(SHARDS, part, slots=20), users], record=False)
     search.run(1000 * SHARDS_PER_QUERY / 50 + 4_000)

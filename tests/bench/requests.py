@@ -26,7 +26,7 @@ def ours(requests: int, *, record: bool, in_history: bool = True) -> RunStats:
     """Run the requests on the simulator of clusterlab."""
     nodes = behind_balancer("two choices", servers=SERVERS, service_ms=Exponential(SERVICE_MS))
     simulation = Simulation(nodes, network=Network(delay_ms=LATENCY_MS), record=record)
-    arriving = {"per_s": 1000 * PER_MS, "timeout_ms": None, "requests_max": requests}
+    arriving = {"requests_per_s": 1000 * PER_MS, "timeout_ms": None, "requests_max": requests}
     simulation.add_client(Users("users", to=("lb",), **arriving, in_history=in_history))
     _, cpu_s = timed(lambda: simulation.run(requests / PER_MS * 1.1 + SETTLE_MS))
     return RunStats(simulation.state("users")["counts"]["ok"], cpu_s)

@@ -9,11 +9,11 @@ from clusterlab.protocols.monitoring.collector import Collector
 
 
 def shop(seed: int = 0, **options: object) -> Cluster:
-    nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"check_ms": 500})
+    nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"health_check_ms": 500})
     network = Network(delay_ms=(10, 20), duplicate=0.1)
     cluster = Cluster(nodes, engine="sim", seed=seed, network=network, **options)
     cluster.skew("n2", -300, rate=1.01)
-    cluster.add_client(Users("users", to=("lb",), per_s=20))
+    cluster.add_client(Users("users", to=("lb",), requests_per_s=20))
     cluster.run(2_000)
     cluster.kill("n1")
     cluster.run(500)

@@ -31,7 +31,7 @@ from tests.effort import scaled
 def run_searches(victim, seed, **options):
     """A run of scatter-gather search with four workers, one of which may be dead."""
     cluster = Cluster(scatter_gather(4, (60, 120), **options), engine="sim", seed=seed)
-    cluster.add_client(Users("users", to=("leader",), per_s=10))
+    cluster.add_client(Users("users", to=("leader",), requests_per_s=10))
     if victim:
         cluster.kill(victim)
     cluster.run(1_500)
@@ -52,9 +52,9 @@ def test_a_worker_crash_is_observed_from_what_users_got(victim, options, seen):
 def test_requests_fail_until_the_balancer_detects_a_crashed_server(victims, seen):
     question = questions()["06/server-crash"]
     for seed in range(scaled(10)):
-        nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
+        nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"health_check_ms": 500})
         cluster = Cluster(nodes, engine="sim", seed=seed)
-        cluster.add_client(Users("users", to=("lb",), per_s=50))
+        cluster.add_client(Users("users", to=("lb",), requests_per_s=50))
         cluster.run(70 * seed)
         for victim in victims:
             cluster.kill(victim)
@@ -62,16 +62,22 @@ def test_requests_fail_until_the_balancer_detects_a_crashed_server(victims, seen
         assert question.seen(cluster) == seen
 
 
-@pytest.mark.parametrize(("per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)])
-def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget(per_s, budget):
+@pytest.mark.parametrize(
+    ("requests_per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)]
+)
+def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget(
+    requests_per_s, budget
+):
     question = questions()["23/after-restart"]
     for seed in range(scaled(10)):
         nodes = behind_balancer(
-            "two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}
+            "two choices", servers=2, service_ms=(20, 60), balancer={"health_check_ms": 500}
         )
         network = Network(delay_ms=(10, 20))
         cluster = Cluster(nodes, engine="sim", seed=seed, record=False, network=network)
-        cluster.add_client(Users("users", to=("lb",), per_s=per_s, attempts=4, budget=budget))
+        cluster.add_client(
+            Users("users", to=("lb",), requests_per_s=requests_per_s, attempts=4, budget=budget)
+        )
         cluster.run(2_000)
         cluster.kill("n1")
         assert question.seen(cluster) is None
@@ -81,7 +87,7 @@ def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget
         late = ServiceStats.of(
             cluster.history, since_ms=cluster.now_ms - 3_000, until_ms=cluster.now_ms - 1_000
         )
-        recovers = budget is not None or per_s == 20
+        recovers = budget is not None or requests_per_s == 20
         assert late.share > 0.9 if recovers else late.share < 0.1
         assert recovers or question.seen(cluster) == question.answer
 
@@ -100,7 +106,7 @@ def test_an_overloaded_server_misses_deadlines_unless_it_sheds_load(server, opti
         network = Network(delay_ms=(0.5, 1.5))
         node = server("n1", service_ms=(5, 15), **options)
         cluster = Cluster([node], engine="sim", seed=seed, record=False, network=network)
-        cluster.add_client(Users("users", to=("n1",), per_s=150))
+        cluster.add_client(Users("users", to=("n1",), requests_per_s=150))
         cluster.run(20_000)
         assert least <= ServiceStats.of(cluster.history, since_ms=5_000).share <= most
         if server is Server:
@@ -174,10 +180,10 @@ def test_an_unfinished_detector_has_no_detection_time():
 RIGHT = {name: truth for name, (_, truth, _) in SCENARIOS.items()}
 
 
-def start_shop(seed: int, per_s: float) -> Cluster:
-    nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"check_ms": 500})
+def start_shop(seed: int, requests_per_s: float) -> Cluster:
+    nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"health_check_ms": 500})
     cluster = Cluster(nodes, engine="sim", seed=seed, network=Network(delay_ms=(10, 20)))
-    cluster.add_client(Users("users", to=("lb",), per_s=per_s))
+    cluster.add_client(Users("users", to=("lb",), requests_per_s=requests_per_s))
     return cluster
 
 
@@ -185,7 +191,7 @@ def start_shop(seed: int, per_s: float) -> Cluster:
 def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool) -> None:
     question = questions()["19/restarts"]
     for seed in range(5):
-        shop = start_shop(seed, per_s=30)
+        shop = start_shop(seed, requests_per_s=30)
         shop.run(1_000)
         assert question.seen(shop) is None
         for server in ("n1", "n2", "n3"):

@@ -18,7 +18,7 @@ from clusterlab.sim import Simulation
 
 def test_throughput_is_limited_by_the_slowest_stage():
     nodes = scatter_gather(1, 100)
-    assert 9 <= throughput(send_requests(nodes, per_s=50)) <= 10
+    assert 9 <= throughput(send_requests(nodes, requests_per_s=50)) <= 10
 
 
 @pytest.mark.parametrize(("skew_ms", "read"), [(90, "second"), (110, "first")])

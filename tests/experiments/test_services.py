@@ -19,9 +19,9 @@ def pair():
     return cluster
 
 
-def one_server(per_s):
+def one_server(requests_per_s):
     cluster = Cluster([Server("n1", service_ms=50)], engine="sim", record=False)
-    cluster.add_client(Users("users", to=("n1",), per_s=per_s))
+    cluster.add_client(Users("users", to=("n1",), requests_per_s=requests_per_s))
     return cluster
 
 
@@ -42,9 +42,9 @@ def test_a_failover_that_never_happened_cannot_be_described():
         services.describe_failover(cluster, cluster.now_ms)
 
 
-@pytest.mark.parametrize(("per_s", "is_overloaded"), [(5, False), (40, True)])
-def test_only_an_overloaded_server_has_a_long_queue_and_no_goodput(per_s, is_overloaded):
-    cluster = one_server(per_s)
+@pytest.mark.parametrize(("requests_per_s", "is_overloaded"), [(5, False), (40, True)])
+def test_only_an_overloaded_server_has_a_long_queue_and_no_goodput(requests_per_s, is_overloaded):
+    cluster = one_server(requests_per_s)
     queue = services.queue_plot(cluster, 6000, ["n1"]).lines["n1"]
     goodput = services.goodput_plot(cluster).lines["Goodput"]
     assert (queue[-1][1] > 50) == is_overloaded

@@ -93,12 +93,14 @@ class Compared(NamedTuple):
 
 def response_time(system: System, load: float, requests: int, seed: int) -> float:
     """The mean response time in one run, in service times, without the warm-up."""
-    per_s = load * system.servers * 1000 / SERVICE_MS
+    requests_per_s = load * system.servers * 1000 / SERVICE_MS
     warm_ms = 3 * SERVICE_MS * system.memory(load)
-    length_ms = warm_ms + requests / per_s * 1000
+    length_ms = warm_ms + requests / requests_per_s * 1000
     network = Network(delay_ms=(0.0, 0.0))
     with Simulation(system.nodes(), network=network, seed=seed, record=False) as simulation:
-        simulation.add_client(Users("users", to=("lb",), per_s=per_s, timeout_ms=None))
+        simulation.add_client(
+            Users("users", to=("lb",), requests_per_s=requests_per_s, timeout_ms=None)
+        )
         simulation.run(length_ms + 10 * SERVICE_MS / (1 - load))
         history = simulation.history
     return ServiceStats.of(history, since_ms=warm_ms, until_ms=length_ms).mean_ms / SERVICE_MS

@@ -50,7 +50,7 @@ def run(nodes: list[Any], users: Users, ms: float = 2000, **options: Any) -> Sim
 def test_every_policy_serves_all_requests_and_replays(policy: str) -> None:
     weights = {"weights": (3.0, 1.0, 1.0)} if policy == "weighted" else {}
     nodes = behind_balancer(policy, servers=3, service_ms=Exponential(5), balancer=weights)
-    done = run(nodes, Users("users", to=("lb",), per_s=200, keys=50, requests_max=200))
+    done = run(nodes, Users("users", to=("lb",), requests_per_s=200, keys=50, requests_max=200))
     assert done.state("users")["counts"] == {"ok": 200}
     assert done.state("lb")["in_flight"] == {"n1": 0, "n2": 0, "n3": 0}
     shares = Counter(operation.value for operation in done.history)
@@ -64,7 +64,9 @@ def test_every_policy_serves_all_requests_and_replays(policy: str) -> None:
 
 def test_a_server_bounds_its_queue_and_drops_old_requests() -> None:
     def serve(**options: Any) -> dict[str, int]:
-        done = run([Server("s", service_ms=50, **options)], Users("u", to=("s",), per_s=40), 5000)
+        done = run(
+            [Server("s", service_ms=50, **options)], Users("u", to=("s",), requests_per_s=40), 5000
+        )
         return dict(done.state("u")["counts"])
 
     endless, bounded, patient = serve(), serve(queue_max=5), serve(queue_timeout_ms=300)
@@ -76,9 +78,11 @@ def test_a_server_bounds_its_queue_and_drops_old_requests() -> None:
 
 
 def test_a_drained_server_finishes_its_requests_and_stays_out_during_panic() -> None:
-    nodes = behind_balancer(servers=2, service_ms=50, balancer={"check_ms": 100, "panic": 1.0})
+    nodes = behind_balancer(
+        servers=2, service_ms=50, balancer={"health_check_ms": 100, "panic": 1.0}
+    )
     with Simulation(nodes, network=NO_DELAY) as sim:
-        sim.add_client(Users("users", to=("lb",), per_s=20))
+        sim.add_client(Users("users", to=("lb",), requests_per_s=20))
         sim.run(1000)
         sim.invoke("lb", Drain("n1"))
         drained_ms = sim.now_ms
@@ -107,8 +111,8 @@ def test_a_failing_server_is_ejected_and_later_readmitted() -> None:
         (lambda: behind_balancer(servers=0), "needs at least one server"),
         (lambda: behind_balancer(service_ms=-1), "a number of at least 0"),
         (lambda: POLICIES["random"]("lb", servers=()), "at least one node ID"),
-        (lambda: Users("u", to=("lb",), per_s=0), "per_s=0.*above 0"),
-        (lambda: Users("u", to=(), per_s=5), "at least one node ID"),
+        (lambda: Users("u", to=("lb",), requests_per_s=0), "requests_per_s=0.*above 0"),
+        (lambda: Users("u", to=(), requests_per_s=5), "at least one node ID"),
         (lambda: Server("s", slots=0), "at least one slot"),
         (lambda: Coordinator("c", workers=()), "at least one"),
         (lambda: Exponential(0), "above 0"),
@@ -146,9 +150,9 @@ def test_every_interleaving_of_a_hedged_request_gives_one_response() -> None:
 
 def test_late_responses_do_not_make_the_in_flight_count_negative() -> None:
     """Responses that arrive after a server was marked down must not make it look idle."""
-    nodes = behind_balancer("least connections", servers=2, balancer={"check_ms": 100})
+    nodes = behind_balancer("least connections", servers=2, balancer={"health_check_ms": 100})
     with Simulation(nodes, network=NO_DELAY) as sim:
-        sim.add_client(Users("users", to=("lb",), per_s=100))
+        sim.add_client(Users("users", to=("lb",), requests_per_s=100))
         sim.run(500)
         sim.pause("n1")
         sim.run(1000)

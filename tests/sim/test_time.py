@@ -224,7 +224,7 @@ def run(monkeypatch: pytest.MonkeyPatch, seconds_a_part: float) -> str:
 
     monkeypatch.setattr(progress.time, "monotonic", monotonic)
     with Simulation(behind_balancer()) as simulation:
-        simulation.add_client(Users("users", to=("lb",), per_s=10))
+        simulation.add_client(Users("users", to=("lb",), requests_per_s=10))
         simulation.run(5_000)
         return simulation.trace.digest()
 

@@ -121,7 +121,7 @@ def load_balancing(policy="round robin"):
         policy, servers=4, speeds=(1, 1, 0.4), slots=2, service_ms=Exponential(30)
     )
     cluster = simulate(nodes, seed=3)
-    cluster.add_client(Users("users", to=("lb",), per_s=200, timeout_ms=None, keys=1_000))
+    cluster.add_client(Users("users", to=("lb",), requests_per_s=200, timeout_ms=None, keys=1_000))
     cluster.run(1_000)
     return stop_at(cluster)
 

@@ -20,7 +20,7 @@ def runs() -> dict[str, Trace]:
     found = {}
     for policy in ("round robin", "least connections"):
         with Simulation(behind_balancer(policy, servers=3, speeds=(0.25,), service_ms=20)) as sim:
-            sim.add_client(Users("users", to=("lb",), per_s=90, timeout_ms=None))
+            sim.add_client(Users("users", to=("lb",), requests_per_s=90, timeout_ms=None))
             sim.run(3000)
             found[policy] = sim.trace
     return found
@@ -56,7 +56,7 @@ def test_goodput_gives_each_run_its_own_panel_on_the_same_scale(runs: dict[str, 
 
 def test_a_run_without_responses_is_described_in_the_summary(runs: dict[str, Trace]) -> None:
     with Simulation([FailsFast("s")]) as sim:
-        sim.add_client(Users("users", to=("s",), per_s=90))
+        sim.add_client(Users("users", to=("s",), requests_per_s=90))
         sim.run(500)
         for chart in (charts.latency, charts.latency_distribution):
             assert "no responses" in chart(sim.trace).summary
@@ -101,7 +101,7 @@ def test_a_trace_without_operations_or_events_gives_a_clear_error() -> None:
 
 def test_a_crash_after_a_long_idle_period_is_still_visible() -> None:
     with Simulation(behind_balancer(servers=2, service_ms=5)) as sim:
-        sim.add_client(Users("users", to=("lb",), per_s=20))
+        sim.add_client(Users("users", to=("lb",), requests_per_s=20))
         sim.run(120_000)
         sim.kill("n1")
         sim.run(5_000)

@@ -49,7 +49,7 @@ def push_config(scene: Scene, file: Version) -> None:
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 3, "server": Configured, "service_ms": (5, 15)}
-    return web(seed, [(0, publish)], {"per_s": 50}, servers)
+    return web(seed, [(0, publish)], {"requests_per_s": 50}, servers)
 
 
 INCIDENT = Incident.from_toml(

@@ -27,8 +27,8 @@ def release(scene: Scene) -> None:
 
 
 def scene(seed: int) -> Scene:
-    servers = {"servers": 4, "service_ms": (10, 30), "balancer": {"check_ms": 500}}
-    return web(seed, [(3_000, release)], {"per_s": 50}, servers)
+    servers = {"servers": 4, "service_ms": (10, 30), "balancer": {"health_check_ms": 500}}
+    return web(seed, [(3_000, release)], {"requests_per_s": 50}, servers)
 
 
 INCIDENT = Incident.from_toml(
@@ -40,7 +40,7 @@ INCIDENT = Incident.from_toml(
         "shed_half": change("lb", admits=0.5),
         "restart_balancer": both(Kill("lb"), lambda scene: scene.later([(500, Restart("lb"))])),
         "drain_first": set_flags("drain"),
-        "faster_checks": both(change("lb", check_ms=250), set_flags()),
+        "faster_checks": both(change("lb", health_check_ms=250), set_flags()),
         "longer_timeout": both(change("users", timeout_ms=2_000), set_flags()),
     },
     min_success_rate=0.99,

@@ -9,9 +9,9 @@ from clusterlab.protocols.load_balancing.server import FailsFast, Server
 
 
 def scene(seed: int) -> Scene:
-    servers = {"servers": 4, "service_ms": (20, 60), "balancer": {"check_ms": 250}}
+    servers = {"servers": 4, "service_ms": (20, 60), "balancer": {"health_check_ms": 250}}
     plan = [(3_000, change("n3", kind=FailsFast))]
-    return web(seed, plan, {"per_s": 60}, servers, LeastConnections)
+    return web(seed, plan, {"requests_per_s": 60}, servers, LeastConnections)
 
 
 def repair_n3(scene: Scene) -> None:
@@ -29,7 +29,7 @@ INCIDENT = Incident.from_toml(
         "drain_n1": lambda scene: scene.cluster.submit("lb", Drain("n1")),
         "shed_half": change("lb", admits=0.5),
         "eject_outliers": both(repair_n3, change("lb", eject_after=5, eject_ms=20_000)),
-        "faster_checks": both(repair_n3, change("lb", check_ms=25)),
+        "faster_checks": both(repair_n3, change("lb", health_check_ms=25)),
         "restart_others": both(repair_n3, restart("n1", "n2", "n4")),
     },
     recurrence=((3_000, change("n2", kind=FailsFast)),),

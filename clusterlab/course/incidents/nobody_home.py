@@ -10,10 +10,10 @@ SERVERS = ("n1", "n2", "n3", "n4")
 
 
 def scene(seed: int) -> Scene:
-    balancer = {"check_ms": 200, "deep": True}
+    balancer = {"health_check_ms": 200, "deep": True}
     servers = {"servers": 4, "service_ms": (5, 15), "dependency": "db", "balancer": balancer}
     plan = [(3_000, Pause("db"))]
-    return web(seed, plan, {"per_s": 60}, servers, others=[Server("db")])
+    return web(seed, plan, {"requests_per_s": 60}, servers, others=[Server("db")])
 
 
 INCIDENT = Incident.from_toml(
@@ -25,7 +25,7 @@ INCIDENT = Incident.from_toml(
         "restart_servers": restart(*SERVERS, after_ms=300),
         "shed_load": change("lb", admits=0.33),
         "shallow_health_checks": change("lb", panic=0.0, deep=False),
-        "faster_checks": change("lb", panic=0.0, check_ms=100),
+        "faster_checks": change("lb", panic=0.0, health_check_ms=100),
         "allow_more_misses": change("lb", panic=0.0, misses_max=5),
     },
     recurrence=((1_000, Resume("db")), (4_000, Pause("db")), (10_000, Resume("db"))),

@@ -17,7 +17,7 @@ DATABASE_OUTAGE: Plan = (
 
 def scene(seed: int) -> Scene:
     plan = [(2_000 + at_ms, action) for at_ms, action in DATABASE_OUTAGE]
-    return web(seed, plan, {"per_s": 48}, {"servers": 1, "service_ms": (15, 25)})
+    return web(seed, plan, {"requests_per_s": 48}, {"servers": 1, "service_ms": (15, 25)})
 
 
 ADMIT_ALL = change("lb", admits=1.0)

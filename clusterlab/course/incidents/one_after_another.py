@@ -27,7 +27,7 @@ class LoggingServer(Crashes):
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 8, "server": LoggingServer, "service_ms": (5, 10), "repair_ms": 4_000}
-    users = {"per_s": 100, "keys": 50, "timeout_ms": 200, "attempts": 4}
+    users = {"requests_per_s": 100, "keys": 50, "timeout_ms": 200, "attempts": 4}
     plan = [(4_000, change(*SERVERS, poison=CUSTOMER))]
     return web(seed, plan, users, servers, RandomChoice)
 

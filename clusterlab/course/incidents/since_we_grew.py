@@ -54,7 +54,7 @@ def without_new(scene: Scene) -> None:
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 6, "server": FrontEndServer, "service_ms": (20, 40)}
-    return web(seed, [(0, without_new), (4_000, grow)], {"per_s": 60}, servers)
+    return web(seed, [(0, without_new), (4_000, grow)], {"requests_per_s": 60}, servers)
 
 
 INCIDENT = Incident.from_toml(

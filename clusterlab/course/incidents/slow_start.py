@@ -65,7 +65,7 @@ def upgrade(scene: Scene) -> None:
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 3, "server": Cached, "service_ms": (50, 90)}
-    users = {"per_s": 70, "keys": PAGES, "attempts": 3}
+    users = {"requests_per_s": 70, "keys": PAGES, "attempts": 3}
     return web(seed, [(3_000, upgrade)], users, servers, ConsistentHashing)
 
 

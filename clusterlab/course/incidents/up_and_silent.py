@@ -12,8 +12,8 @@ OUTAGE = ((0, Kill("n1")), (5_000, Restart("n1")))
 
 def scene(seed: int) -> Scene:
     plan = [(3_000 + at_ms, action) for at_ms, action in OUTAGE]
-    servers = {"servers": 2, "service_ms": Exponential(20), "balancer": {"check_ms": 250}}
-    return web(seed, plan, {"per_s": 80, "attempts": 4}, servers)
+    servers = {"servers": 2, "service_ms": Exponential(20), "balancer": {"health_check_ms": 250}}
+    return web(seed, plan, {"requests_per_s": 80, "attempts": 4}, servers)
 
 
 INCIDENT = Incident.from_toml(

@@ -106,7 +106,7 @@ def _four_workers(answer: Answer, **options: Any) -> list[Node]:
 def _deadline_demo(answer: Answer) -> Demo:
     return Demo(
         _four_workers(answer, deadline_ms=400),
-        clients=[Users("users", to=("leader",), per_s=2)],
+        clients=[Users("users", to=("leader",), requests_per_s=2)],
         network=Network(delay_ms=(20, 40)),
         invitation=(
             "Crash a worker. Your leader should still respond to the users, at its deadline. Then "
@@ -189,7 +189,7 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
 def _hedge_demo(answer: Answer) -> Demo:
     return Demo(
         _four_workers(answer, hedge_ms=250),
-        clients=[Users("users", to=("leader",), per_s=2)],
+        clients=[Users("users", to=("leader",), requests_per_s=2)],
         network=Network(delay_ms=(20, 40)),
         invitation=(
             "Crash n1, and watch your leader send its part to n2. Which second worker can you "

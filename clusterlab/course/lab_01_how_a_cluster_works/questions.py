@@ -31,8 +31,8 @@ def partial_results(cluster: BaseCluster) -> str | None:
 
 def bottleneck(cluster: BaseCluster) -> str:
     """Report the throughput of eight workers."""
-    per_s = throughput(cluster)
-    return "forty" if per_s < 50 else "sixty" if per_s < 70 else "eighty"
+    requests_per_s = throughput(cluster)
+    return "forty" if requests_per_s < 50 else "sixty" if requests_per_s < 70 else "eighty"
 
 
 def fan_out(cluster: BaseCluster) -> str:

@@ -87,7 +87,7 @@ def _describe_loads(loads: Mapping[str, int]) -> str:
 def _two_choices_demo(answer: Answer) -> Demo:
     return Demo(
         behind_balancer(answer, servers=4, service_ms=(40, 80)),
-        [Users("users", to=("lb",), per_s=35)],
+        [Users("users", to=("lb",), requests_per_s=35)],
         network=Network(delay_ms=(10, 20)),
         invitation="This balancer has no health checks. Right-click a server and pause it, so "
         "that its requests stay in flight. Why does it still get a request now and then?",
@@ -156,8 +156,8 @@ def _every_load() -> Iterator[MethodTest]:
 
 def _hot_key_demo(answer: Answer) -> Demo:
     return Demo(
-        behind_balancer(answer, servers=4, service_ms=(40, 80), balancer={"check_ms": 500}),
-        [Users("users", to=("lb",), per_s=35, keys=100, hot_key_fraction=0.8)],
+        behind_balancer(answer, servers=4, service_ms=(40, 80), balancer={"health_check_ms": 500}),
+        [Users("users", to=("lb",), requests_per_s=35, keys=100, hot_key_fraction=0.8)],
         network=Network(delay_ms=(10, 20)),
         invitation="Four requests in five are for one hot key, which is more than one server can "
         "handle. Find the busiest server and crash it. Which servers take over its requests?",

@@ -33,7 +33,7 @@ def coordinator_crash(cluster: BaseCluster) -> str | None:
 
 def two_reads(search: Outcome) -> str | None:
     """Report whether the model checker found a stale second read, and whether that took a fault."""
-    if search.found is None:
+    if search.counterexample is None:
         return "impossible"
     return "needs-a-fault" if search.trace.of("kill", "drop") else "slow-message"
 

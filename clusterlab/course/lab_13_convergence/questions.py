@@ -32,7 +32,7 @@ def after_healing(cluster: BaseCluster) -> str | None:
 
 def sum(search: Outcome) -> str | None:
     """Report whether the shortest counterexample needs a duplicate message."""
-    if search.found is None:
+    if search.counterexample is None:
         return None
     seen = [(event.node, event.data["msg"]) for event in search.trace.of("deliver")]
     repeated = any(seen.count(item) > 1 for item in seen if type(item[1]).__name__ == "Merge")

@@ -36,7 +36,7 @@ The value includes a margin for clock skew.
 def _shop(inject_faults: Callable[[BaseCluster], None], speeds: tuple[float, ...] = ()) -> Log:
     """Run five servers behind a load balancer without health checks, and return the log."""
     nodes = behind_balancer(servers=len(MACHINES), service_ms=(20, 60), speeds=speeds)
-    users = Users("users", to=("lb",), per_s=40)
+    users = Users("users", to=("lb",), requests_per_s=40)
     return _log_of(nodes, users, inject_faults, Network(delay_ms=(5, 10)))
 
 

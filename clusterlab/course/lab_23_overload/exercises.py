@@ -99,8 +99,10 @@ def _budget_test(description: str, tokens: float, happens: str, explanation: str
 
 def _budget_demo(answer: Answer) -> Demo:
     return Demo(
-        behind_balancer("two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}),
-        [answer("users", to=("lb",), per_s=40, attempts=4, budget=0.1)],
+        behind_balancer(
+            "two choices", servers=2, service_ms=(20, 60), balancer={"health_check_ms": 500}
+        ),
+        [answer("users", to=("lb",), requests_per_s=40, attempts=4, budget=0.1)],
         network=Network(delay_ms=(10, 20)),
         speed=1,
         invitation="Repeat the outage: crash a server, and restart it five seconds later. Do the "
@@ -208,9 +210,9 @@ def _admission_demo(answer: Answer) -> Demo:
             server=answer,
             service_ms=(20, 60),
             deadline_ms=400,
-            balancer={"check_ms": 500},
+            balancer={"health_check_ms": 500},
         ),
-        [Users("users", to=("lb",), per_s=40)],
+        [Users("users", to=("lb",), requests_per_s=40)],
         network=Network(delay_ms=(10, 20)),
         speed=0.5,
         invitation="Crash one server, which overloads the other. Its deadline is 400 ms, and a "

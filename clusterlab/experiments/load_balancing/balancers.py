@@ -52,7 +52,9 @@ class BalancerDies(Comparison):
                 *(TwoChoices(name, servers=server_ids) for name in names),
                 *servers,
             ]
-            retrying_users = Users("users", to=names, per_s=100, timeout_ms=TIMEOUT_MS, attempts=2)
+            retrying_users = Users(
+                "users", to=names, requests_per_s=100, timeout_ms=TIMEOUT_MS, attempts=2
+            )
             return BalancerCrashRun(
                 name, nodes, retrying_users, 7_000, [(CRASH_MS, Kill("lb1")), *faults]
             )

@@ -5,6 +5,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.core.delays import Exponential
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.base import Check, Comparison
@@ -16,9 +17,12 @@ SERVICE_MS = 20
 """The mean service time of a request. With this value, a server handles 50 requests per second."""
 
 
-def users(per_s: float, **options: Any) -> Users:
-    """Create users who send `per_s` requests per second to the balancer, with no timeout."""
-    return Users("users", to=("lb",), per_s=per_s, **{"timeout_ms": None, **options})
+@aliases(per_s="requests_per_s")
+def users(requests_per_s: float, **options: Any) -> Users:
+    """Create users who send requests to the balancer at this rate, with no timeout."""
+    return Users(
+        "users", to=("lb",), requests_per_s=requests_per_s, **{"timeout_ms": None, **options}
+    )
 
 
 def final_queue_length(run: ServiceRun, name: NodeId) -> int:
@@ -67,10 +71,10 @@ class TwoChoices(Comparison):
     def parts(self) -> Sequence[ServiceRun]:
         servers = 5 if self.live else 20
         self.service = Exponential(2 * SERVICE_MS if self.live else SERVICE_MS)
-        per_s = 0.8 * servers * 1000 / self.service.mean
+        requests_per_s = 0.8 * servers * 1000 / self.service.mean
         make = partial(behind_balancer, servers=servers, service_ms=self.service)
         return [
-            ServiceRun(policy, make(policy), users(per_s), 5_000)
+            ServiceRun(policy, make(policy), users(requests_per_s), 5_000)
             for policy in ("random", "two choices", "least connections")
         ]
 
@@ -107,8 +111,11 @@ class StaleLoadBoard(Comparison):
         ages = (fresh, 10 * SERVICE_MS, 50 * SERVICE_MS)
         clusters = {f"every {age} ms": make("board", balancer={"board_ms": age}) for age in ages}
         clusters["no board"] = make("random")
-        per_s = 0.8 * servers * 1000 / SERVICE_MS
-        return [ServiceRun(name, nodes, users(per_s), 5_000) for name, nodes in clusters.items()]
+        requests_per_s = 0.8 * servers * 1000 / SERVICE_MS
+        return [
+            ServiceRun(name, nodes, users(requests_per_s), 5_000)
+            for name, nodes in clusters.items()
+        ]
 
     def compare(self) -> Iterable[Check]:
         fresh, older, old, random = (run.stats(1_000).mean_ms for run in self.runs)

@@ -24,7 +24,7 @@ class HealthChecksEjectAll(Comparison):
 
         def run(name: str, **balancer: Any) -> ServiceRun:
             nodes = behind_balancer(
-                service_ms=(5, 15), dependency="db", balancer={"check_ms": 200, **balancer}
+                service_ms=(5, 15), dependency="db", balancer={"health_check_ms": 200, **balancer}
             )
             outage = ((1_500, Pause("db")), (4_500, Resume("db")))
             workload = users(100, timeout_ms=1_000)
@@ -67,7 +67,9 @@ class ActiveActiveNoSpare(Comparison):
     def parts(self) -> Sequence[ServiceRun]:
 
         def run(share: float) -> ServiceRun:
-            nodes = behind_balancer(servers=2, service_ms=(10, 30), balancer={"check_ms": 200})
+            nodes = behind_balancer(
+                servers=2, service_ms=(10, 30), balancer={"health_check_ms": 200}
+            )
             retrying_users = users(2 * share * 50, timeout_ms=500, attempts=3)
             return ServiceRun(
                 f"{share:.0%} each", nodes, retrying_users, 16_000, [(2_000, Kill("n1"))]

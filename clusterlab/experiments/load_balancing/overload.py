@@ -23,9 +23,12 @@ class MetastableRetries(Comparison):
 
         def run(name: str, budget: float | None) -> ServiceRun:
             nodes = behind_balancer(
-                "two choices", servers=2, service_ms=Exponential(20), balancer={"check_ms": 250}
+                "two choices",
+                servers=2,
+                service_ms=Exponential(20),
+                balancer={"health_check_ms": 250},
             )
-            users = Users("users", to=("lb",), per_s=75, attempts=4, budget=budget)
+            users = Users("users", to=("lb",), requests_per_s=75, attempts=4, budget=budget)
             outage = [(3_000, Kill("n1")), (8_000, Restart("n1"))]
             return ServiceRun(name, nodes, users, 25_000, outage)
 
@@ -60,7 +63,7 @@ class GoodputCollapse(Comparison):
             "first come, first served": {},
         }
         stall = [(2_000, Pause("s")), (6_000, Resume("s"))]
-        workload, service_ms = Users("users", to=("s",), per_s=90), Exponential(10)
+        workload, service_ms = Users("users", to=("s",), requests_per_s=90), Exponential(10)
         return [
             ServiceRun(
                 name, [Server("s", service_ms=service_ms, **settings)], workload, 16_000, stall
@@ -93,7 +96,7 @@ class RetryBudget(Comparison):
         def run(name: str, *, all_fail: bool, **options: Any) -> ServiceRun:
             lb, *servers = behind_balancer("random", servers=20, service_ms=5)
             fails = [FailsFast(node.id) for node in (servers if all_fail else servers[:1])]
-            users = Users("users", to=("lb",), per_s=200, **options)
+            users = Users("users", to=("lb",), requests_per_s=200, **options)
             return ServiceRun(name, [lb, *fails, *servers[len(fails) :]], users, 4_000)
 
         return [
@@ -133,7 +136,7 @@ class RetriesMultiply(Comparison):
         def run(name: str, attempts: int) -> ServiceRun:
             layers = [Tier(f"t{i}", to=(f"t{i + 1}",), attempts=attempts) for i in (1, 2)]
             last = Tier("t3", to=("db",), attempts=attempts)
-            user = Users("user", to=("t1",), per_s=100, attempts=3, requests_max=1)
+            user = Users("user", to=("t1",), requests_per_s=100, attempts=3, requests_max=1)
             return ServiceRun(name, [*layers, last, FailsFast("db")], user, 1_000)
 
         runs = [run("at one layer", 1), run("at every layer", 3)]

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.load_balancing.service import NEAR
@@ -15,10 +16,13 @@ __all__ = ["latency_plot", "send_requests", "slow_fraction", "throughput", "thro
 DURATION_MS = 4_000
 
 
-def send_requests(nodes: Sequence[Node], per_s: float) -> BaseCluster:
-    """Simulate four seconds in which users send the leader `per_s` requests per second."""
+@aliases(per_s="requests_per_s")
+def send_requests(nodes: Sequence[Node], requests_per_s: float) -> BaseCluster:
+    """Simulate four seconds in which users send the leader `requests_per_s` requests per second."""
     cluster = Simulation(nodes, network=NEAR, record=False)
-    cluster.add_client(Users("users", to=("leader",), per_s=per_s, timeout_ms=None))
+    cluster.add_client(
+        Users("users", to=("leader",), requests_per_s=requests_per_s, timeout_ms=None)
+    )
     cluster.run(DURATION_MS)
     return cluster
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from clusterlab.core.delays import Exponential, Sometimes
 from clusterlab.core.faults import Kill
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.load_balancing.service import ServiceRun
@@ -16,9 +17,12 @@ ERRORS_MAX = 4.5
 """The largest deviation that is attributed to chance, in standard errors."""
 
 
-def users(per_s: float, **options: Any) -> Users:
-    """Create users who send `per_s` requests per second to the leader."""
-    return Users("users", to=("leader",), per_s=per_s, **{"timeout_ms": 5_000, **options})
+@aliases(per_s="requests_per_s")
+def users(requests_per_s: float, **options: Any) -> Users:
+    """Create users who send `requests_per_s` requests per second to the leader."""
+    return Users(
+        "users", to=("leader",), requests_per_s=requests_per_s, **{"timeout_ms": 5_000, **options}
+    )
 
 
 class TailAtScale(Comparison):

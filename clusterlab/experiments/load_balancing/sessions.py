@@ -83,7 +83,7 @@ class StickySessions(Comparison):
     }
 
     def parts(self) -> Sequence[ServiceRun]:
-        checked = {"check_ms": 200}
+        checked = {"health_check_ms": 200}
         options: dict[str, Any] = {"service_ms": (5, 10), "server": SessionServer}
         in_memory = behind_balancer("sticky sessions", balancer=checked, **options)
         outside = behind_balancer(
@@ -131,7 +131,7 @@ class ClusteringOrBalancing(Comparison):
 
     def parts(self) -> Sequence[ServiceRun]:
         names = tuple(f"n{i}" for i in range(1, 6))
-        options: dict[str, Any] = {"service_ms": (5, 10), "balancer": {"check_ms": 200}}
+        options: dict[str, Any] = {"service_ms": (5, 10), "balancer": {"health_check_ms": 200}}
         independent = behind_balancer("sticky sessions", server=SessionServer, **options)
         members = behind_balancer("sticky sessions", server=MemberServer, members=names, **options)
         runs = [

@@ -54,9 +54,12 @@ class RolloutRun(ServiceRun):
         super().__init__(
             name,
             behind_balancer(
-                servers=SERVERS, server=Versioned, service_ms=SERVICE_MS, balancer={"check_ms": 500}
+                servers=SERVERS,
+                server=Versioned,
+                service_ms=SERVICE_MS,
+                balancer={"health_check_ms": 500},
             ),
-            Customers("users", to=("lb",), per_s=PER_S, keys=50, timeout_ms=1_000),
+            Customers("users", to=("lb",), requests_per_s=PER_S, keys=50, timeout_ms=1_000),
             1_000 + rounds * each_ms + AFTERWARD_MS,
         )
         self._versions, self._together = versions, together

@@ -39,7 +39,7 @@ class GrayFailure(Comparison):
                 service_ms=(5, 15),
                 speeds=(0.01,),
                 queue_max=5,
-                balancer={"check_ms": 200, **balancer},
+                balancer={"health_check_ms": 200, **balancer},
             )
             return ServiceRun(name, nodes, users(100, timeout_ms=500), 8_000)
 

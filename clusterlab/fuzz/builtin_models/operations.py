@@ -36,7 +36,7 @@ LIGHT_LOAD: dict[str, Any] = {"keys": 3, "requests_max": 40}
 
 def _balanced_servers(node: type[Any], count: int, **options: Any) -> list[Node]:
     return behind_balancer(
-        servers=count, server=node, balancer={"check_ms": 50}, service_ms=5, **options
+        servers=count, server=node, balancer={"health_check_ms": 50}, service_ms=5, **options
     )
 
 

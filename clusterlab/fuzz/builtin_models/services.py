@@ -151,7 +151,9 @@ def word_count_models(node: type[Any], size: int) -> Models:
 def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max: int = 50) -> Users:
     """Create users that send many requests and retry after a timeout."""
     retries: dict[str, Any] = {"timeout_ms": 300, "attempts": 9, "backoff_ms": (10, 300)}
-    return kind("users", to=(to,), per_s=20, keys=keys, requests_max=requests_max, **retries)
+    return kind(
+        "users", to=(to,), requests_per_s=20, keys=keys, requests_max=requests_max, **retries
+    )
 
 
 @eventually("WhoIsWellGetsWork", within_ms=CONVERGENCE_MS)
@@ -176,7 +178,7 @@ def balancer_models(node: type[Any], size: int) -> Models:
                 behind_balancer,
                 node,
                 servers=size,
-                balancer={"check_ms": 50, **weights, **options},
+                balancer={"health_check_ms": 50, **weights, **options},
                 service_ms=5,
                 queue_max=3,
             ),

@@ -12,7 +12,7 @@
 
 >>> from clusterlab.sim import Simulation
 >>> cluster = Simulation(behind_balancer("two choices", servers=5, service_ms=20))
->>> cluster.add_client(Users("users", to=("lb",), per_s=100))
+>>> cluster.add_client(Users("users", to=("lb",), requests_per_s=100))
 >>> cluster.run(10_000)
 >>> len(cluster.history) > 900
 True
@@ -199,7 +199,7 @@ def behind_balancer(
         servers: The number of servers.
         server: The server class.
         speeds: The relative speeds of the first few servers. The rest run at 1.0.
-        balancer: Options for the load balancer, such as `{"check_ms": 500}`.
+        balancer: Options for the load balancer, such as `{"health_check_ms": 500}`.
         **options: Options for every server, such as `service_ms=Exponential(10)`.
 
     Returns:

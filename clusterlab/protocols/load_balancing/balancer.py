@@ -68,13 +68,14 @@ class Forgive(Timer):
     look_who_is_up="update_up_servers",
     count_off="decrement_in_flight",
     errors_count_ms="error_penalty_ms",
+    check_ms="health_check_ms",
 )
 class Balancer(Node):
     """A load balancer. Subclasses implement `pick` to choose a server for each request.
 
     Args:
         servers: The IDs of the backend servers.
-        check_ms: The interval between health checks. None disables them.
+        health_check_ms: The interval between health checks. None disables them.
         deep: Whether health checks include each server's dependency.
         misses_max: The number of consecutive health checks that a server may miss.
         panic: The panic threshold. Health is ignored if the healthy fraction falls below it.
@@ -86,7 +87,7 @@ class Balancer(Node):
     """
 
     servers: tuple[NodeId, ...]
-    check_ms: int | None = None
+    health_check_ms: int | None = None
     deep: bool = False
     misses_max: int = 2
     panic: float = 0.0
@@ -122,7 +123,7 @@ class Balancer(Node):
         self.in_flight = dict.fromkeys(self.servers, 0)
         self.missed = dict.fromkeys(self.servers, 0)
         self.errors = dict.fromkeys(self.servers, 0)
-        if self.check_ms is not None:
+        if self.health_check_ms is not None:
             self.set_timer(CheckDue(), 0)
 
     # --- Requests and responses ---
@@ -182,8 +183,8 @@ class Balancer(Node):
         for server in self.servers:
             self.missed[server] += 1
             self.send(server, CheckHealth(self.id, self.deep))
-        assert self.check_ms is not None
-        self.set_timer(t, self.check_ms)
+        assert self.health_check_ms is not None
+        self.set_timer(t, self.health_check_ms)
 
     def on_healthy(self, src: NodeId, m: Healthy) -> None:
         """Record a passed health check, and put the server back into rotation if it was down."""

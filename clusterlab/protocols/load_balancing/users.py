@@ -36,18 +36,19 @@ class Arrival(Timer):
 USERS_STATUS = {"role": "client", "epoch": 0}
 
 
+@aliases(per_s="requests_per_s")
 @cache
-def interarrival_ms(per_s: float) -> Exponential:
-    """Return the distribution of interarrival times for `per_s` requests per second."""
-    return Exponential(1000 / per_s)
+def interarrival_ms(requests_per_s: float) -> Exponential:
+    """Return the distribution of interarrival times for `requests_per_s` requests per second."""
+    return Exponential(1000 / requests_per_s)
 
 
-@aliases(come="issue_request", popular="hot_key_fraction")
+@aliases(come="issue_request", popular="hot_key_fraction", per_s="requests_per_s")
 class Users(RetryingClient):
     """A population of users whose requests arrive at random, as a Poisson process.
 
     Args:
-        per_s: The mean number of requests per second. None sends only manual requests.
+        requests_per_s: The mean number of requests per second. None sends only manual requests.
         keys: The number of distinct keys (sessions or objects). If 0, requests have no key.
         hot_key_fraction: The fraction of requests that go to the hot key 1, on top of its normal
             share.
@@ -56,7 +57,7 @@ class Users(RetryingClient):
             requests, pass False to keep only `counts`.
     """
 
-    per_s: float | None = None
+    requests_per_s: float | None = None
     keys: int = 0
     hot_key_fraction: float = 0.0
     requests_max: int | None = None
@@ -68,21 +69,22 @@ class Users(RetryingClient):
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        if self.per_s is not None and not 0 < self.per_s < math.inf:
+        if self.requests_per_s is not None and not 0 < self.requests_per_s < math.inf:
             raise BadValue(
-                f"{self} has per_s={self.per_s}. The rate must be a finite number above 0."
+                f"{self} has requests_per_s={self.requests_per_s}. The rate must be a finite "
+                "number above 0."
             )
 
     def on_start(self) -> None:
         """Schedule the first request."""
-        if self.per_s is not None:
-            self.set_timer(Arrival(), interarrival_ms(self.per_s))
+        if self.requests_per_s is not None:
+            self.set_timer(Arrival(), interarrival_ms(self.requests_per_s))
 
     def on_arrival(self, t: Arrival) -> None:
         """Send a request, and schedule the next one without waiting for the response."""
-        assert self.per_s is not None
+        assert self.requests_per_s is not None
         if self.requests_max is None or self.number + 1 < self.requests_max:
-            self.set_timer(t, interarrival_ms(self.per_s))
+            self.set_timer(t, interarrival_ms(self.requests_per_s))
         self.number = number = self.number + 1
         self.issue_request(Work(number, self.id, self.key_of(number) if self.keys else None))
 
