@@ -79,7 +79,8 @@ def test_every_late_name_can_be_a_users_own(kind):
 
 def test_every_late_method_can_still_be_overridden():
     for base, name in late_members():
-        if inspect.isfunction(method := inspect.getattr_static(base, name, None)):
+        method = inspect.getattr_static(base, name, None)
+        if inspect.isfunction(method) and name not in getattr(base, "__dataclass_fields__", ()):
             bare = [
                 one.replace(
                     annotation=one.empty, default=one.empty if one.default is one.empty else None
