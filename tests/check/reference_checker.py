@@ -73,9 +73,9 @@ class ReferenceChecker:
         violation: Callable[[State], bool] = lambda state: False,
         **budgets: int,
     ) -> None:
-        self.network, self.restarts, self.wrong = network, restarts, violation
+        self.network, self.restarts, self.is_violation = network, restarts, violation
         self.transitions = 0
-        self.wrong_at: int | None = None  # the fewest moves to a state that is wrong
+        self.violation_depth: int | None = None  # the fewest moves to a violation
         empty = State(
             {node.id: node for node in nodes},
             frozenset(),
@@ -96,8 +96,8 @@ class ReferenceChecker:
         queue = deque((state, 0) for state in begin)
         while queue:
             state, depth = queue.popleft()
-            if self.wrong_at is None and self.wrong(state):
-                self.wrong_at = depth
+            if self.violation_depth is None and self.is_violation(state):
+                self.violation_depth = depth
             for new in self.after(state):
                 self.transitions += 1
                 key = new.key(self.network)

@@ -85,12 +85,12 @@ def test_partial_order_reduction_preserves_the_verdict(
     nodes = players("ab", rules, "ab")
     low = always("Low", lambda w: any(w[name].mood < 2 for name in watched), reads=("mood",))
     naive = ReferenceChecker(
-        nodes, network, wrong=lambda s: all(s.nodes[n].mood == 2 for n in watched), **budgets
+        nodes, network, violation=lambda s: all(s.nodes[n].mood == 2 for n in watched), **budgets
     )
     assert explore(nodes, network=network, **budgets).states == naive.states
     full = explore(nodes, properties=low, network=network, **budgets)
-    assert full.verdict == ("holds" if naive.wrong_at is None else "violated")
-    assert len(full.path) == (naive.wrong_at or 0)
+    assert full.verdict == ("holds" if naive.violation_depth is None else "violated")
+    assert len(full.path) == (naive.violation_depth or 0)
     reduced = explore(nodes, properties=low, network=network, partial_order=True, **budgets)
     same_verdict(full, reduced)
     if reduced.path:

@@ -138,7 +138,7 @@ def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
 
 
 @pytest.mark.parametrize(
-    ("request", "outcome", "why"),
+    ("change", "outcome", "why"),
     [
         (AddServer("n9"), "fail", "unknown server n9"),
         (AddLearner("n9"), "fail", "unknown server n9"),
@@ -149,9 +149,9 @@ def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
     ],
 )
 def test_an_invalid_or_redundant_change_has_no_effect(
-    request: Message, outcome: str, why: str
+    change: Message, outcome: str, why: str
 ) -> None:
-    bench = asked(established(), request)
+    bench = asked(established(), change)
     assert answer(bench)[0] == outcome
     assert why in str(answer(bench)[1])
     assert (bench.node.config, len(bench.node.log)) == (Configuration(THREE), 1)
