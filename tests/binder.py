@@ -129,9 +129,9 @@ def install() -> Path:
     copy = HOME / "repository"
     shutil.rmtree(copy, ignore_errors=True)
     files = subprocess.run(
-        ["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True
+        ["git", "ls-files", "-z"], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    for name in files.stdout.splitlines():
+    for name in files.stdout.split("\0")[:-1]:
         (copy / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(ROOT / name, copy / name)
     subprocess.run(["./binder/postBuild"], cwd=copy, env=_environment(), check=True)

@@ -210,9 +210,9 @@ def name_problems(path: Path, kept: Collection[str] = ()) -> Iterator[str]:
 
 
 def _files(paths: Sequence[str]) -> list[str]:
-    command = ["git", "ls-files", "-co", "--exclude-standard", "--", *paths]
+    command = ["git", "ls-files", "-coz", "--exclude-standard", "--", *paths]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    names = listed.stdout.splitlines()
+    names = listed.stdout.split("\0")
     return [name for name in names if Path(name).suffix in SUFFIXES and (ROOT / name).exists()]
 
 
