@@ -54,7 +54,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.values import MUTABLE_TYPES, freeze, is_immutable
+from clusterlab.core.values import MUTABLE_TYPES, canonical_key, is_immutable
 from clusterlab.core.values.shapes import SHAPES
 
 STEPS_MAX = 300
@@ -284,7 +284,7 @@ class _StepChecker:
         for name in (*node._durable, *node._volatile):
             value = node.__dict__[name]
             try:
-                freeze(value)
+                canonical_key(value)
             except (BadValue, TypeError) as error:
                 self._add("state", f"leaves a value in self.{name} that can't be hashed: {error}")
                 is_valid = False
@@ -333,7 +333,7 @@ class _StepChecker:
         differing_fields = sorted(
             name
             for name in (*once.node._durable, *once.node._volatile)
-            if freeze(once.node.__dict__[name]) != freeze(twice.node.__dict__[name])
+            if canonical_key(once.node.__dict__[name]) != canonical_key(twice.node.__dict__[name])
         )
         description = (
             f"different values in self.{', self.'.join(differing_fields)}"
@@ -367,7 +367,7 @@ def _is_container(value: Any) -> bool:
 
 def _frozen_configuration(values: dict[str, Any]) -> Any:
     """Return frozen copies of the configuration's mutable containers, for comparison."""
-    return {k: freeze(v) for k, v in values.items() if type(v) in MUTABLE_TYPES}
+    return {k: canonical_key(v) for k, v in values.items() if type(v) in MUTABLE_TYPES}
 
 
 module_aliases(

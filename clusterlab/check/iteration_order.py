@@ -23,7 +23,14 @@ from clusterlab.core.node import (
     run_in_place,
     snake_case,
 )
-from clusterlab.core.values import MUTABLE_TYPES, dict_like, freeze, is_immutable, rebuild, sort_key
+from clusterlab.core.values import (
+    MUTABLE_TYPES,
+    canonical_key,
+    dict_like,
+    is_immutable,
+    rebuild,
+    sort_key,
+)
 from clusterlab.core.values.frozen import FREEZERS, THAWED_TYPES
 from clusterlab.core.values.shapes import PLAIN_TYPES, SHAPES, find_shared, register_container
 
@@ -136,7 +143,7 @@ def step_result_key(node: Node, effects: Sequence[Effect]) -> tuple[Hashable, ..
     """Return a comparable key for the state and the effects after a step."""
     return (
         node.frozen_key(),
-        *(freeze(with_plain_sets(effect)) for effect in visible_effects(effects)),
+        *(canonical_key(with_plain_sets(effect)) for effect in visible_effects(effects)),
     )
 
 
@@ -145,7 +152,7 @@ def _describe_difference(a: Sequence[Effect], b: Sequence[Effect]) -> str:
         if (
             first is None
             or second is None
-            or freeze(with_plain_sets(first)) != freeze(with_plain_sets(second))
+            or canonical_key(with_plain_sets(first)) != canonical_key(with_plain_sets(second))
         ):
             return (
                 f"one order produces {with_plain_sets(first)}, and another produces "

@@ -190,9 +190,10 @@ class BaseCluster(ABC):
         if not self.is_running:
             raise ClusterStopped(cluster=self)
 
-    def at_stop(self, call: Callable[[], None]) -> None:
+    @aliases(call="callback")
+    def at_stop(self, callback: Callable[[], None]) -> None:
         """Register a function to call after the cluster has stopped and its trace is complete."""
-        self._stop_callbacks.append(call)
+        self._stop_callbacks.append(callback)
 
     def _run_stop_callbacks(self) -> None:
         """Run the `at_stop` callbacks. Engines call this at the end of `stop`."""

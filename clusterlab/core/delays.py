@@ -29,6 +29,7 @@ Draw: TypeAlias = Callable[[], float]
 """A random number generator that returns values in [0, 1)."""
 
 
+@aliases(times="scaled")
 class Distribution:
     """The base class for distributions of delays in ms. Subclasses are frozen dataclasses."""
 
@@ -43,7 +44,7 @@ class Distribution:
         """Sample a delay in ms, using `draw` to generate random numbers in [0, 1)."""
         raise NotImplementedError
 
-    def times(self, factor: float) -> Distribution:
+    def scaled(self, factor: float) -> Distribution:
         """Return this distribution with all delays multiplied by `factor`."""
         raise NotImplementedError
 
@@ -74,7 +75,7 @@ class Exponential(Distribution):
         """Sample a delay by inverse transform sampling."""
         return -self.mean * log(1.0 - draw())
 
-    def times(self, factor: float) -> Exponential:
+    def scaled(self, factor: float) -> Exponential:
         """Return this distribution with all delays multiplied by `factor`."""
         return Exponential(self.mean * factor)
 
@@ -105,7 +106,7 @@ class LogNormal(Distribution):
         normal = math.sqrt(-2.0 * log(1.0 - draw())) * math.cos(2.0 * math.pi * draw())
         return self.median * math.exp(self.spread * normal)
 
-    def times(self, factor: float) -> LogNormal:
+    def scaled(self, factor: float) -> LogNormal:
         """Return this distribution with all delays multiplied by `factor`."""
         return LogNormal(self.median * factor, self.spread)
 
@@ -141,9 +142,9 @@ class Sometimes(Distribution):
         """Pick one of the two delays at random, and sample it."""
         return draw_ms(self.slow if draw() < self.share else self.usual, draw)
 
-    def times(self, factor: float) -> Sometimes:
+    def scaled(self, factor: float) -> Sometimes:
         """Return this distribution with all delays multiplied by `factor`."""
-        return Sometimes(times(self.usual, factor), times(self.slow, factor), self.share)
+        return Sometimes(scaled(self.usual, factor), scaled(self.slow, factor), self.share)
 
 
 def draw_ms(delay: Delay, draw: Draw) -> float:
@@ -162,10 +163,10 @@ def mean_ms(delay: Delay) -> float:
     return (delay[0] + delay[1]) / 2 if isinstance(delay, tuple) else delay
 
 
-def times(delay: Delay, factor: float) -> Delay:
+def scaled(delay: Delay, factor: float) -> Delay:
     """The delay multiplied by `factor`."""
     if isinstance(delay, Distribution):
-        return delay.times(factor)
+        return delay.scaled(factor)
     return (delay[0] * factor, delay[1] * factor) if isinstance(delay, tuple) else delay * factor
 
 
@@ -210,4 +211,4 @@ def _check_positive(owner: object, *numbers: float) -> None:
         )
 
 
-module_aliases(__name__, can_take="is_valid_delay")
+module_aliases(__name__, can_take="is_valid_delay", times="scaled")

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.message import Message, NodeId, Timer
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 
 T = TypeVar("T")
@@ -90,9 +91,10 @@ class Clock(NamedTuple):
 ACCURATE_CLOCK = Clock()
 
 
-def local_time(at_ms: float, skewed: tuple[float, float, float] = ACCURATE_CLOCK) -> int:
-    """Return the time in ms that the clock `skewed` reads at cluster time `at_ms`."""
-    offset_ms, rate, since_ms = skewed
+@aliases(skewed="clock")
+def local_time(at_ms: float, clock: tuple[float, float, float] = ACCURATE_CLOCK) -> int:
+    """Return the time in ms that `clock` reads at cluster time `at_ms`."""
+    offset_ms, rate, since_ms = clock
     return int(at_ms + offset_ms + (rate - 1.0) * (at_ms - since_ms))
 
 

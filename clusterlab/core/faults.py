@@ -369,7 +369,7 @@ class Link(LinkFault):
             check_name(name, [*servers, *clients])
         for name in ("loss", "duplicate", "reorder"):
             check_probability(name, getattr(self, name))
-        check_delay(self.delay_ms)
+        check_delay_range(self.delay_ms)
 
     def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
         return (active.replaced_by(self) or Link(self.src, self.dst),)
@@ -571,7 +571,7 @@ def check_probability(name: str, value: float | None) -> None:
         raise BadFault(f"{name}={value} is not a probability. Use a number from 0 to 1.")
 
 
-def check_delay(delay_ms: Range | None) -> None:
+def check_delay_range(delay_ms: Range | None) -> None:
     """Raise BadFault unless `delay_ms` is None or a range with 0 <= low <= high."""
     if delay_ms is None:
         return
@@ -593,13 +593,17 @@ class Damaged(Message):
     """The placeholder that a node reads from disk when a value's checksum doesn't match."""
 
 
-def damage(disk: dict[str, Any], field: str, item: int) -> bool:
+def corrupt_field(disk: dict[str, Any], field: str, item: int) -> bool:
     """Replace a field, or one item of a tuple, with `Damaged()`.
 
     Return whether the field or item existed.
 
     >>> disk = {"log": ("a", "b"), "term": 2}
-    >>> damage(disk, "log", -2), damage(disk, "log", 7), damage(disk, "term", -1)
+    >>> (
+    ...     corrupt_field(disk, "log", -2),
+    ...     corrupt_field(disk, "log", 7),
+    ...     corrupt_field(disk, "term", -1),
+    ... )
     (True, False, True)
     >>> disk
     {'log': (Damaged(), 'b'), 'term': Damaged()}
@@ -622,4 +626,6 @@ module_aliases(
     Named="core.naming.lookup:T",
     by_name="core.naming.lookup:by_name",
     can_strike="has_effect",
+    check_delay="check_delay_range",
+    damage="corrupt_field",
 )

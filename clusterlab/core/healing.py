@@ -21,7 +21,7 @@ def repairs(
     health: Callable[[NodeId], Health],
     trace: Trace | None = None,
     *,
-    set_clocks: bool = False,
+    reset_clocks: bool = False,
 ) -> Iterator[Fault]:
     """Yield the faults that heal a cluster: first its network, and last its servers.
 
@@ -31,11 +31,11 @@ def repairs(
         servers: The servers to resume or restart.
         health: A function that returns a server's current health.
         trace: The run so far. If given, the faults in it that have a `repair` are ended too.
-        set_clocks: Whether to reset skewed clocks as well.
+        reset_clocks: Whether to reset skewed clocks as well.
     """
     yield Heal()
     if trace is not None:
-        yield from _repairs_of_lasting_faults(trace, set_clocks=set_clocks)
+        yield from _repairs_of_lasting_faults(trace, reset_clocks=reset_clocks)
     for server in servers:
         if health(server) == "paused":
             yield Resume(server)
@@ -43,11 +43,11 @@ def repairs(
             yield Restart(server)
 
 
-def _repairs_of_lasting_faults(trace: Trace, *, set_clocks: bool) -> list[Fault]:
+def _repairs_of_lasting_faults(trace: Trace, *, reset_clocks: bool) -> list[Fault]:
     kinds = {
         kind
         for kind, cls in FAULT_CLASSES.items()
-        if cls.repair is not Fault.repair and (set_clocks or cls is not Skew)
+        if cls.repair is not Fault.repair and (reset_clocks or cls is not Skew)
     }
     active = ActiveFaults()
     for event in trace if kinds else ():  # reading a simulator's trace builds all of its events

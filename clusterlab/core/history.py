@@ -59,7 +59,7 @@ def event_data(m: Invoked | Returned) -> InvokeData | ReturnData:
     """Return the data of the `invoke` or `return` trace event for this message."""
     if isinstance(m, Returned) and m.operation is None:
         return {"outcome": m.outcome, "value": m.value}
-    return cast("InvokeData | ReturnData", attributes(m) if m._has_objects else vars(m))
+    return cast("InvokeData | ReturnData", attributes(m) if m._has_mutable_parts else vars(m))
 
 
 @aliases(answer="result", begun="has_started")

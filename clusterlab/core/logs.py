@@ -29,13 +29,14 @@ from clusterlab.core.display.tables import Table
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, local_time
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Skew
+from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Deliver, Env, Message, Node, NodeId, run_in_place
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, fault_of
 
 LINES_MAX = 30
 """The maximum number of lines to display."""
-BEGIN_MS = 9 * 3_600_000
+START_TIME_OF_DAY_MS = 9 * 3_600_000
 """The time of day at which runs begin (9:00), in ms."""
 
 
@@ -55,7 +56,7 @@ class Line(Message):
     """The message's ID, if this line records receiving a message."""
 
     def __str__(self) -> str:
-        seconds, ms = divmod(BEGIN_MS + self.clock_ms, 1000)
+        seconds, ms = divmod(START_TIME_OF_DAY_MS + self.clock_ms, 1000)
         minutes, seconds = divmod(seconds, 60)
         hours, minutes = divmod(minutes, 60)
         time = f"{hours % 24:02}:{minutes:02}:{seconds:02}.{ms:03}"
@@ -186,3 +187,6 @@ def _abbreviate(value: Any) -> str:
     first = next((getattr(value, f.name) for f in dataclasses.fields(value)), "")  # type: ignore[arg-type]
     detail = _abbreviate(first).rpartition(" ")[2] if isinstance(first, Message) else first
     return f"{type(value).__name__} {detail}".rstrip()
+
+
+module_aliases(__name__, BEGIN_MS="START_TIME_OF_DAY_MS")

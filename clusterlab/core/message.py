@@ -13,7 +13,7 @@ from zlib import crc32
 
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.node_support.autoreload import support_autoreload
-from clusterlab.core.values import PLAIN_TYPES, equal_fields, freeze, repr_fields, sort_key
+from clusterlab.core.values import PLAIN_TYPES, canonical_key, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.frozen import freeze_fields, sealed
 
 NodeId: TypeAlias = str
@@ -21,7 +21,7 @@ NodeId: TypeAlias = str
 WORLD: NodeId = "world"
 """The address of the cluster's users, who submit operations and receive the results."""
 
-message_handlers: dict[str, list[type[Message]]] = {}
+messages_by_handler_name: dict[str, list[type[Message]]] = {}
 """Message classes by handler name (`request_vote` -> RequestVote), oldest first.
 
 A name can map to several classes. For example, one protocol may use the name for a message and
@@ -54,7 +54,7 @@ class Message:
     """
 
     _field_names: ClassVar[tuple[str, ...]] = ()
-    _has_objects = False  # see `sealed`
+    _has_mutable_parts = False  # see `sealed`
 
     @staticmethod
     def _field_values(_message: Any) -> tuple[Any, ...]:
@@ -81,7 +81,7 @@ class Message:
             # Unlike a lambda, this method of an int runs in C.
             cls.__hash__ = crc32(cls.__name__.encode()).__index__  # type: ignore[assignment,method-assign]
             cls.__eq__ = _same_class  # type: ignore[method-assign]
-        message_handlers.setdefault(snake_case(cls.__name__), []).append(cls)
+        messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
         _message_classes.append(cls)
 
     __repr__ = repr_fields
@@ -105,9 +105,11 @@ def _freeze_containers(cls: Any) -> None:
         for name, annotation in annotations.items()
         if _MAY_BE_CONTAINER.search(text := str(annotation)) and "ClassVar" not in text
     )
-    inherited = (name for base in cls.__mro__[1:] for name in vars(base).get("_containers", ()))
-    cls._containers = tuple(dict.fromkeys((*inherited, *own)))
-    if cls._containers and not hasattr(cls, "__post_init__"):
+    inherited = (
+        name for base in cls.__mro__[1:] for name in vars(base).get("_container_fields", ())
+    )
+    cls._container_fields = tuple(dict.fromkeys((*inherited, *own)))
+    if cls._container_fields and not hasattr(cls, "__post_init__"):
         cls.__post_init__ = freeze_fields
 
 
@@ -120,14 +122,14 @@ def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
 
 
 def _hash_fields(self: Any) -> int:
-    if self._has_objects:
-        return hash(freeze(self._field_values(self)))
+    if self._has_mutable_parts:
+        return hash(canonical_key(self._field_values(self)))
     try:
         return hash(self._field_values(self))
     except TypeError:  # the message hasn't been sent, or this is a handler's copy of it
         copy = sealed(self)
         if copy is self:  # an immutable object in it refuses to be hashed
-            return hash(freeze(self._field_values(self)))
+            return hash(canonical_key(self._field_values(self)))
         return hash(copy)
 
 

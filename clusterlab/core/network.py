@@ -14,7 +14,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
-REORDER_DELAYS = 4
+REORDER_DELAY_FACTOR = 4
 """The maximum extra delay of a reordered message, as a multiple of the link's maximum delay."""
 
 
@@ -42,7 +42,7 @@ class Network:
 
     def __post_init__(self) -> None:
         if not isinstance(self.delay_ms, Distribution):
-            faults.check_delay(self.delay_ms)
+            faults.check_delay_range(self.delay_ms)
         for name in ("loss", "duplicate", "reorder"):
             faults.check_probability(name, getattr(self, name))
 
@@ -155,7 +155,7 @@ class Switch:
             low, high = delay
             delay_ms = low + draw() * (high - low) if high > low else low
         if link.reorder and draw() < link.reorder:
-            return MessageCopy(delay_ms + draw() * REORDER_DELAYS * max(high, 1.0), True)
+            return MessageCopy(delay_ms + draw() * REORDER_DELAY_FACTOR * max(high, 1.0), True)
         return MessageCopy(delay_ms, False)
 
     def _conditions(self, src: NodeId, dst: NodeId) -> Network:
@@ -172,4 +172,4 @@ class Switch:
         return "blocked" if self._conditions(src, dst).block else None
 
 
-module_aliases(__name__, Flight="MessageCopy")
+module_aliases(__name__, Flight="MessageCopy", REORDER_DELAYS="REORDER_DELAY_FACTOR")

@@ -85,7 +85,7 @@ from clusterlab.core.values import (
     copy_value,
     snapshot_fields,
 )
-from clusterlab.core.values.comparing import freeze_state
+from clusterlab.core.values.comparing import state_key
 from clusterlab.core.values.copying import Copies, copy_graph
 from clusterlab.core.values.frozen import sealed, value_to_assign
 from clusterlab.core.values.shapes import (
@@ -380,8 +380,8 @@ class Node(NodeBase):
         return {name: copy_value(self.__dict__[name]) for name in self._durable}
 
     def frozen_key(self) -> Hashable:
-        """Return a hashable key that identifies this node's state. See `freeze`."""
-        return (type(self).__name__, self.id, *freeze_state(self))
+        """Return a hashable key that identifies this node's state. See `canonical_key`."""
+        return (type(self).__name__, self.id, *state_key(self))
 
     def copy(self) -> Self:
         """Return a copy that shares no mutable state with this node."""
@@ -453,7 +453,7 @@ class Node(NodeBase):
             )
         # Most timers have no fields. The second item of any other effect is a string.
         if getattr(effect[1], "_field_names", None) and not has_immutable_parts(effect[1]):
-            timer = timer_for_engine(self, effect[1], is_set=effect[0] is SetTimer)
+            timer = timer_for_engine(self, effect[1], is_setting=effect[0] is SetTimer)
             effect = (effect[0], timer, *effect[2:])
         outbox.append(effect)
 
@@ -562,7 +562,7 @@ def handle_event(
     """
     attributes = node.__dict__
     before = snapshot_fields(attributes, node._durable) if tracker is None else ()
-    if getattr(m, "_has_objects", False):
+    if getattr(m, "_has_mutable_parts", False):
         m = copy_value(m)
     constants = _snapshot_constants() if CHANGEABLE_CONSTANTS else None
     outbox: list[RawEffect] = []

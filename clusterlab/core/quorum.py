@@ -196,8 +196,8 @@ class Flexible:
         pair = find_disjoint_quorums(self.phase_1, self.phase_2)
         if pair is not None:
             first, second = (
-                _minimal_quorum(self.phase_1, pair[0]),
-                _minimal_quorum(self.phase_2, pair[1]),
+                _describe_minimal_quorum(self.phase_1, pair[0]),
+                _describe_minimal_quorum(self.phase_2, pair[1]),
             )
             raise BadValue(
                 f"The phase 1 quorum ({first}) and the phase 2 quorum ({second}) don't intersect, "
@@ -218,8 +218,8 @@ class Flexible:
         return cls(Grid(rows, "column"), Grid(rows, "row"))
 
 
-def _minimal_quorum(system: Quorums, votes: set[NodeId]) -> str:
-    """Return the node IDs of a minimal quorum within `votes`."""
+def _describe_minimal_quorum(system: Quorums, votes: set[NodeId]) -> str:
+    """Return the node IDs of a minimal quorum within `votes`, separated by spaces."""
     for vote in sorted(votes):
         if system.is_quorum(votes - {vote}):
             votes = votes - {vote}

@@ -61,7 +61,9 @@ def split_entry(entry: Any) -> tuple[Any, Any]:
             return None, entry
         return entry[0], entry[1] if len(entry) == 2 else tuple(entry[1:])
     is_dict = isinstance(entry, dict)
-    epoch, others = _layout(tuple(entry) if is_dict else _field_names(entry.__class__))
+    epoch, others = _epoch_and_command_fields(
+        tuple(entry) if is_dict else _field_names(entry.__class__)
+    )
     if epoch is None:
         return None, entry
     values = [entry[name] if is_dict else getattr(entry, name) for name in (epoch, *others)]
@@ -76,7 +78,7 @@ def _field_names(cls: Any) -> tuple[str, ...]:
 
 
 @cache
-def _layout(names: tuple[str, ...]) -> tuple[str | None, tuple[str, ...]]:
+def _epoch_and_command_fields(names: tuple[str, ...]) -> tuple[str | None, tuple[str, ...]]:
     """Return the name of the field that holds the epoch, and those that hold the command."""
     epoch = next((name for name in names if EPOCH_FIELD_NAMES & set(str(name).split("_"))), None)
     others = tuple(name for name in names if name != epoch)

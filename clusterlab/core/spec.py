@@ -13,6 +13,7 @@ from collections.abc import Hashable
 from typing import Any, Protocol
 
 from clusterlab.core.errors import NodeError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message
 from clusterlab.core.values import copy_value, equal
 
@@ -105,15 +106,16 @@ class Spec(Protocol):
         """Whether `operation` is read-only."""
 
 
+@aliases(first="initial_state")
 class _BaseSpec:
     """The base class for most specs. `reads` lists the read-only operations."""
 
     reads: tuple[type[Message], ...] = (Read, Get)
-    first: Any = None
+    initial_state: Any = None
 
     def initial(self) -> Any:
         """Return the initial state."""
-        return self.first
+        return self.initial_state
 
     def part(self, operation: Message) -> Hashable:  # noqa: ARG002 - used by subclasses
         """None, since the object has a single part."""
@@ -181,7 +183,7 @@ class KeyValue(_BaseSpec):
 class Counter(_BaseSpec):
     """A counter that supports Add and Read."""
 
-    first = 0
+    initial_state = 0
 
     def apply(self, state: int, operation: Message) -> tuple[int, Any]:
         """Increment or read the counter."""
@@ -196,7 +198,7 @@ class Counter(_BaseSpec):
 class Queue(_BaseSpec):
     """A first-in, first-out queue, with Enqueue and Dequeue."""
 
-    reads, first = (), ()
+    reads, initial_state = (), ()
 
     def apply(self, state: tuple[Any, ...], operation: Message) -> tuple[tuple[Any, ...], Any]:
         """Enqueue a value, or dequeue the oldest value."""

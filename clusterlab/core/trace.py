@@ -35,7 +35,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace_events import (
-    KINDS,
+    EVENT_KINDS,
     AnyEvent,
     CancelTimerEvent,
     DeliverEvent,
@@ -168,9 +168,9 @@ class Trace:
             TraceError: One of the kinds doesn't exist.
         """
         for kind in kinds:
-            if kind not in KINDS:
+            if kind not in EVENT_KINDS:
                 raise TraceError(
-                    f"There is no event kind {kind!r}. Choose from: {', '.join(KINDS)}."
+                    f"There is no event kind {kind!r}. Choose from: {', '.join(EVENT_KINDS)}."
                 )
         return [
             e
@@ -426,4 +426,9 @@ def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
             gc.enable()
 
 
-module_aliases(__name__, FORMAT="core.trace_format:FORMAT", showing="status_reader")
+module_aliases(
+    __name__,
+    FORMAT="core.trace_format:FORMAT_VERSION",
+    showing="status_reader",
+    KINDS="EVENT_KINDS",
+)

@@ -261,7 +261,7 @@ EventData: TypeAlias = (
     | CancelTimerData | NoteData | StateData | FaultData | InvokeData | ReturnData | ErrorData
 )  # fmt: skip
 
-KINDS: tuple[EventKind, ...] = get_args(EventKind)
+EVENT_KINDS: tuple[EventKind, ...] = get_args(EventKind)
 
 
 def fault_of(event: AnyEvent, fault_class: type[FaultT]) -> FaultT:

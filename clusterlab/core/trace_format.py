@@ -1,6 +1,6 @@
 """The versions of the trace file format, and the upgrades that keep old files readable.
 
-To change the format, increase `FORMAT`, and add an `Upgrade` from the previous version to
+To change the format, increase `FORMAT_VERSION`, and add an `Upgrade` from the previous version to
 `UPGRADES`. Loading a file applies all upgrades from the file's version onward, so no other code
 sees an old format. An upgrade works on JSON data, before any values are decoded.
 """
@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.errors import TraceError
 from clusterlab.core.values.encoding import Origins
 
-FORMAT = 1
+FORMAT_VERSION = 1
 """The version that `Trace.save` writes."""
 
 Record: TypeAlias = dict[str, Any]
@@ -46,7 +46,7 @@ def upgrade_for(header: Record, name: str) -> Upgrade:
         name: What to call the file in error messages.
 
     Raises:
-        TraceError: The file's version is newer than `FORMAT`, or is invalid.
+        TraceError: The file's version is newer than `FORMAT_VERSION`, or is invalid.
     """
     version = header["clusterlab_trace"]
     if type(version) is not int or version < 1:
@@ -54,14 +54,14 @@ def upgrade_for(header: Record, name: str) -> Upgrade:
             f"Cannot read {name}, because {version!r:.40} is not a version of the trace format. "
             "The file is damaged, so record the run again."
         )
-    if version > FORMAT:
+    if version > FORMAT_VERSION:
         raise TraceError(
             f"Cannot read {name}, because it uses format {version}, and this version of clusterlab "
-            f"reads formats up to {FORMAT}. Upgrade clusterlab to open it."
+            f"reads formats up to {FORMAT_VERSION}. Upgrade clusterlab to open it."
         )
     if version == 1 and "origins" not in header:  # files of version 0 claim to be version 1
         version = 0
-    steps = [UPGRADES[old] for old in range(version, FORMAT)]
+    steps = [UPGRADES[old] for old in range(version, FORMAT_VERSION)]
     return Upgrade(_chain([step.header for step in steps]), _chain([step.event for step in steps]))
 
 
@@ -78,7 +78,9 @@ def new_header(
     meta: Mapping[str, Any], origins: Origins | None, drawings: Mapping[str, Any] | None
 ) -> Record:
     """Return the first line of a file. `origins` is None if they are unknown."""
-    header = {"clusterlab_trace": FORMAT, "meta": meta, "origins": origins}
-    if origins is None and FORMAT == 1:  # a file of version 0 is saved exactly as it was loaded
+    header = {"clusterlab_trace": FORMAT_VERSION, "meta": meta, "origins": origins}
+    if (
+        origins is None and FORMAT_VERSION == 1
+    ):  # a file of version 0 is saved exactly as it was loaded
         del header["origins"]
     return {**header, "drawings": drawings} if drawings else header

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, TypeVar
 from clusterlab.core.effects import CancelTimer, Effect, Note, Send, SetTimer
 from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, as_effects, restart
-from clusterlab.core.values import copy_value, freeze
+from clusterlab.core.values import canonical_key, copy_value
 from clusterlab.runner.timeouts import HandlerTimeout, must_terminate
 
 T = TypeVar("T")
@@ -246,16 +246,16 @@ def _fields(node: Node) -> Any:
 
 def _field(value: Any) -> Any:
     if type(value) is not tuple or not value:
-        return freeze(value)
+        return canonical_key(value)
     known = _tuples.get(id(value))
     if known is None:
-        number = _numbers.setdefault(freeze(value), _Seen(len(_numbers)))
+        number = _numbers.setdefault(canonical_key(value), _Seen(len(_numbers)))
         known = _tuples[id(value)] = value, number
     return known[1]
 
 
 def _key(value: Any) -> Any:
     try:
-        return freeze(value)
+        return canonical_key(value)
     except Exception:  # noqa: BLE001 - a learner's value may be anything
         return repr(value)

@@ -344,12 +344,13 @@ def fault_name(kind: str, data: FaultData) -> str | None:
     return None if kind in ("heal", "resume", "release_message") else kind
 
 
+@aliases(set_clocks="reset_clocks")
 def heal_all(
-    cluster: BaseCluster, except_for: Sequence[NodeId] = (), *, set_clocks: bool = True
+    cluster: BaseCluster, except_for: Sequence[NodeId] = (), *, reset_clocks: bool = True
 ) -> None:
     """Heal the network, reset the clocks, and resume or restart all servers not in `except_for`."""
     servers = [node for node in cluster.servers if node not in except_for]
-    for repair in repairs(servers, cluster.health, cluster.trace, set_clocks=set_clocks):
+    for repair in repairs(servers, cluster.health, cluster.trace, reset_clocks=reset_clocks):
         cluster.apply(repair)
 
 

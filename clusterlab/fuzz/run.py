@@ -381,7 +381,7 @@ class _Run:
             except_for = [*except_for, *crashed]
         for node in crashed if self.faults.restarts == "lose" else ():
             sim.apply(Restart(node, "lose"))
-        heal_all(sim, except_for=except_for, set_clocks=self.faults.clock_ratio is None)
+        heal_all(sim, except_for=except_for, reset_clocks=self.faults.clock_ratio is None)
 
     def _result(self, violations: list[Violation], undecided: bool) -> SeedRun:
         trace = self.sim.trace if self.sim is not None else Trace()

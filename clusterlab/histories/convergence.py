@@ -11,7 +11,7 @@ from math import isclose
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Add, Read
-from clusterlab.core.values import freeze, sort_key
+from clusterlab.core.values import canonical_key, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
 from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
@@ -81,9 +81,13 @@ def _explain_wrong_elements(
     """Explain why a set can't have the elements that were read. Return "" if it can."""
     if any(isinstance(op.call, RemoveElement) for op in (*certain, *possible)):
         raise ScenarioError("--check final-reads is for sets that only grow: use --check set.")
-    seen = {freeze(element): element for element in read.operation.value or ()}
+    seen = {canonical_key(element): element for element in read.operation.value or ()}
     required, optional = (
-        {freeze(op.call.element): op.call.element for op in ops if isinstance(op.call, AddElement)}
+        {
+            canonical_key(op.call.element): op.call.element
+            for op in ops
+            if isinstance(op.call, AddElement)
+        }
         for ops in (certain, possible)
     )
     if missing := [required[key] for key in required.keys() - seen.keys()]:

@@ -31,7 +31,7 @@ from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import Spec
-from clusterlab.core.values import equal, freeze
+from clusterlab.core.values import canonical_key, equal
 from clusterlab.histories.spans import Span, apply_operation, bits, try_operation
 
 IMPOSSIBLE = -1
@@ -78,7 +78,7 @@ class LinearizationSearch:
             i for i, (_, span) in enumerate(returned) if spec.is_read(span.operation.call)
         )
         self._states: list[Any] = [spec.initial()]
-        self._state_key: Callable[[Any], Hashable] = freeze
+        self._state_key: Callable[[Any], Hashable] = canonical_key
         if hasattr(spec, "state_key"):
             self._state_key = spec.state_key([span.operation for span in spans])
         self._state_ids: dict[Hashable, int] = {self._state_key(self._states[0]): 0}
@@ -353,9 +353,13 @@ def _identical_groups(spans: list[Span]) -> tuple[list[int], list[int]]:
     group_of, previous_identical = [], []
     for index, (operation, _, end) in enumerate(spans):
         try:
-            kind: Hashable = (freeze(operation.call), freeze(operation.value), end is None)
+            kind: Hashable = (
+                canonical_key(operation.call),
+                canonical_key(operation.value),
+                end is None,
+            )
             if end is None:
-                kind = (freeze(operation.call), end is None)
+                kind = (canonical_key(operation.call), end is None)
         except BadValue:  # an unsupported value is never equal to another
             kind = ("unlike", index)
         number = kinds.setdefault(kind, index)

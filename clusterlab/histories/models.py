@@ -11,7 +11,7 @@ from typing import Any
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message
 from clusterlab.core.spec import CompareAndSet, Get, KeyValue
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 
 _NEVER_OBSERVED = object()
 
@@ -146,7 +146,7 @@ class TextStore(KeyValue):
         calls = [operation.call for operation in operations]
         key = next((call.key for call in calls if isinstance(call, AppendText)), None)
         if key is None:
-            return freeze
+            return canonical_key
         values = [operation.value for operation in operations]
         values += [call.expected for call in calls if isinstance(call, CompareAndSet)]
         observed = sorted({value for value in values if isinstance(value, str)})
@@ -154,7 +154,7 @@ class TextStore(KeyValue):
         def key_of(state: dict[str, Any]) -> Hashable:
             text = state.get(key)
             if not isinstance(text, str):
-                return freeze(state)
+                return canonical_key(state)
             index = bisect_left(observed, text)
             is_prefix = index < len(observed) and observed[index].startswith(text)
             return text if is_prefix else _NEVER_OBSERVED

@@ -24,7 +24,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, KeyValue, Read, Register, Spec
-from clusterlab.core.values import equal, freeze
+from clusterlab.core.values import canonical_key, equal
 from clusterlab.histories.linearizability import STATES_MAX as LINEAR_STATES_MAX
 from clusterlab.histories.linearizability import check_linearizability, describe_order, split
 from clusterlab.histories.spans import Span, apply_operation, as_history, try_operation
@@ -159,7 +159,7 @@ class SequentialSearch:
         self._predecessors = [self._predecessor_mask(span) for span in self._spans]
         self._readers, self._writers = self._values()
         self._reads = [spec.is_read(span.operation.call) for span in self._spans]
-        self._furthest: _Configuration = (0, spec.initial(), freeze(spec.initial()), 0, None)
+        self._furthest: _Configuration = (0, spec.initial(), canonical_key(spec.initial()), 0, None)
         self._end: _Path = None
 
     def _client_ranges(self) -> dict[NodeId, range]:
@@ -187,7 +187,7 @@ class SequentialSearch:
         for index, (operation, _, end) in enumerate(self._spans):
             call, wrote = operation.call, written(operation.call)
             if isinstance(call, (Get, Read)) and end is not None:
-                key = (getattr(call, "key", None), freeze(operation.value))
+                key = (getattr(call, "key", None), canonical_key(operation.value))
                 readers[key] = readers.get(key, 0) | 1 << index
             elif wrote is not None:
                 writers[wrote] = writers.get(wrote, 0) | 1 << index
@@ -209,7 +209,7 @@ class SequentialSearch:
         _, index = after[4] or (None, 0)
         key, _ = written(self._spans[index].operation.call) or (None, None)
         old = before[1] if isinstance(self._spec, Register) else before[1].get(key)
-        was, left = (key, freeze(old)), ~(after[0] | after[3])
+        was, left = (key, canonical_key(old)), ~(after[0] | after[3])
         return bool(self._readers.get(was, 0) & left) and not self._writers.get(was, 0) & left
 
     def run(self, states_max: int) -> bool | None:
@@ -300,7 +300,7 @@ class SequentialSearch:
             return None
         else:
             done |= 1 << index
-        return done, after, freeze(after), used, (path, index)
+        return done, after, canonical_key(after), used, (path, index)
 
     def _order_reads(self, configuration: _Configuration) -> _Configuration:
         """Order all matching reads immediately, which is safe because they change nothing."""

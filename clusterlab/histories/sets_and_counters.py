@@ -13,7 +13,7 @@ from typing import Any, Literal
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.spec import Add, Read
-from clusterlab.core.values import freeze, sort_key
+from clusterlab.core.values import canonical_key, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
 from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
@@ -124,21 +124,23 @@ def check_set(history: Iterable[Operation], *, stale_allowed: bool = True) -> Ve
 def _elements(history: History) -> tuple[list[Element], int, list[HistoryViolation]]:
     """Return all elements, the number of reads, and violations such as unexpected elements."""
     spans = spans_of([op for op in history if op.outcome != "fail"])
-    removed = {freeze(s.operation.call.element) for s in spans
+    removed = {canonical_key(s.operation.call.element) for s in spans
                if isinstance(s.operation.call, RemoveElement)}  # fmt: skip
     elements: dict[Hashable, Element] = {}
     reads: list[tuple[Span, dict[Hashable, Any]]] = []
     for span in sorted(spans, key=lambda s: s.begin):
         call = span.operation.call
         if isinstance(call, AddElement):
-            element = elements.setdefault(freeze(call.element), Element(call.element))
+            element = elements.setdefault(canonical_key(call.element), Element(call.element))
             if element.add is None or (element.add.end is None and span.end is not None):
                 element.add = span
             if span.end is not None:
                 _mark_known(element, span)
         elif isinstance(call, ReadSet):
             if span.end is not None and span.operation.value is not None:
-                reads.append((span, {freeze(element): element for element in span.operation.value}))
+                reads.append(
+                    (span, {canonical_key(element): element for element in span.operation.value})
+                )
         elif not isinstance(call, RemoveElement):
             raise _unsupported_operation("a set (add, read)", span.operation)
     unexpected = []
@@ -217,7 +219,7 @@ def check_ids(history: Iterable[Operation]) -> Verdict:
     by_id: dict[Hashable, list[Operation]] = {}
     for operation in history.ok():
         if operation.value is not None:
-            by_id.setdefault(freeze(operation.value), []).append(operation)
+            by_id.setdefault(canonical_key(operation.value), []).append(operation)
     violations = []
     for operations in by_id.values():
         if len(operations) > 1:

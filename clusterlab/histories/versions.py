@@ -14,7 +14,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 from clusterlab.histories.spans import Span, spans_of
 from clusterlab.histories.verdict import HistoryViolation
 
@@ -34,9 +34,9 @@ def written(call: Message) -> tuple[Hashable, Hashable] | None:
     """Return the key and value that a call writes if it succeeds, or None for a read."""
     match call:
         case Put(key=key, value=value) | CompareAndSet(key=key, new=value):
-            return key, freeze(value)
+            return key, canonical_key(value)
         case Write(value=value):
-            return None, freeze(value)
+            return None, canonical_key(value)
     return None
 
 
@@ -47,17 +47,17 @@ def access(operation: Operation) -> Access | None:
         return None
     match call:
         case Get(key=key):
-            return Access(key, (freeze(operation.value),), None) if done else None
+            return Access(key, (canonical_key(operation.value),), None) if done else None
         case Read():
-            return Access(None, (freeze(operation.value),), None) if done else None
+            return Access(None, (canonical_key(operation.value),), None) if done else None
         case Put(key=key, value=value):
-            return Access(key, None, (freeze(value),))
+            return Access(key, None, (canonical_key(value),))
         case Write(value=value):
-            return Access(None, None, (freeze(value),))
+            return Access(None, None, (canonical_key(value),))
         case CompareAndSet(key=key, expected=expected, new=new):
             if done and operation.value is not True:
                 return None
-            return Access(key, (freeze(expected),) if done else None, (freeze(new),))
+            return Access(key, (canonical_key(expected),) if done else None, (canonical_key(new),))
     raise ScenarioError(
         f"{operation.client}'s {call!r} neither reads nor writes a register. Use another check, "
         "such as --check linearizable."

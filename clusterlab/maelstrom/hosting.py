@@ -30,7 +30,7 @@ from clusterlab.core import effects
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke, Returned
-from clusterlab.core.message import message_handlers, snake_case
+from clusterlab.core.message import messages_by_handler_name, snake_case
 from clusterlab.core.node import WORLD, Message, Node, apply_save, restart, run_in_place
 from clusterlab.core.values import decode, encode
 from clusterlab.core.values.classes import TraceClasses
@@ -210,7 +210,7 @@ class NodeHost:
         self._run(name, effects.Deliver(WORLD, Invoke(operation)))
 
     def _deliver(self, src: str, body: Body) -> None:
-        classes = message_handlers.get(body["type"])
+        classes = messages_by_handler_name.get(body["type"])
         if not classes or not hasattr(self._kind, f"on_{body['type']}"):
             text = f"{self._kind.__name__} needs a message class and a method on_{body['type']}"
             self._reply(src, body, error_body(NOT_SUPPORTED, text))

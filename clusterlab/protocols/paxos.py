@@ -23,7 +23,7 @@ For agreement on a sequence of values (§3), see `multi_paxos`.
 from collections.abc import Collection
 from typing import Any, NamedTuple, Self, cast
 
-from clusterlab.core.delays import times
+from clusterlab.core.delays import scaled
 from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
@@ -332,7 +332,7 @@ class Proposer(Learner):
     def retry_delay_ms(self) -> Delay:
         """Return the delay before the next retry, including any exponential backoff."""
         factor: int = min(self.backoff_factor ** max(0, self.tries - 1), BACKOFF_FACTOR_MAX)
-        return times(self.retry_ms, factor)
+        return scaled(self.retry_ms, factor)
 
     def next_ballot(self) -> Ballot:
         """Advance to the next round, and return a ballot that has never been used."""

@@ -25,7 +25,7 @@ Both designs use:
 
 from typing import Any, Self
 
-from clusterlab.core.delays import times
+from clusterlab.core.delays import scaled
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
@@ -143,7 +143,7 @@ class PrimaryBackup(Replicator):
         """Start as a backup, and wait for heartbeats from an existing primary."""
         self.reset_state()
         # After a restart, wait twice as long, because the partner may be about to take over.
-        self.set_timer(PartnerSilent(), times(self.timeout_ms, 2 if self.was_up else 1))
+        self.set_timer(PartnerSilent(), scaled(self.timeout_ms, 2 if self.was_up else 1))
         self.was_up = True
 
     # --- Failover --------------------------------------------------------------------------------

@@ -74,7 +74,7 @@ def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -
 
 
 def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
-    kept = common_prefix(old, new)
+    kept = common_prefix_length(old, new)
     if kept < min(len(old), len(new)):
         dropped = next((n for n in range(1, len(old)) if _begins_with(new, old, n)), 0)
         if dropped and not kept:
@@ -96,7 +96,7 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
     return phrases + [f"appends {_items(added)} to {name}"] * bool(added)
 
 
-def common_prefix(first: Sequence[Any], second: Sequence[Any]) -> int:
+def common_prefix_length(first: Sequence[Any], second: Sequence[Any]) -> int:
     """Return the number of items at the front of two sequences that are equal."""
     pairs = enumerate(zip(first, second, strict=False))
     return next((index for index, pair in pairs if not equal(*pair)), min(len(first), len(second)))

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock
-from clusterlab.core.faults import DiskFault, Restart, Skew, damage
+from clusterlab.core.faults import DiskFault, Restart, Skew, corrupt_field
 from clusterlab.core.trace_events import AnyEvent
 
 
@@ -37,7 +37,7 @@ class RecordedHost:
 
     def corrupt(self, field: str, item: int) -> bool:
         """See `FaultyDisk`."""
-        return field in self.disk and damage(self.disk, field, item)
+        return field in self.disk and corrupt_field(self.disk, field, item)
 
     def cache_writes(self, enabled: bool) -> bool:
         """See `FaultyDisk`."""

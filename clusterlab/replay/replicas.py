@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.replica import ReplicaState, split_entry
-from clusterlab.core.values import equal, freeze
+from clusterlab.core.values import canonical_key, equal
 from clusterlab.replay.changes import abbreviate
 
 COLUMNS_MAX = 10
@@ -35,7 +35,7 @@ class Replica(NamedTuple):
     def command(self, index: int) -> Hashable:
         """A comparable form of the command at an index, or None if there is no entry."""
         log = self.log or {}
-        return (freeze(split_entry(log[index])[1]),) if index in log else None
+        return (canonical_key(split_entry(log[index])[1]),) if index in log else None
 
     def epoch_at(self, index: int) -> Any:
         """The epoch of the entry at an index, if there is an entry and it has an epoch."""

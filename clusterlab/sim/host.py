@@ -8,7 +8,7 @@ from random import Random
 from typing import Any, TypeAlias, TypeVar
 
 from clusterlab.core.effects import ACCURATE_CLOCK, local_time
-from clusterlab.core.faults import Range, damage
+from clusterlab.core.faults import Range, corrupt_field
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
 from clusterlab.core.trace import status_reader
@@ -115,7 +115,7 @@ class Host:
 
     def corrupt(self, field: str, item: int) -> bool:
         """See `FaultyDisk`."""
-        if self.flushed is not None or not damage(dict(self.disk), field, item):
+        if self.flushed is not None or not corrupt_field(dict(self.disk), field, item):
             return False
         stored = self.disk[field]
         self.corrupted += ((field, item % len(stored) if type(stored) is tuple else 0),)
@@ -125,7 +125,7 @@ class Host:
         """Return the disk's contents, with `Damaged()` in place of corrupted values."""
         disk: dict[str, Any] = copy_value(self.disk)
         for field, item in self.corrupted:
-            damage(disk, field, item)
+            corrupt_field(disk, field, item)
         return disk
 
     def save(self, values: Mapping[str, Any]) -> None:

@@ -14,7 +14,7 @@ import math
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.trace import FAULT_KINDS
-from clusterlab.core.trace_events import KINDS
+from clusterlab.core.trace_events import EVENT_KINDS
 
 Point: TypeAlias = tuple[float, float]
 StyleT = TypeVar("StyleT")
@@ -226,6 +226,6 @@ def for_browser() -> dict[str, object]:
         "cells": [{"colour": color, "ink": ink} for color, ink in CELL_STYLES],
         "disks": {state: style._asdict() for state, style in DISK_STYLES.items()},
         "signs": ICONS,
-        "kinds": KINDS,
+        "kinds": EVENT_KINDS,
         "faults": sorted(kind for kind in FAULT_KINDS if not kind.endswith("_message")),
     }

@@ -1,7 +1,7 @@
 """A simple search to compare `explore` with: it copies whole states and keeps all keys in a set.
 
-It shares nothing with `clusterlab.check` but the contract (`step`, `restart` and `freeze`), and
-that every option of a choice is tried.
+It shares nothing with `clusterlab.check` but the contract (`step`, `restart` and `canonical_key`),
+and that every option of a choice is tried.
 """
 
 from collections import deque

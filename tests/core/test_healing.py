@@ -18,7 +18,7 @@ def broken_cluster():
 
 def test_the_network_is_healed_first_and_the_servers_last():
     sim = broken_cluster()
-    found = repairs(sim.servers, sim.health, sim.trace, set_clocks=True)
+    found = repairs(sim.servers, sim.health, sim.trace, reset_clocks=True)
     assert list(found) == [Heal(), Skew("c"), Restart("a"), Resume("b")]
 
 

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause
-from clusterlab.core.network import REORDER_DELAYS, MessageCopy, Network, Switch
+from clusterlab.core.network import REORDER_DELAY_FACTOR, MessageCopy, Network, Switch
 
 NODES = ("a", "b", "c", "d")
 
@@ -74,7 +74,7 @@ def test_unspecified_link_conditions_keep_their_defaults() -> None:
         (
             Network(delay_ms=(10, 10), reorder=0.5),
             (0.4, 0.5),
-            [MessageCopy(10 + 0.5 * REORDER_DELAYS * 10, True)],
+            [MessageCopy(10 + 0.5 * REORDER_DELAY_FACTOR * 10, True)],
         ),
     ],
 )

@@ -14,7 +14,7 @@ from clusterlab.core import trace_events
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.core.trace_events import KINDS, EventData, endpoints, fault_of, is_external
+from clusterlab.core.trace_events import EVENT_KINDS, EventData, endpoints, fault_of, is_external
 from tests.event_types import DATA_TYPES, type_errors
 
 ROOT = Path(clusterlab.__file__).parents[1]
@@ -25,7 +25,7 @@ def event(kind, node="n1", **data):
 
 
 def test_the_unions_list_the_same_kinds_and_data():
-    assert sorted(KINDS) == sorted(DATA_TYPES)
+    assert sorted(EVENT_KINDS) == sorted(DATA_TYPES)
     assert set(get_args(EventData)) == set(DATA_TYPES.values())
 
 

@@ -8,7 +8,7 @@ from clusterlab.core import trace_format
 from clusterlab.core.errors import TraceError
 from clusterlab.core.spec import Put
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_format import FORMAT, UPGRADES, Upgrade
+from clusterlab.core.trace_format import FORMAT_VERSION, UPGRADES, Upgrade
 
 
 def saved_lines(*, has_origins=True):
@@ -27,12 +27,12 @@ def renaming(old, new):
 
 
 def add_version(monkeypatch, upgrade):
-    monkeypatch.setitem(UPGRADES, trace_format.FORMAT, upgrade)
-    monkeypatch.setattr(trace_format, "FORMAT", trace_format.FORMAT + 1)
+    monkeypatch.setitem(UPGRADES, trace_format.FORMAT_VERSION, upgrade)
+    monkeypatch.setattr(trace_format, "FORMAT_VERSION", trace_format.FORMAT_VERSION + 1)
 
 
 def test_every_old_version_has_an_upgrade():
-    assert sorted(UPGRADES) == list(range(FORMAT))
+    assert sorted(UPGRADES) == list(range(FORMAT_VERSION))
 
 
 @pytest.mark.parametrize("has_origins", [True, False])
@@ -49,7 +49,7 @@ def test_upgrades_are_applied_in_order_from_the_version_of_the_file(monkeypatch,
     assert Trace.parse(middle).meta == {"engine": "sim", "body": True}
 
     saved_again = list(upgraded.lines())
-    assert json.loads(saved_again[0])["clusterlab_trace"] == FORMAT + 2
+    assert json.loads(saved_again[0])["clusterlab_trace"] == FORMAT_VERSION + 2
     assert list(Trace.parse(saved_again).lines()) == saved_again
 
 
@@ -63,7 +63,10 @@ def test_a_file_without_origins_is_loaded_and_saved_unchanged():
 @pytest.mark.parametrize(
     ("version", "message"),
     [
-        (FORMAT + 1, f"uses format {FORMAT + 1}.* up to {FORMAT}. Upgrade clusterlab"),
+        (
+            FORMAT_VERSION + 1,
+            f"uses format {FORMAT_VERSION + 1}.* up to {FORMAT_VERSION}. Upgrade clusterlab",
+        ),
         *((version, "is not a version of the trace format") for version in (0, "1", 1.0, None)),
     ],
 )

@@ -22,7 +22,7 @@ SIZE = 12
 
 @pytest.fixture(autouse=True)
 def small_threshold(monkeypatch):
-    monkeypatch.setattr(tracking, "LARGE_ITEMS", 4)
+    monkeypatch.setattr(tracking, "TRACKING_THRESHOLD", 4)
 
 
 @dataclass
@@ -230,8 +230,8 @@ def test_heapq_changes_are_saved(size, item):
 
 
 def test_a_huge_dict_that_was_bypassed_once_is_checked_after_every_step(monkeypatch):
-    monkeypatch.setattr(tracked, "CHECKED_ITEMS", 4)
-    monkeypatch.setattr(tracked, "AVERAGE_CHECKED_ITEMS", 4)
+    monkeypatch.setattr(tracked, "FULL_CHECK_ITEMS_MAX", 4)
+    monkeypatch.setattr(tracked, "CHECK_BUDGET_PER_STEP", 4)
     cluster = run("dict.update(self.d, {0: 'a'})", "", "", nodes=[Invoked("n1")])
     change(cluster, "dict.update(self.d, {1: 'b'})")
     cluster.kill("n1")

@@ -19,6 +19,7 @@ from clusterlab.core.node import Message
 from clusterlab.core.values import (
     Splice,
     apply_change,
+    canonical_key,
     changes_since,
     copy_value,
     decode,
@@ -26,7 +27,6 @@ from clusterlab.core.values import (
     diff,
     encode,
     equal,
-    freeze,
     snapshot_fields,
 )
 from tests.effort import ALPHABET
@@ -106,9 +106,9 @@ def shuffled(value: Any) -> Any:
 
 @given(values)
 def test_equal_states_have_equal_keys(value: Any) -> None:
-    key = freeze(value)
-    assert hash(key) == hash(freeze(shuffled(value)))
-    assert key == freeze(shuffled(value)) == freeze(copy_value(value))
+    key = canonical_key(value)
+    assert hash(key) == hash(canonical_key(shuffled(value)))
+    assert key == canonical_key(shuffled(value)) == canonical_key(copy_value(value))
 
 
 @pytest.mark.parametrize(
@@ -129,13 +129,13 @@ def test_equal_states_have_equal_keys(value: Any) -> None:
     ],
 )
 def test_values_of_different_kinds_have_different_keys(item: Any, two: Any) -> None:
-    assert freeze(item) != freeze(two)
-    assert freeze({"at": item}) != freeze({"at": two})
+    assert canonical_key(item) != canonical_key(two)
+    assert canonical_key({"at": item}) != canonical_key({"at": two})
 
 
 def test_unsupported_values_are_rejected() -> None:
     for value in ((n for n in ()), threading.Lock(), sys.__stderr__):
-        for operation in (freeze, copy_value, encode):
+        for operation in (canonical_key, copy_value, encode):
             with pytest.raises(BadValue, match=r"can't be copied or saved.* Keep only the data"):
                 operation({"a": [value]})
 
@@ -149,12 +149,12 @@ def test_a_dataclass_is_state_like_a_dict_of_its_fields(has_eq: bool) -> None:
 
     item, other = Tally({"n1"}), Tally({"n1"})
     assert equal(item, other)
-    assert freeze(item) == freeze(other)
+    assert canonical_key(item) == canonical_key(other)
     copied = copy_value({"x": [item]})["x"][0]
     copied.votes.add("n2")
     assert item.votes == {"n1"}
     assert not equal(item, copied)
-    assert freeze(item) != freeze(copied)
+    assert canonical_key(item) != canonical_key(copied)
     before = snapshot_fields({"tally": item}, ["tally"])
     item.count = 1
     assert changes_since(before, {"tally": item})["tally"].count == 1
@@ -178,7 +178,7 @@ def test_values_survive_a_json_round_trip(value: Any) -> None:
     text = json.dumps(encode(value))
     back = decode(json.loads(text), VOCABULARY)
     assert back == value
-    assert freeze(back) == freeze(value)
+    assert canonical_key(back) == canonical_key(value)
 
 
 @pytest.mark.parametrize(
@@ -235,14 +235,14 @@ def within(value: Any) -> list[Any]:
 def test_equal_values_must_have_the_same_type(item: Any, other: Any) -> None:
     for a, b in zip(within(item), within(other), strict=True):
         assert equal(a, b) is (item is other), (a, b)
-        assert (freeze(a) == freeze(b)) is (item is other), (a, b)
+        assert (canonical_key(a) == canonical_key(b)) is (item is other), (a, b)
         assert json.dumps(encode(apply_change(a, diff(a, b)))) == json.dumps(encode(b))
 
 
 @given(values, values)
 def test_equal_agrees_with_freeze(a: Any, b: Any) -> None:
     assert equal(a, shuffled(a))
-    assert equal(a, b) == (freeze(a) == freeze(b))
+    assert equal(a, b) == (canonical_key(a) == canonical_key(b))
 
 
 SCALARS = st.none() | st.booleans() | st.integers() | st.text(ALPHABET, max_size=3)

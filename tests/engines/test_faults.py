@@ -12,7 +12,7 @@ from clusterlab import Cluster, Network, NodeError, always, explore, exports
 from clusterlab.core import faults
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import UnknownName
-from clusterlab.core.trace_events import KINDS
+from clusterlab.core.trace_events import EVENT_KINDS
 from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_disk_corruption, draw_schedule
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
@@ -140,7 +140,7 @@ def check_run(engine):
         cluster.kill("a")
         disk = cluster.state("a")
     trace = cluster.trace
-    assert {event.kind for event in trace} == set(KINDS)
+    assert {event.kind for event in trace} == set(EVENT_KINDS)
     assert type_errors(trace) == []
 
     replayed = replay(trace, pair())

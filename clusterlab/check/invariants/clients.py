@@ -33,7 +33,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import ReturnData
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 from clusterlab.histories.isolation.checker import check_isolation
 from clusterlab.histories.isolation.levels import level_name
 from clusterlab.histories.linearizability import check_linearizability
@@ -165,10 +165,10 @@ def describe_lost_write(
     if not locations:
         return ""
     puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
-    by_value = {(op.call.key, freeze(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
+    by_value = {(op.call.key, canonical_key(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
     for location in locations:
         stored = {
-            key: [by_value[key, freeze(value)] for value in values]
+            key: [by_value[key, canonical_key(value)] for value in values]
             for key, values in location.items()
         }
         for put in puts:
@@ -232,10 +232,10 @@ def _has_no_resurrected_value(stored_values: StoredValues, state: GlobalState) -
     if not locations:
         return True
     puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
-    by_value = {(op.call.key, freeze(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
+    by_value = {(op.call.key, canonical_key(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
     for location in locations:
         for key, value in ((key, stored) for key, values in location.items() for stored in values):
-            put = by_value[key, freeze(value)]
+            put = by_value[key, canonical_key(value)]
             deletes = (op for op in puts if op.call == Put(key, None) and op.outcome == "ok")
             delete = next((op for op in deletes if value is not None and _precedes(put, op)), None)
             if delete is not None:

@@ -19,7 +19,7 @@ from clusterlab.check.replica_notes import (
     has_replica_state,
 )
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 from clusterlab.replay.changes import abbreviate
 
 HAS_REPLICA_STATE = NodePrecondition("a node with a `replica_state` method", has_replica_state)
@@ -36,7 +36,7 @@ def _agreement_ghost(note: str, split: Callable[[NodeId, Any], tuple[Any, Any]])
         if name != note or conflict is not None:
             return record
         key, value = split(node, data)
-        key = key if _is_hashable(key) else freeze(key)
+        key = key if _is_hashable(key) else canonical_key(key)
         if key not in known:
             return {**known, key: value}, None
         return record if known[key] == value else (known, (node, data, known[key]))

@@ -11,7 +11,7 @@ from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.result import Violation
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 
 ABSENT = "no such field"
 
@@ -45,7 +45,9 @@ class CachedPredicate:
         """For each node, a map from a cell to an ID for the part that the predicate can see."""
         if ghost_index is not None:
             self.projections.append(
-                _id_table(lambda ghost_id: freeze(tables.ghost_values[ghost_id][ghost_index]))
+                _id_table(
+                    lambda ghost_id: canonical_key(tables.ghost_values[ghost_id][ghost_index])
+                )
             )
 
     def _cell_key(self, i: int, cell_id: int) -> Hashable:
@@ -65,7 +67,7 @@ class CachedPredicate:
         local = self._tables.step_table.states[i][local_id]
         return (
             local.up,
-            *(freeze(getattr(local.node, name, ABSENT)) for name in sorted(self.reads)),
+            *(canonical_key(getattr(local.node, name, ABSENT)) for name in sorted(self.reads)),
         )
 
     def _visible_messages(self, cells: Sequence[Cell]) -> tuple[Envelope, ...]:

@@ -36,7 +36,7 @@ from clusterlab.core.node import (
     step,
 )
 from clusterlab.core.result import Violation
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 from clusterlab.replay.choices import ScriptEnv, each_choice_sequence
 
 
@@ -341,7 +341,7 @@ class StepTable:
                 sends, notes = self._sends_and_notes(i, effects)
                 new = self.intern(i, _crashed_state(crashed, local))
                 # A crash cancels all timers, so prefixes that differ only in timers are equivalent.
-                key = (new, sends, freeze(notes))
+                key = (new, sends, canonical_key(notes))
                 if key not in outcomes:
                     move = base._replace(choices=choices, effects=count)
                     violation = self._check_step_properties(local.node, crashed, is_crash=True)

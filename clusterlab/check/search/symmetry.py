@@ -38,7 +38,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.result import Violation
-from clusterlab.core.values import ATOMIC_TYPES, freeze, rebuild
+from clusterlab.core.values import ATOMIC_TYPES, canonical_key, rebuild
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
 PERMUTATIONS_MAX = 720
@@ -103,7 +103,7 @@ class NodePermutations:
                     name,
                     rename_nodes(data, names),
                 )
-                if freeze(other) != freeze(rename_nodes(after, names)):
+                if canonical_key(other) != canonical_key(rename_nodes(after, names)):
                     raise ScenarioError(
                         f"The ghost variable of {owner} distinguishes {_describe_swap(names)}. "
                         f"After {node} notes {name}, its value is {after!r}, but with the nodes "
@@ -331,7 +331,7 @@ class SymmetricStepTable(StepTable):
         return (
             self.renamed_state[permutation][i][outcome.local],
             frozenset((j, tuple(sent)) for j, sent in sends.items()),
-            freeze(tuple(rename_nodes(note, names) for note in outcome.notes)),
+            canonical_key(tuple(rename_nodes(note, names) for note in outcome.notes)),
         )
 
     def _handler_name(self, trigger: Trigger) -> str:
@@ -370,7 +370,7 @@ def _subsumes(outcome: StepOutcome, other: StepOutcome) -> bool:
         outcome.local == other.local
         and outcome.violation == other.violation
         and set(outcome.sends) >= set(other.sends)
-        and freeze(outcome.notes) == freeze(other.notes)
+        and canonical_key(outcome.notes) == canonical_key(other.notes)
     )
 
 

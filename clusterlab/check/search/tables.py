@@ -34,7 +34,7 @@ from clusterlab.check.search.rows import (
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD
 from clusterlab.core.result import Violation
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 
 CELL_BITS, GHOST_BITS = 26, 24
 """The number of bits for a cell ID and for a ghost ID in a packed state."""
@@ -131,7 +131,7 @@ class TransitionTables:
 
     def intern_ghost(self, values: tuple[Any, ...]) -> int:
         """Return the ID of this combination of ghost values, assigning a new ID if necessary."""
-        key = freeze(values)
+        key = canonical_key(values)
         cached = self._ghost_ids.get(key)
         if cached is None:
             cached = self._ghost_ids[key] = len(self.ghost_values)
@@ -361,7 +361,7 @@ class TransitionTables:
         return LazyTable(make)
 
     def _note_deltas(self, notes: tuple[NodeNote, ...]) -> DeltaTable:
-        key = freeze(notes)
+        key = canonical_key(notes)
         cached = self._note_tables.get(key)
         if cached is None:
 

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 
 from clusterlab.core.errors import BadValue, DeclarationError
-from clusterlab.core.message import Message, Timer, message_handlers, snake_case
+from clusterlab.core.message import Message, Timer, messages_by_handler_name, snake_case
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import (
     install_own_names,
@@ -209,9 +209,9 @@ def _check_handlers(cls: type) -> None:
         elif name == "on_timer":
             allowed = [("t",)]
         else:
-            messages = message_handlers.get(name[3:])
+            messages = messages_by_handler_name.get(name[3:])
             if messages is None:
-                matches = difflib.get_close_matches(name[3:], message_handlers, n=1)
+                matches = difflib.get_close_matches(name[3:], messages_by_handler_name, n=1)
                 hint = f"Did you mean `on_{matches[0]}`? " if matches else ""
                 raise DeclarationError(
                     f"{cls.__name__} has a handler {name}, but no message or timer matches it. "

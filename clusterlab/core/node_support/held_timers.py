@@ -20,7 +20,7 @@ class Held(NamedTuple):
     name: str
 
 
-def timer_for_engine(node: Any, timer: Any, *, is_set: bool) -> Any:
+def timer_for_engine(node: Any, timer: Any, *, is_setting: bool) -> Any:
     """Return the form of a timer with mutable contents that the engine should set or cancel."""
     timer = frozen(timer)
     if not _has_identity(timer):
@@ -33,7 +33,7 @@ def timer_for_engine(node: Any, timer: Any, *, is_set: bool) -> Any:
             for candidate in (_with_placeholders(timer, n) for n in count())
             if candidate not in held
         )
-    if is_set:
+    if is_setting:
         held[key] = timer
     else:
         held.pop(key, None)

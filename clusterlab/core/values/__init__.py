@@ -15,11 +15,17 @@ in all of them.
 """
 
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.core.values.comparing import equal, equal_fields, freeze, repr_fields, sort_key
+from clusterlab.core.values.comparing import (
+    canonical_key,
+    equal,
+    equal_fields,
+    repr_fields,
+    sort_key,
+)
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.encoding import JSON, Vocabulary, decode, encode, placeholder_class
 from clusterlab.core.values.saving import (
-    LOG_ITEMS,
+    LONG_LOG_THRESHOLD,
     Edit,
     Patch,
     Splice,
@@ -44,7 +50,7 @@ from clusterlab.core.values.shapes import (
 __all__ = [
     "ATOMIC_TYPES",
     "JSON",
-    "LOG_ITEMS",
+    "LONG_LOG_THRESHOLD",
     "MUTABLE_TYPES",
     "PLAIN_TYPES",
     "Edit",
@@ -53,6 +59,7 @@ __all__ = [
     "Vocabulary",
     "apply_change",
     "apply_patch",
+    "canonical_key",
     "changes_since",
     "copy_value",
     "decode",
@@ -61,7 +68,6 @@ __all__ = [
     "encode",
     "equal",
     "equal_fields",
-    "freeze",
     "is_immutable",
     "is_named_tuple_or_enum",
     "is_record",
@@ -84,4 +90,6 @@ module_aliases(
     remember="snapshot_fields",
     show="repr_fields",
     stand_in="placeholder_class",
+    freeze="canonical_key",
+    LOG_ITEMS="LONG_LOG_THRESHOLD",
 )

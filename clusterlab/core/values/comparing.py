@@ -35,36 +35,36 @@ class _NaN: ...
 class _Shared: ...
 
 
-def freeze(value: Any) -> Hashable:
+def canonical_key(value: Any) -> Hashable:
     """Return a canonical, hashable key for a value. Equal states have equal keys.
 
     Order matters for lists and tuples, but not for dicts and sets. As in `equal`, types matter too:
     a list differs from a tuple, and 1, 1.0 and True have different keys.
 
-    >>> freeze({"b": [1], "a": {2, 3}}) == freeze({"a": {3, 2}, "b": [1]})
+    >>> canonical_key({"b": [1], "a": {2, 3}}) == canonical_key({"a": {3, 2}, "b": [1]})
     True
-    >>> freeze([1]) == freeze((1,))
+    >>> canonical_key([1]) == canonical_key((1,))
     False
-    >>> freeze((1,)) == freeze((True,))
+    >>> canonical_key((1,)) == canonical_key((True,))
     False
 
     Raises:
         BadValue: The object is not a value.
     """
     try:
-        return _freeze(value)
+        return _key(value)
     except RecursionError:
-        return _freeze_graph(value)
+        return _graph_key(value)
 
 
-def freeze_state(node: Any) -> tuple[Hashable, ...]:
+def state_key(node: Any) -> tuple[Hashable, ...]:
     """Return a key for a node's fields, which also says which mutable objects they share."""
     if find_shared(node)[0]:
-        return _freeze_graph(node)
-    return tuple(map(freeze, SHAPES[type(node)].parts(node)))
+        return _graph_key(node)
+    return tuple(map(canonical_key, SHAPES[type(node)].parts(node)))
 
 
-def _freeze(value: Any) -> Hashable:
+def _key(value: Any) -> Hashable:
     cls = type(value)
     if cls is int or cls is str or value is None:
         return cast(Hashable, value)
@@ -74,20 +74,20 @@ def _freeze(value: Any) -> Hashable:
     if cls is float:
         return (float, value) if value == value else _NaN  # noqa: PLR0124
     if cls is tuple:
-        return tuple(map(_freeze, value))
+        return tuple(map(_key, value))
     cls, shape = PLAIN_TYPES.get(cls, cls), SHAPES[cls]
     if cls is dict:
-        return (dict, frozenset((_freeze(k), _freeze(v)) for k, v in dict.items(value)))
+        return (dict, frozenset((_key(k), _key(v)) for k, v in dict.items(value)))
     if cls is list:
-        return (list, *map(_freeze, list.__iter__(value)))
+        return (list, *map(_key, list.__iter__(value)))
     if cls is set or cls is frozenset:
-        return (set, _freeze_items(value))
+        return (set, _items_key(value))
     if hasattr(cls, "_field_values") and is_immutable(value):  # a message is its own key
         return cast(Hashable, value)
     if shape.name == "tuple":  # each NamedTuple class is a different state
-        return (tuple, cls.__name__, *map(_freeze, value))
+        return (tuple, cls.__name__, *map(_key, value))
     if cls in (Counter, defaultdict):  # these handle missing keys differently from a dict
-        return (cls, _freeze(dict(dict.items(value))))
+        return (cls, _key(dict(dict.items(value))))
     if isinstance(value, Enum):  # an IntEnum equals its number
         return (cls, value.name or value.value)
     if shape is ATOM:
@@ -95,12 +95,12 @@ def _freeze(value: Any) -> Hashable:
     if shape.name == "node":
         return cast(Hashable, value.frozen_key())
     if shape.name == "frozenset":
-        return (cls, _freeze_items(value))
-    return (_type_key(value), *map(_freeze, shape.parts(value)))
+        return (cls, _items_key(value))
+    return (_type_key(value), *map(_key, shape.parts(value)))
 
 
-def _freeze_items(value: Any) -> Hashable:
-    keys = [*map(_freeze, SHAPES[type(value)].parts(value))]
+def _items_key(value: Any) -> Hashable:
+    keys = [*map(_key, SHAPES[type(value)].parts(value))]
     distinct = frozenset(keys)  # objects without `__eq__` can be in a set twice
     return distinct if len(distinct) == len(keys) else frozenset(Counter(keys).items())
 
@@ -120,7 +120,7 @@ def _type_key(value: Any) -> Hashable:
     return (cls, id(value)) if shape.name == "other" and not shape.parts(value) else cls
 
 
-def _freeze_graph(root: Any) -> tuple[Hashable, ...]:
+def _graph_key(root: Any) -> tuple[Hashable, ...]:
     """Return a key that lists each mutable object once, and refers to it by number after that."""
     numbers: dict[int, tuple[int, Any]] = {}
     key: list[Hashable] = []
@@ -128,7 +128,7 @@ def _freeze_graph(root: Any) -> tuple[Hashable, ...]:
     while pending:
         value = pending.pop()
         if is_immutable(value):
-            key.append(_freeze(value))
+            key.append(_key(value))
         elif id(value) in numbers:
             key.append((_Shared, numbers[id(value)][0]))
         else:
@@ -160,8 +160,8 @@ def equal(one: Any, other: Any) -> bool:
     try:
         result = _compare_quickly(one, other)
     except RecursionError:
-        return _freeze_graph(one) == _freeze_graph(other)
-    return freeze(one) == freeze(other) if result is None else result
+        return _graph_key(one) == _graph_key(other)
+    return canonical_key(one) == canonical_key(other) if result is None else result
 
 
 def _compare_quickly(first: Any, second: Any) -> bool | None:
@@ -188,8 +188,8 @@ def _compare_quickly(first: Any, second: Any) -> bool | None:
 
 def _compare_dicts(first: Any, second: Any) -> bool | None:
     if all(map(is_, first, second)):  # a copy has the same keys in the same order
-        items, other_parts = dict.values(first), dict.values(second)
-        return all(map(is_, items, other_parts)) or all(map(equal, items, other_parts))
+        items, other_items = dict.values(first), dict.values(second)
+        return all(map(is_, items, other_items)) or all(map(equal, items, other_items))
     if not all_immutable(first):
         return None
     has_items = all(k in second and equal(v, dict.get(second, k)) for k, v in dict.items(first))
@@ -227,7 +227,7 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     if shape.name in ("set", "frozenset"):
         return len(value) == len(saved) and (
             set(map(id, shape.parts(value))) == set(map(id, saved))
-            or _freeze_items(value) == _freeze_items(saved)
+            or _items_key(value) == _items_key(saved)
         )
     if cls is not list and _type_key(value) != _type_key(saved):
         return False
@@ -247,7 +247,7 @@ def _is_same_dict(value: dict[Any, Any], saved: dict[Any, Any]) -> bool:
 
 
 def _same_atom(value: Any, saved: Any) -> bool:
-    return _freeze(value) == _freeze(saved) and repr(value) == repr(saved)
+    return _key(value) == _key(saved) and repr(value) == repr(saved)
 
 
 def sort_key(value: Any) -> tuple[str, Any]:

@@ -12,7 +12,7 @@ from clusterlab.core.values.shapes import (
     is_immutable,
 )
 
-_BUILT_IN = frozenset((dict, list, set))
+_BUILT_IN_CONTAINERS = frozenset((dict, list, set))
 
 Copies: TypeAlias = dict[int, tuple[Any, Any]]
 """For the `id` of each object that has been copied, the object and its copy."""
@@ -83,7 +83,7 @@ def copy_graph(value: Any, copies: Copies) -> Any:
         return value
     if id(value) in copies:
         return copies[id(value)][1]
-    if type(value) in _BUILT_IN and _is_flat(value):  # the most common case
+    if type(value) in _BUILT_IN_CONTAINERS and _is_flat(value):  # the most common case
         new = value.copy()
         copies[id(value)] = value, new
         return new

@@ -20,7 +20,7 @@ from typing import Any, TypeAlias, cast
 from clusterlab.core.errors import TraceError, is_user_code
 from clusterlab.core.values.comparing import equal, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.copying import copy_value
-from clusterlab.core.values.frozen import THAWED_TYPES, freeze_fields, frozen, mark_objects
+from clusterlab.core.values.frozen import THAWED_TYPES, freeze_fields, frozen, mark_if_mutable
 from clusterlab.core.values.objects import from_contents, reconstruct, reduced, set_attributes
 from clusterlab.core.values.shapes import (
     PLAIN_TYPES,
@@ -286,7 +286,7 @@ def create_instance(cls: Any, members: dict[str, Any]) -> Any:
         with suppress(Exception):  # it may add attributes, but mustn't convert a field again
             message.__init__(**copy_value(members))
     freeze_fields(set_attributes(message, members.items()))
-    return mark_objects(message)
+    return mark_if_mutable(message)
 
 
 def _enum_member(cls: type[Enum], member: str | int) -> Any:

@@ -151,7 +151,7 @@ def value_to_assign(node: Any, name: str, value: Any) -> Any:
 
 def freeze_fields(message: Any) -> None:
     """Replace the lists, dicts and sets in the fields of a new message with read-only copies."""
-    for name in message._containers:
+    for name in message._container_fields:
         value = getattr(message, name)
         if type(value) in FREEZERS:
             object.__setattr__(message, name, frozen(value))
@@ -165,20 +165,20 @@ def sealed(message: Any) -> Any:
     """
     if has_immutable_parts(message):
         return message
-    return mark_objects(frozen(copy_value(message)))
+    return mark_if_mutable(frozen(copy_value(message)))
 
 
-def mark_objects(message: Any) -> Any:
+def mark_if_mutable(message: Any) -> Any:
     """If a message has mutable contents, make `handle_event` give each handler a copy of it."""
     if not has_immutable_parts(message):
-        vars(message)["_has_objects"] = True
+        vars(message)["_has_mutable_parts"] = True
     return message
 
 
 def cache_sealed(messages: list[Any]) -> None:
     """Spare a later search the work of looking inside messages that another process has sealed."""
     for message in messages[:4]:  # a long batch consists of small messages, such as requests
-        for value in () if message._has_objects else message._field_values(message):
+        for value in () if message._has_mutable_parts else message._field_values(message):
             if type(value) is tuple and value:  # such as the entries of a log
                 cache_items(value)
 

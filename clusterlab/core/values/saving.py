@@ -19,7 +19,7 @@ from clusterlab.core.values.shapes import (
     is_immutable,
 )
 
-LOG_ITEMS = 64
+LONG_LOG_THRESHOLD = 64
 """A tuple that is longer than this and grows is assumed to be a log. See `diff`."""
 
 _new_tuple = tuple.__new__  # builds a NamedTuple faster than its own constructor does
@@ -64,14 +64,14 @@ def diff(old: Any, new: Any) -> Any:
         return copy_value(new)
     if splice := append_only_splice(old, new):
         return splice
-    keep = common_prefix(old, new)
+    keep = common_prefix_length(old, new)
     return Splice(keep, copy_value(new[keep:]))
 
 
 def append_only_splice(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | None:
     """Return the change if `new` is a long, immutable log with more entries than `old`."""
     length = len(old)
-    if not LOG_ITEMS < length < len(new) or new[length - 1] is not old[-1]:
+    if not LONG_LOG_THRESHOLD < length < len(new) or new[length - 1] is not old[-1]:
         return None
     items = new[length:]
     # For so many entries, only `==` is fast enough.
@@ -84,7 +84,7 @@ def append_only_splice(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | N
     return None
 
 
-def common_prefix(old: Any, new: Any) -> int:
+def common_prefix_length(old: Any, new: Any) -> int:
     """Return the number of items at the start of a sequence that haven't changed."""
     replaced = compress(count(), map(is_not, old, new))
     changed = (index for index in replaced if not is_unchanged(new[index], old[index]))

@@ -190,7 +190,7 @@ def _with_attributes(value: Any, new: Iterable[Any]) -> Any:
 def _with_fields(message: Any, new: Iterable[Any]) -> Any:
     result = object.__new__(type(message))
     vars(result).update(vars(message))  # `__post_init__` may have added attributes
-    vars(result).pop("_has_objects", None)
+    vars(result).pop("_has_mutable_parts", None)
     return set_attributes(result, zip(message._field_names, new, strict=True))
 
 
@@ -369,7 +369,7 @@ Without it, every copy of a node would have to look inside every entry of its lo
 """
 _KNOWN_MAX = 20_000
 _cached_logs: dict[int, Any] = {}  # the long tuples in the cache, which stay when it is emptied
-_LOG_ITEMS, _LOGS_MAX = 64, 128
+_LONG_LOG_THRESHOLD, _LOGS_MAX = 64, 128
 
 
 def is_immutable(value: Any) -> bool:
@@ -401,7 +401,7 @@ def _is_deeply_immutable(value: Any) -> bool:
     if type(value) is tuple:
         if not all_immutable(value):
             return False
-        if len(value) > _LOG_ITEMS:
+        if len(value) > _LONG_LOG_THRESHOLD:
             cache_immutable(value)
         return True
     shape = SHAPES[type(value)]
@@ -438,7 +438,7 @@ def cache_immutable(value: Any, replaces: Any = None) -> None:
     if replaces is not None and _cached_logs.pop(id(replaces), None):
         KNOWN_IMMUTABLE.pop(id(replaces), None)
     KNOWN_IMMUTABLE[id(value)] = value
-    if type(value) is tuple and len(value) > _LOG_ITEMS:
+    if type(value) is tuple and len(value) > _LONG_LOG_THRESHOLD:
         _cached_logs[id(value)] = value
         if len(_cached_logs) > _LOGS_MAX:
             oldest = [*_cached_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads

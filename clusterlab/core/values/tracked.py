@@ -21,9 +21,9 @@ from clusterlab.core.values.shapes import (
     register_container,
 )
 
-CHECKED_ITEMS = 2_048
+FULL_CHECK_ITEMS_MAX = 2_048
 """A dict or set of up to this size is checked in full after every step. So is every list."""
-AVERAGE_CHECKED_ITEMS = 256
+CHECK_BUDGET_PER_STEP = 256
 """A larger dict or set is checked in full every few steps, at this average cost per step.
 
 Unlike a list, it can be bypassed only deliberately, with a call like `dict.update(self.data, x=1)`.
@@ -37,7 +37,7 @@ def _all_immutable(values: Iterable[Any]) -> bool:
 class Tracked:
     """The bookkeeping that all tracked containers share."""
 
-    plain: type
+    plain_type: type
     _touched: dict[Any, bool]
     """The keys or indexes that may have changed. The value is True for a newly inserted key.
 
@@ -62,16 +62,16 @@ class Tracked:
         """Whether the container has changed only through its own methods.
 
         Args:
-            always: Compare every item, even if the container has more than CHECKED_ITEMS.
+            always: Compare every item, even if the container has more than FULL_CHECK_ITEMS_MAX.
         """
         container: Any = self
         # A patch can't address a key that might change.
         if not all_immutable(self._touched) or not self._apply_known_changes():
             return False
-        self._check_budget += AVERAGE_CHECKED_ITEMS
+        self._check_budget += CHECK_BUDGET_PER_STEP
         if len(container) != len(self._expected):
             return False
-        if not always and len(container) > max(CHECKED_ITEMS, self._check_budget):
+        if not always and len(container) > max(FULL_CHECK_ITEMS_MAX, self._check_budget):
             return True
         self._check_budget = 0
         if isinstance(container, dict):
@@ -88,8 +88,8 @@ class Tracked:
         raise NotImplementedError
 
     def __reduce_ex__(self, _protocol: Any) -> tuple[Any, ...]:
-        plain = self.plain(self)
-        return self.plain, (plain,)
+        plain = self.plain_type(self)
+        return self.plain_type, (plain,)
 
     def __repr__(self) -> str:
         return repr(self._untracked())
@@ -190,7 +190,7 @@ class _TrackedMapping(Tracked, dict[Any, Any]):
 class TrackedDict(_TrackedMapping):
     """A large dict in a durable field."""
 
-    plain = dict
+    plain_type = dict
 
     def _untracked(self) -> Any:
         return dict(dict.items(self))
@@ -199,7 +199,7 @@ class TrackedDict(_TrackedMapping):
 class TrackedDefaultDict(_TrackedMapping, defaultdict[Any, Any]):
     """A large defaultdict in a durable field."""
 
-    plain = defaultdict
+    plain_type = defaultdict
 
     def __copy__(self) -> Any:
         return self.copy()
@@ -211,7 +211,7 @@ class TrackedDefaultDict(_TrackedMapping, defaultdict[Any, Any]):
 class TrackedList(Tracked, list[Any]):
     """A large list in a durable field."""
 
-    plain = list
+    plain_type = list
     _keep: int
     """The number of leading items that are still at their saved positions."""
 
@@ -325,7 +325,7 @@ class TrackedList(Tracked, list[Any]):
 class TrackedSet(Tracked, set[Any]):
     """A large set in a durable field."""
 
-    plain = set
+    plain_type = set
 
     def add(self, item: Any) -> None:
         if item not in self:
@@ -392,15 +392,15 @@ class TrackedSet(Tracked, set[Any]):
         return set(self)
 
 
-TRACKED: dict[type, Any] = {
-    cls.plain: cls for cls in (TrackedDict, TrackedDefaultDict, TrackedList, TrackedSet)
+TRACKED_TYPES: dict[type, Any] = {
+    cls.plain_type: cls for cls in (TrackedDict, TrackedDefaultDict, TrackedList, TrackedSet)
 }
-for _plain, _tracked in TRACKED.items():
+for _plain, _tracked in TRACKED_TYPES.items():
     register_container(_tracked, _plain)
-FREEZERS.update({TRACKED[plain]: FREEZERS[plain] for plain in (dict, list, set)})
+FREEZERS.update({TRACKED_TYPES[plain]: FREEZERS[plain] for plain in (dict, list, set)})
 
 
 def tracked_copy(value: Any) -> Any:
     """Return a tracked container with the same items as an ordinary one."""
-    cls = TRACKED[type(value)]
+    cls = TRACKED_TYPES[type(value)]
     return cls(value.default_factory, value) if type(value) is defaultdict else cls(value)

@@ -2,9 +2,9 @@
 
 A tracker keeps a private copy of every durable field, and compares the field with it after each
 step. That takes time in proportion to the field's size. So once a list, dict or set has more than
-LARGE_ITEMS items, the tracker replaces it with a subclass that remembers which items a handler
-wrote, or read and so might have modified. Only those items are compared, and the differences are
-saved as a `Patch`.
+TRACKING_THRESHOLD items, the tracker replaces it with a subclass that remembers which items a
+handler wrote, or read and so might have modified. Only those items are compared, and the
+differences are saved as a `Patch`.
 
 Two things can change an item without calling a method of its container:
 
@@ -48,11 +48,17 @@ from clusterlab.core.values.shapes import (
     mutable_parts,
     rebuild,
 )
-from clusterlab.core.values.tracked import TRACKED, Tracked, TrackedList, TrackedSet, tracked_copy
+from clusterlab.core.values.tracked import (
+    TRACKED_TYPES,
+    Tracked,
+    TrackedList,
+    TrackedSet,
+    tracked_copy,
+)
 
-LARGE_ITEMS = 32
+TRACKING_THRESHOLD = 32
 """Containers with more items than this are tracked."""
-SEARCH_ITEMS = 40
+MUTABLE_ITEM_COST = 40
 """How many immutable items a search passes in the time that it takes to compare a mutable one."""
 
 Path = tuple[Any, ...]
@@ -136,7 +142,7 @@ class Tracker:
         if size := _largest_size(self.saved[name]):
             self.saved[name] = copy_value(self.saved[name])
             self._patches_left[name] = size
-            self._avoidable_cost += size * SEARCH_ITEMS
+            self._avoidable_cost += size * MUTABLE_ITEM_COST
 
     def _add_patch(self, changed: dict[str, Any], name: str) -> bool:
         """Add the change to a large field. Return True if the field was saved in full instead."""
@@ -155,7 +161,7 @@ class Tracker:
         apply_patch(self.saved[name], patch)
         for edit in edits:
             if edit.action == "set" and type(edit.value) not in ATOMIC_TYPES:
-                self._avoidable_cost += _largest_size(edit.value) * SEARCH_ITEMS
+                self._avoidable_cost += _largest_size(edit.value) * MUTABLE_ITEM_COST
         return False
 
     # --- comparing ---
@@ -220,7 +226,7 @@ class Tracker:
 
     def _keep_mutable_keys(self, value: Any, keys: Iterable[Any]) -> None:
         value._touched = {key: False for key in keys if not is_immutable(get_part(value, key))}
-        self._avoidable_cost += len(value._touched) * SEARCH_ITEMS
+        self._avoidable_cost += len(value._touched) * MUTABLE_ITEM_COST
 
     # --- searching for references ---
 
@@ -229,16 +235,19 @@ class Tracker:
         if not self._patches_left or self._avoidable_cost < self._search_cost:
             return
         try:
-            shared, searched = find_shared(self.node, self._reachable)
+            shared, searched = find_shared(self.node, self._parts_to_search)
         except BadValue:  # a volatile field can't be searched, so anything might be shared
             self._avoidable_cost, self._search_cost = 0, 2 * self._avoidable_cost
             return
         sizes = (len(item) for item in searched if type(item) in (dict, list, set))
-        self._avoidable_cost, self._search_cost = 0, sum(sizes) + len(searched) * SEARCH_ITEMS * 4
+        self._avoidable_cost, self._search_cost = (
+            0,
+            sum(sizes) + len(searched) * MUTABLE_ITEM_COST * 4,
+        )
         for name in self._patches_left:
             _track(self.node.__dict__, name, self.saved[name], shared)
 
-    def _reachable(self, value: Any) -> Iterable[Any]:
+    def _parts_to_search(self, value: Any) -> Iterable[Any]:
         """Return the parts of a value to search. Nothing else refers to an untouched item."""
         if id(value) in self._compared:
             return [get_part(value, key) for key in value._touched]
@@ -272,9 +281,9 @@ def _common_keys(value: Any, saved: Any) -> Iterable[Any] | None:
     if cls is not type(saved) or cls in ATOMIC_TYPES:
         return None
     if cls is list:
-        return range(len(value)) if len(value) == len(saved) <= LARGE_ITEMS else None
+        return range(len(value)) if len(value) == len(saved) <= TRACKING_THRESHOLD else None
     if cls is dict or cls is defaultdict:
-        is_small = len(value) <= LARGE_ITEMS and all_immutable(value)
+        is_small = len(value) <= TRACKING_THRESHOLD and all_immutable(value)
         return value if is_small and is_unchanged([*value], [*saved]) else None
     if SHAPES[cls].name != "record" or is_immutable(value) or is_immutable(saved):
         return None
@@ -291,7 +300,7 @@ def _mutable_keys(value: Any) -> list[Any] | None:
     keys: Any
     if cls is list:
         keys, items = range(len(value)), list.copy(value)
-    elif cls in TRACKED:
+    elif cls in TRACKED_TYPES:
         keys, items = value, [] if cls is set else [*dict.values(value)]
         if not ATOMIC_TYPES.issuperset(map(type, keys)) and not all_immutable(keys):
             return None
@@ -306,7 +315,9 @@ def _mutable_keys(value: Any) -> list[Any] | None:
 
 
 def _is_large(value: Any) -> bool:
-    return (type(value) in TRACKED or isinstance(value, Tracked)) and len(value) > LARGE_ITEMS
+    return (type(value) in TRACKED_TYPES or isinstance(value, Tracked)) and len(
+        value
+    ) > TRACKING_THRESHOLD
 
 
 def _largest_size(value: Any) -> int:

@@ -26,7 +26,7 @@ from clusterlab.core.spec import (
     Spec,
     Write,
 )
-from clusterlab.core.values import freeze
+from clusterlab.core.values import canonical_key
 from clusterlab.histories.linearizability import STATES_MAX, check_linearizability
 from clusterlab.histories.models import AddElement, Set, TextStore, VersionedStore
 from clusterlab.histories.versions import written
@@ -104,14 +104,16 @@ def unwritten_value(history: History, spec: Spec) -> Any:
     if isinstance(spec, VersionedStore):
         return None
     if isinstance(spec, Set):
-        added = {freeze(getattr(op.call, "element", None)) for op in history}
-        seen = {freeze(element): element for op in history.ok() for element in op.value or ()}
+        added = {canonical_key(getattr(op.call, "element", None)) for op in history}
+        seen = {
+            canonical_key(element): element for op in history.ok() for element in op.value or ()
+        }
         return frozenset(element for key, element in seen.items() if key not in added) or None
     wrote = {write for op in history if (write := written(op.call)) is not None}
     for op in history.ok():
         call = op.call
         saw = call.expected if isinstance(call, CompareAndSet) and op.value else op.value
-        is_known = saw is None or (getattr(call, "key", None), freeze(saw)) in wrote
+        is_known = saw is None or (getattr(call, "key", None), canonical_key(saw)) in wrote
         if not is_known and isinstance(call, (CompareAndSet, Get, Read)):
             return saw
     return None
@@ -186,7 +188,7 @@ def _candidate_states(spec: Spec, operations: Iterable[Operation]) -> Iterator[A
         over_ms = min((op.returned_ms or 0.0 for op in changes), default=float("inf"))
         early = [op for op in done if op.invoked_ms <= over_ms]
         values = (value for op in early for value in (op.value, getattr(op.call, "expected", None)))
-        yield from {freeze(value): value for value in values}.values()
+        yield from {canonical_key(value): value for value in values}.values()
 
 
 module_aliases(

@@ -13,7 +13,7 @@ from collections.abc import Hashable
 from functools import cache
 from typing import Any
 
-from clusterlab.core.delays import Delay, check_delay, mean_ms, times
+from clusterlab.core.delays import Delay, check_delay, mean_ms, scaled
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
@@ -82,7 +82,7 @@ class Server(Node):
         self.working[slot] = (src, m)
         factor = m.work / self.speed
         self.set_timer(
-            finished(slot), self.service_ms if factor == 1.0 else times(self.service_ms, factor)
+            finished(slot), self.service_ms if factor == 1.0 else scaled(self.service_ms, factor)
         )
 
     def on_finished(self, t: Finished) -> None:

@@ -11,7 +11,7 @@ from random import Random
 from typing import Any
 
 from clusterlab.core.errors import NodeError
-from clusterlab.core.values import equal, freeze
+from clusterlab.core.values import canonical_key, equal
 from clusterlab.runner.rpc import Sandbox, SandboxBrokenError
 
 INCARNATIONS_CHECKED = 12
@@ -81,4 +81,4 @@ def _is_repeated(
 def _comparable(reply: Any) -> Any:
     """Leave out the status and the order of the effects, which can depend on the order of a set."""
     changes, effects, replica, _, is_accepted, _ = reply
-    return freeze([changes, replica, is_accepted]), Counter(map(freeze, effects))
+    return canonical_key([changes, replica, is_accepted]), Counter(map(canonical_key, effects))
