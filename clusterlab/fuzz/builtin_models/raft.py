@@ -325,6 +325,7 @@ def complete_raft_models(node: type[Any], size: int | None) -> Models:
 
 module_aliases(
     __name__,
+    CONVERGES_MS="CONVERGENCE_MS",
     DAMAGE_FOUND="CORRUPTION_DETECTED",
     complete="_compat.trials:complete_raft_models",
     disk_queue="_compat.trials:disk_queue_models",
