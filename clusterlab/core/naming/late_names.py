@@ -43,6 +43,8 @@ LATE_NAMES: dict[str, str] = {
         "drawing gauges only_answers replica_state",
     "clusterlab.core.result.Result":
         "coverage explain inconclusive trace",
+    "clusterlab.core.spec._BaseSpec":
+        "first reads",
     "clusterlab.core.trace.Trace":
         "drawings",
     "clusterlab.exercises.feedback.Feedback":
@@ -89,6 +91,8 @@ LATE_NAMES: dict[str, str] = {
         "allows clock_error_ms clock_ratio cluster down_max feature_names features for_leaders "
         "hygiene_ignore is_recovering lost may_crash mortal mortals names recovering reliable "
         "storm true_clocks without",
+    "clusterlab.histories.models.TextStore":
+        "state_key",
     "clusterlab.histories.recorded.fields.Fields":
         "report_unused",
     "clusterlab.histories.verdict.Verdict":
