@@ -25,6 +25,11 @@ def defined_by(statement: ast.stmt) -> set[str]:
         return {(alias.asname or alias.name).partition(".")[0] for alias in statement.names}
     if isinstance(statement, ast.ClassDef | ast.FunctionDef):
         return {statement.name}
+    match statement:
+        case ast.AugAssign(ast.Name(name)) | ast.Expr(
+            ast.Call(ast.Attribute(ast.Name(name), "update"))
+        ):
+            return {name}
     targets = statement.targets if isinstance(statement, ast.Assign) else ()
     return {name for target in targets for name in names_in(target)}
 
@@ -38,7 +43,7 @@ def free_names(statement: ast.stmt) -> set[str]:
     nodes = list(ast.walk(statement))
     local = {node.arg for node in nodes if isinstance(node, ast.arg)}
     local |= {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
-    return names_in(statement) - local
+    return names_in(statement) - (set() if isinstance(statement, ast.AugAssign) else local)
 
 
 def program_for(answer: ast.expr, before: list[tuple[ast.stmt, str]]) -> str:
