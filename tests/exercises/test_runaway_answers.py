@@ -266,7 +266,7 @@ ACCEPTS = [
         ("14/acceptor", GivesUp, "`seen` changes each time the same Prepare arrives again"),
         ("14/acceptor", Calls, "can't call Acceptor.may_accept"),
         ("06/two-choices", DrawsUntilTwoDiffer, "It was stopped in pick, line "),
-        ("07/retry", Waits, "It was stopped in lost, line "),
+        ("07/retry", Waits, "It was stopped in reassign_work, line "),
         ("01/deadline", RespondsTwice, "which failed at `src, request = self.origins.pop"),
         ("01/deadline", ForgetsAll, "`self.missing` on leader should have the type `dict[int"),
         ("06/two-choices", DrawsAPair, "lb starts with `up`=('n3',)"),
