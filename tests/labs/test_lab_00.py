@@ -130,8 +130,8 @@ def restart_kernel(page: Page) -> None:
 
 def predict_and_observe(page: Page) -> None:
     """Answer a question with what the run has shown, as before it and again afterwards."""
-    sight = "next(one for one in Out.values() if type(one).__name__ == 'Sight')"
-    option = literal_eval(run_cell(page, f"{sight}.question.options[{sight}._shown]"))
+    observation = "next(one for one in Out.values() if type(one).__name__ == 'ObservationWidget')"
+    option = literal_eval(run_cell(page, f"{observation}.question.options[{observation}._shown]"))
     guess = answers_of(page, "What does the client see?")
     guess.get_by_role("radio").first.press("ArrowUp")
     expect(guess.get_by_role("radio").last).to_be_focused()
