@@ -16,7 +16,7 @@ from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.naming.own_names import own_names
 from clusterlab.core.node import restart
 from clusterlab.protocols.election import Bully
-from clusterlab.protocols.load import Balancer
+from clusterlab.protocols.load_balancing import Balancer
 from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.sim import Simulation
 from tests.releases.late_names import gained_members, source

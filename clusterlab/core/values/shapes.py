@@ -92,7 +92,7 @@ def rebuild(value: Any, convert: Callable[[Any], Any]) -> Any:
 
 
 def field_error(node: Any, name: str, error: BadValue) -> BadValue:
-    """Add the node and the field to the error of `unsupported`."""
+    """Add the node and the field to the error about an unsupported value."""
     return BadValue(f"{node} can't keep the value of self.{name}. {error}")
 
 
