@@ -97,9 +97,8 @@ def _items_are_kept(state: GlobalState, *, allows_readding: bool) -> PredicateRe
         if not isinstance(add.call, AddItem):
             continue
         item = add.call.item
-        if any(
-            op.call.item == item and not (allows_readding and _precedes(op, add)) for op in removes
-        ):  # type: ignore[attr-defined]
+        item_removes = (op for op in removes if op.call.item == item)  # type: ignore[attr-defined]
+        if any(not (allows_readding and _precedes(op, add)) for op in item_removes):
             continue
         for replica in state.nodes:
             held = getattr(replica, "shown", None) or getattr(replica, "items", None) or ()
