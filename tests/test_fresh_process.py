@@ -60,12 +60,12 @@ def test_nothing_loads_before_it_is_needed(program: str, late: tuple[str, ...]) 
         pytest.param(
             """
 from clusterlab.core.values import encode
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from tests.sim.gossip import gossip
 print(encode({"b", "a", 3, 1, None, ("x", 1), 2.5, True}))
 print(gossip(7).trace.digest())
 for name in ("raft", "paxos"):
-    print(SUBJECTS[name].trials()[1].run(seed=5).trace.digest())
+    print(TARGETS[name].trials()[1].run(seed=5).trace.digest())
 """,
             id="simulator",
         ),
@@ -80,7 +80,7 @@ bounds = {"network": "multiset", "timers": 2, "invoke": [("a", Bump())]}
 found = explore(relays(), **bounds)
 print(found.states, found.transitions, found.depth)
 print(*explore(relays(), properties=low, **bounds).path)
-for kind in (SetOrder, SetPop, Orderly):
+for kind in (SetOrder, SetPop, SortsFirst):
     print(*check_determinism(kind, POKE * 2))
 """,
             id="checker",
@@ -94,7 +94,7 @@ for history in (recorded(1, unknown=0.1), made_stale(recorded(2, unknown=0.1), 0
     verdict = check_linearizability(history, KeyValue())
     print(verdict.ok, verdict.states, verdict, [str(one) for one in verdict.order])
 """,
-            id="judge",
+            id="linearizability",
         ),
     ],
 )

@@ -38,7 +38,7 @@ print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimi
 
 def test_the_doctor_passes_an_exercise_in_a_notebook_and_in_the_grader(mac):
     program = "from clusterlab.cli.system_checks import *; diagnose(); print(try_exercise())"
-    assert "status='ok', found='passes in a notebook and in the grader" in mac.run("-c", program)
+    assert "status='ok', detail='passes in a notebook and in the grader" in mac.run("-c", program)
 
 
 @pytest.mark.long
@@ -111,7 +111,7 @@ with socket.create_server(("127.0.0.1", 0)) as server:
     call = f"import socket; socket.create_connection(('127.0.0.1', {port})).recv(1)"
     members.start("n1", [sys.executable, "-S", "-c", call])
     connection, (_, theirs) = server.accept()
-    assert members.caller(theirs, port) == "n1"
+    assert members.connection_owner(theirs, port) == "n1"
     assert members.memory_mib()["n1"] > 1
     (process,) = members.processes("n1")
     members.kill("n1")
