@@ -16,12 +16,13 @@ import platform
 import ssl
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 from http.client import OK
 from pathlib import Path
 from typing import Any, ClassVar
 
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.real.clients import AdminConnection, Caller, Refused, Session
@@ -304,14 +305,25 @@ class EtcdCluster(ServerCluster):
         leader = self._etcd_leader() or self.stores[0]
         try:
             self.ask(leader, "/cluster/member/remove", {"ID": self._ids[name]})
-            self.ask(leader, "/cluster/member/add", {"peerURLs": [peer]})
+            added = self.ask(leader, "/cluster/member/add", {"peerURLs": [peer]})["member"]["ID"]
         except Exception as error:
             raise ScenarioError(
                 f"{name} has lost its log, so it must join as a new member, but the cluster "
                 f"didn't accept it ({error}). Make sure that a majority of the members are up, "
                 "and try again."
             ) from error
+        # The new member exits if the first peer that it asks hasn't applied the change yet.
+        with suppress(LimitReached):  # a partitioned member never applies it
+            self.run_until(lambda: self._all_list_member(added, name), 5_000, "the new membership")
         self._start(name, state="existing")
+
+    def _all_list_member(self, member_id: str, joining: NodeId) -> bool:
+        up = [name for name in self.stores if name != joining and self._health[name] == "up"]
+        try:
+            lists = [self.ask(name, "/cluster/member/list", {}, 1)["members"] for name in up]
+        except (Refused, RuntimeError, *NO_ANSWER):
+            return False
+        return all(member_id in {member["ID"] for member in members} for members in lists)
 
     def _etcd_leader(self) -> NodeId | None:
         up = [name for name in self.stores if self._health[name] == "up"]
