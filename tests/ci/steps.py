@@ -86,7 +86,11 @@ CI = (
             "make golden ARGS='-k scenario'",
             "git diff --exit-code",
             "make screenshots",
+            "mkdir -p tests/releases/HEAD/programs",
+            "echo 'print(1 + 1)' > tests/releases/HEAD/programs/add.py",
+            "touch tests/releases/HEAD/results.json",  # the long tests already run every experiment
             "make record-release RELEASE=HEAD",
+            "grep -qx 2 tests/releases/HEAD/programs/add.out",
             "make lock",
             "make set-urls OWNER=someone",
             "make clean",
