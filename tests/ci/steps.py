@@ -6,6 +6,7 @@ A step doesn't depend on the steps before it, so each one can run alone.
 from pathlib import Path
 
 from tests import pythons
+from tests.bench.__main__ import LONG, PARTS
 from tests.ci.requirements import (
     BROWSER,
     CASSANDRA,
@@ -34,6 +35,8 @@ FOR_SITE = (BROWSER, NODE)
 FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
+QUICK_BENCHMARKS = ",".join(part for part in PARTS if part not in (*LONG, "views"))
+"""The views' benchmark takes minutes even with `--quick`, so it runs only before a release."""
 
 
 def script(*commands: str) -> str:
@@ -99,7 +102,7 @@ CI = (
         in_copy=True,
     ),
     Step("grades", "make grades"),
-    Step("benchmarks", "make bench ARGS=--quick", (BROWSER, GO)),
+    Step("benchmarks", f"make bench ARGS='--quick --only {QUICK_BENCHMARKS}'", (BROWSER, GO)),
     Step("binder", "make binder ARGS=--no-limits", (BROWSER, python(BINDER_PYTHON))),
     Step("machines", "make machines ARGS='--only commits'", FOR_MACHINES, needs_root=True),
     Step(
