@@ -36,7 +36,7 @@ FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
 QUICK_BENCHMARKS = ",".join(part for part in PARTS if part not in (*LONG, "views"))
-"""The views' benchmark takes minutes even with `--quick`, so it runs only before a release."""
+"""Leaves out the benchmark of the views, which times out at its first recorded run."""
 
 
 def script(*commands: str) -> str:
