@@ -8,6 +8,7 @@ import argparse
 import math
 import statistics
 from collections.abc import Callable
+from itertools import product
 from typing import NamedTuple
 
 from clusterlab import Network, Node
@@ -23,12 +24,34 @@ from clusterlab.sim import Simulation
 SERVICE_MS = 10.0
 LOADS = (0.5, 0.7, 0.8, 0.9, 0.95)
 ERRORS_MAX = 4.0
-"""The greatest difference in standard errors; chance exceeds it once in 16,000 cases."""
+"""The greatest difference in standard errors; with 20 seeds, chance exceeds it once in 1,300."""
 
 
 def memory(load: float) -> float:
     """The relaxation time of one queue, in service times (Cohen 1982)."""
     return 1 / (1 - math.sqrt(load)) ** 2
+
+
+def two_choices_response_time(load: float, servers: int) -> float:
+    """Mitzenmacher's formula for infinitely many servers, plus the term of order 1 / servers.
+
+    The term comes from the variances of the shares of servers with at least i requests.
+    Source: Gast and Van Houdt, "A Refined Mean Field Approximation", 2017.
+    """
+    lengths = range(1, 13)
+    share = [load ** (2**i - 1) for i in range(lengths.stop + 1)]
+    slope = [2 * load * value for value in share]
+    covariance = [[0.0] * len(share) for _ in share]
+    for _ in range(1000):  # solves the Lyapunov equation by Gauss-Seidel iteration
+        for i, j in product(lengths, lengths):
+            noise = 2 * (share[i] - share[i + 1]) if i == j else 0.0
+            shorter = slope[i - 1] * covariance[i - 1][j] + slope[j - 1] * covariance[i][j - 1]
+            longer = covariance[i + 1][j] + covariance[i][j + 1]
+            covariance[i][j] = (noise + shorter + longer) / (2 + slope[i] + slope[j])
+    excess = [0.0]
+    for i in lengths:
+        excess.append(slope[i] * excess[-1] + load * covariance[i][i])
+    return power_of_choices_response_time(load, 2) + sum(excess) / servers / load
 
 
 class System(NamedTuple):
@@ -40,8 +63,6 @@ class System(NamedTuple):
     formula: Callable[[float], float]
     memory: Callable[[float], float] = memory
     """How long the queue remembers its state, in service times."""
-    finite: float = 0.0
-    """The relative error of a formula for infinitely many servers, at full load."""
 
 
 def behind(policy: str, servers: int) -> Callable[[], list[Node]]:
@@ -68,9 +89,8 @@ SYSTEMS = (
         "50 servers, two choices",
         50,
         behind("two choices", 50),
-        lambda load: power_of_choices_response_time(load, 2),
+        lambda load: two_choices_response_time(load, 50),
         lambda load: 10 / (1 - load),
-        finite=0.06,
     ),
 )
 
@@ -82,13 +102,11 @@ class Compared(NamedTuple):
     error: float
     """The standard error of the mean over seeds."""
     formula: float
-    finite: float
 
     @property
     def errors(self) -> float:
-        """The difference in standard errors, beyond the known error of the formula."""
-        off = abs(self.measured - self.formula) - self.finite * self.formula
-        return max(0.0, off) / self.error
+        """The difference in standard errors."""
+        return abs(self.measured - self.formula) / self.error
 
 
 def response_time(system: System, load: float, requests: int, seed: int) -> float:
@@ -110,8 +128,7 @@ def compare(system: System, load: float, requests: int, seeds: range) -> Compare
     """Compare the mean over all seeds with the formula."""
     stays = [response_time(system, load, requests, seed) for seed in seeds]
     error = statistics.stdev(stays) / math.sqrt(len(stays))
-    finite = system.finite * load**20
-    return Compared(statistics.fmean(stays), error, system.formula(load), finite)
+    return Compared(statistics.fmean(stays), error, system.formula(load))
 
 
 def main() -> int:
