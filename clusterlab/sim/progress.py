@@ -4,6 +4,7 @@ import sys
 import time
 from collections.abc import Iterator
 
+from clusterlab._runtime.waiting import kernel_shell
 from clusterlab.core.naming.old_imports import module_aliases
 
 PARTS = 100
@@ -22,7 +23,7 @@ def with_progress(begin_ms: float, until_ms: float) -> Iterator[float]:
     started = last_printed = time.monotonic()
     has_printed = False
     # A notebook shows stderr in red, and would keep an empty red bar after the line is erased.
-    stream = sys.stdout if type(sys.stderr).__module__.startswith("ipykernel") else sys.stderr
+    stream = sys.stderr if kernel_shell() is None else sys.stdout
     for part in range(1, PARTS):
         yield begin_ms + (until_ms - begin_ms) * part / PARTS
         now = time.monotonic()

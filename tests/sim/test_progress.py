@@ -1,7 +1,7 @@
 """Where a long simulation prints its progress."""
 
-import io
 import sys
+from types import SimpleNamespace
 
 from clusterlab.sim import progress
 
@@ -10,8 +10,10 @@ def test_a_notebook_gets_progress_on_stdout_because_it_shows_stderr_in_red(monke
     monkeypatch.setattr(progress, "MINUTE_S", -1.0)
     list(progress.with_progress(0, 100))
     assert "1% simulated" in capsys.readouterr().err
-    notebook_stream = type("OutStream", (io.StringIO,), {"__module__": "ipykernel.iostream"})
-    monkeypatch.setattr(sys, "stderr", notebook_stream())
+    # JupyterLab and JupyterLite have different kernels, but both run IPython.
+    shell = SimpleNamespace(kernel=object())
+    monkeypatch.setitem(sys.modules, "IPython", SimpleNamespace(get_ipython=lambda: shell))
     list(progress.with_progress(0, 100))
-    assert "1% simulated" in capsys.readouterr().out
-    assert not sys.stderr.getvalue()
+    printed = capsys.readouterr()
+    assert "1% simulated" in printed.out
+    assert not printed.err
