@@ -167,7 +167,7 @@ RELEASE = (
             "make site",
             "make site ARGS=--try",
             "make site ARGS='--reloads 30'",
-            "make site ARGS='--try 0 1 2'",
+            "make site ARGS='--try 0 1 2 3'",
         ),
         FOR_SITE,
         5 * HOURS,

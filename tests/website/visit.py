@@ -469,7 +469,8 @@ def visit(site: Path, labs: Sequence[str]) -> None:
         check_interview,
     ]
     checks += [check_hints, check_full_disk, check_without_service_worker, check_blocked_storage]
-    run_checks(site, [partial(run_whole_lab, lab=lab) for lab in labs] or checks)
+    whole_labs = [partial(run_whole_lab, lab=lab) for lab in labs]
+    run_checks(site, whole_labs or checks, keep_going=bool(labs))
 
 
 def smoke_test(site: Path) -> None:
@@ -488,15 +489,25 @@ def smoke_test(site: Path) -> None:
     )
 
 
-def run_checks(site: Path, checks: Sequence[Check]) -> None:
-    """Run each check in a new tab of the same browser, and take a screenshot if one fails."""
+def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False) -> None:
+    """Run each check in a new tab of the same browser, and take a screenshot if one fails.
+
+    With `keep_going`, the remaining checks still run, and all failures are raised at the end.
+    """
+    failures = []
     with served(site) as address, offline_browser(address) as context:
         for check in checks:
             page = context.new_page()
             try:
                 check(page, address)
-            except Exception:
-                page.screenshot(path=str(site.parent / "failed.png"))
-                raise
+            except Exception as error:
+                picture = site.parent / f"failed{len(failures) or ''}.png"
+                page.screenshot(path=str(picture))
+                if not keep_going:
+                    raise
+                sys.stdout.write(f"FAILED (see {picture}): {error}\n")
+                failures.append(error)
             page.close()
+    if failures:
+        raise ExceptionGroup("Some checks of the site failed", failures)
     sys.stdout.write("All checks passed without network access.\n")
