@@ -211,6 +211,23 @@ def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
     assert 0 < screen.js("view.clock.shown") < 40, "it plays from its beginning"
 
 
+def test_a_view_keeps_telling_a_busy_kernel_that_it_is_open(show_page, builder):
+    screen = show_page(builder.trace, live=True)
+
+    def reminders():
+        screen.js("window.clusterlab.channel.sent.splice(0)")
+        screen.wait(31_000)
+        return screen.js("window.clusterlab.channel.sent.filter((m) => m.do === 'ready').length")
+
+    screen.wait(11_000)
+    assert screen.js("view.silent")
+    assert reminders()
+    screen.send_events([], 0)
+    assert reminders()
+    screen.send_to_page({"type": "stopped"})
+    assert not reminders()
+
+
 # ---- several views of a run ----------------------------------------------------------------------
 
 

@@ -105,7 +105,7 @@ class ClusterView {
     this.end();
     this.past = past;
     this.live = past.live;
-    if (this.live && !past.stopped) this.readyTimer = setInterval(this.sendReady, KEEPALIVE_MS);
+    if (this.live && !past.stopped) this.readyTimer = setInterval(() => this.keepAlive(), KEEPALIVE_MS);
     this.finding = past.finding ? { ...past.finding, at_ms: null } : null;
     this.timeline = new Timeline(JSON.parse(past.base), this.live);
     this.history = new History(past);
@@ -156,7 +156,6 @@ class ClusterView {
   stop() {
     if (!this.live) return;
     this.live = false;
-    clearInterval(this.readyTimer);
     settleDocks();
     this.clock.stop();
     this.show(this.clock.shown, this.timeline.countAt(this.clock.shown), false);
@@ -255,6 +254,11 @@ class ClusterView {
   }
 
   // --- to the kernel ---
+
+  // A silent kernel is reminded too. It may only be busy, and would otherwise conclude that the view was closed.
+  keepAlive() {
+    if (this.canAct && !this.lost) this.sendReady();
+  }
 
   // A command applies to the moment that is shown. In the past, the simulator first rewinds to that moment.
   command(content) {
