@@ -30,7 +30,7 @@ def build(site: Path, work: Path) -> None:
         for file in (lab, *linked_files(lab)):
             copy = lite / "files" / "my-labs" / file.relative_to(ROOT / "labs")
             copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, copy)
+            copy.write_bytes(content_for_lite(file))
     (lite / "jupyter-lite.json").write_text(json.dumps(_settings()), encoding="utf-8")
     shutil.copyfile(PATCHES / "overrides.json", lite / "overrides.json")
     command = [str(tools / "bin" / "jupyter"), "lite", "build", "--apps", "lab", "--no-sourcemaps"]
@@ -48,6 +48,13 @@ def build(site: Path, work: Path) -> None:
     # Browsers cache a file for a tenth of its age, and npm dates its files to 1985.
     for file in output.rglob("*"):
         file.touch()
+
+
+def content_for_lite(file: Path) -> bytes:
+    """A lab file's content. SVG becomes ASCII, because JupyterLite encodes images with `btoa`."""
+    if file.suffix == ".svg":
+        return file.read_text(encoding="utf-8").encode("ascii", "xmlcharrefreplace")
+    return file.read_bytes()
 
 
 def _read(name: str) -> str:

@@ -35,7 +35,8 @@ SAVED_MS = 120_000
 WHOLE_LAB_MS = 600_000
 LAB_14 = "run/lab/index.html?path=my-labs/14_paxos/14_paxos.ipynb"
 NOTEBOOK = ".jp-NotebookPanel:not(.lm-mod-hidden) .jp-Notebook"
-"""The notebook in front; JupyterLab reopens those of earlier visits behind it."""
+"""The notebook in front."""
+BROKEN_IMAGES = "(images) => images.filter((one) => !one.naturalWidth).map((one) => one.alt)"
 ANSWER = """from clusterlab import Acceptor, check_exercise
 from clusterlab.protocols.paxos import Accepted, Promise, Proposal
 
@@ -278,6 +279,8 @@ def run_whole_lab(page: Page, address: str, lab: str) -> None:
     expect(last).to_have_text(re.compile(r"\[\d+\]:"), timeout=WHOLE_LAB_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     took = time.monotonic() - started
+    broken = page.locator(f"{NOTEBOOK} .jp-MarkdownCell img").evaluate_all(BROKEN_IMAGES)
+    assert not broken, f"{lab} has broken figures: {broken}"
     cells = saved_work(page, address)[f"my-labs/{lab}/{lab}.ipynb"]["content"]["cells"]
     outputs = [output for cell in cells for output in cell.get("outputs", ())]
     wrong = [o for o in outputs if o["output_type"] == "error" or o.get("name") == "stderr"]
@@ -322,6 +325,7 @@ def check_saved_work(page: Page, address: str) -> None:
     expect(cell.get_by_text(re.compile(r"lab 14 .* 1 of 3"))).to_be_visible(timeout=LIMIT_MS)
     expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
     drawn = page.locator(NOTEBOOK).get_by_text(KEPT).all_inner_texts()
+    assert len(page.workers) == 1, "the labs of earlier visits have loaded Python too"
     assert len(set(drawn)) == 2, f"two visits draw the same random numbers: {drawn}"
     written = page.locator(f"{NOTEBOOK} .jp-CodeCell").filter(has_text=f"if {RIGHT}:")
     expect(written.first).to_be_visible(timeout=LIMIT_MS)

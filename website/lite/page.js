@@ -102,11 +102,24 @@
     };
   };
 
+  // JupyterLab reopens the notebooks of all earlier visits, and each would load its own copy of Python.
+  const restoreOnly = (paths, { commands, restored }) => {
+    const { execute } = commands;
+    commands.execute = (id, args) =>
+      id === "docmanager:open" && args?.path?.endsWith(".ipynb") && !paths.includes(args.path)
+        ? Promise.reject(new Error(`${args.path} isn't reopened`)) // JupyterLab then forgets the tab
+        : execute.call(commands, id, args);
+    restored.then(() => {
+      commands.execute = execute;
+    });
+  };
+
   const requestedPaths = new URLSearchParams(location.search).getAll("path");
   Object.defineProperty(window, "jupyterapp", {
     set: (app) => {
       detectOtherTabs(app.serviceManager.contents);
       protectFiles(app.serviceManager.contents);
+      if (requestedPaths.length) restoreOnly(requestedPaths, app);
       // Restoring the tabs of the last visit closes the lab that the link asked for, so open it again.
       app.restored.then(() => {
         for (const path of requestedPaths) app.commands.execute("docmanager:open", { path });
