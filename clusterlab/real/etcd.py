@@ -300,7 +300,10 @@ class EtcdCluster(ServerCluster):
         if name not in self.stores:  # only etcd members need special handling
             self._start(name)
             return
-        peer = f"{self.scheme}://{HOST}:{self._peer_proxy[name]}"
+        # It needs a new address, because etcd panics on a late heartbeat for the old member.
+        port = free_port()
+        proxy = self.proxies.open(name, port)
+        peer = f"{self.scheme}://{HOST}:{proxy}"
         self.run_until(lambda: self._etcd_leader() is not None, 10_000, "an etcd leader")
         leader = self._etcd_leader() or self.stores[0]
         try:
@@ -312,6 +315,7 @@ class EtcdCluster(ServerCluster):
                 f"didn't accept it ({error}). Make sure that a majority of the members are up, "
                 "and try again."
             ) from error
+        self._ids[name], self._peer_port[name], self._peer_proxy[name] = added, port, proxy
         # The new member exits if the first peer that it asks hasn't applied the change yet.
         with suppress(LimitReached):  # a partitioned member never applies it
             self.run_until(lambda: self._all_list_member(added, name), 5_000, "the new membership")

@@ -7,7 +7,7 @@ import pytest
 from clusterlab import Client, Put, Raft, watch
 from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError
 from clusterlab.experiments import ON_REAL_SERVERS
-from clusterlab.real import EtcdClient, EtcdCluster
+from clusterlab.real import EtcdClient, EtcdCluster, ports
 from clusterlab.real.etcd import Gateway, encode_base64
 
 pytestmark = [pytest.mark.real, pytest.mark.slow]
@@ -57,12 +57,16 @@ def test_a_crashed_leader_is_replaced_and_rejoins_with_or_without_its_disk(
     assert etcd.health(old) == "dead"
     etcd.run_until(lambda: etcd.leader() in others(etcd, old), what="a new leader")
     assert etcd.get("kept") == 1
+    old_address = etcd._peer_proxy[old]
     for disk in ("keep", "lose"):
         etcd.kill(old)
         assert etcd.restart(old, disk=disk)  # type: ignore[arg-type]
         etcd.run_until(lambda: etcd.status(old).get("role") == "follower", what="its return")
     etcd.add_client(EtcdClient("beside", at=old, serializable=True))
     etcd.run_until(lambda: etcd.get("kept", "beside") == 1, what="its copy")
+    assert ports.get(etcd._peer_proxy[old], "/version", 60)[0] == 200
+    with pytest.raises(ports.NO_ANSWER):  # a late heartbeat would crash the new member
+        ports.get(old_address, "/version", 60)
 
 
 def test_an_isolated_leader_acknowledges_nothing(etcd: EtcdCluster) -> None:
