@@ -494,6 +494,13 @@ class Series(Comparison):
         return self.all
 
 
+def timed_kill(cluster: BaseCluster, node: str) -> float:
+    """Kill a node, and return the time of the crash (ms). A live `kill` returns later than that."""
+    cluster.kill(node)
+    is_live = cluster.engine == "live"
+    return cluster.trace.of("kill", node=node)[-1].at_ms if is_live else cluster.now_ms
+
+
 def play(cluster: BaseCluster, schedule: Schedule) -> None:
     """Apply each fault in a schedule at its scheduled time, given in milliseconds from now."""
     begin = cluster.now_ms

@@ -379,7 +379,7 @@ class LiveCluster(BaseCluster):
                 with self._locks[process.name]:
                     if self._processes.is_gone(process) and not self._stopped:
                         process.alive = False
-                        self._on_crash(process)
+                        self._on_crash(process, self.now_ms)
         self._report_lost_machines()
         with self._ticked:
             self._ticked.notify_all()
@@ -411,8 +411,8 @@ class LiveCluster(BaseCluster):
         if self._failures:
             raise self._failures.pop(0)
 
-    def _on_crash(self, process: Process) -> None:
-        """Handle the crash of a process.
+    def _on_crash(self, process: Process, at_ms: float) -> None:
+        """Handle the crash of a process that was killed, or found dead, at `at_ms`.
 
         Mark its nodes as dead, notify the other processes, and finish reading its journal.
         """
@@ -422,7 +422,7 @@ class LiveCluster(BaseCluster):
         saved = None
         with contextlib.suppress(ScenarioError):  # its machine is gone or unresponsive
             saved = process.machine.call(newest_frame, process.disk, process.incarnation)
-        self._collector.close(process.name, process.incarnation, self.now_ms, saved, process.nodes)
+        self._collector.close(process.name, process.incarnation, at_ms, saved, process.nodes)
         self._process_crashes()
 
     # --- inspection ---
@@ -676,8 +676,9 @@ class LiveCluster(BaseCluster):
         match fault:
             case Kill():
                 self._health[node] = "dead"
+                killed_ms = self.now_ms  # on a busy machine, a process exits long after it stops
                 self._processes.kill(process)
-                self._on_crash(process)
+                self._on_crash(process, killed_ms)
             case Restart(disk=disk):
                 self._restart(process, fault, lost=disk == "lose")
             case Pause():
@@ -701,7 +702,7 @@ class LiveCluster(BaseCluster):
             )
         if old.alive:  # the crash is recorded, but the process hasn't exited yet
             self._processes.kill(old)
-            self._on_crash(old)
+            self._on_crash(old, self.now_ms)
         if lost and not machine.gone:
             machine.call(delete_disk, old.disk)
         node = old.name

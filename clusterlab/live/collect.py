@@ -101,7 +101,8 @@ class Collector:
                 self._merger.lose(incarnation)
             else:
                 self._merger.feed(name, source.frames.last(saved))
-            self._merger.feed(name, [(r.END, at_ms, incarnation, tuple(nodes))])
+            end_ms = max(at_ms, self._merger.newest_ms[name])  # it runs until the kill reaches it
+            self._merger.feed(name, [(r.END, end_ms, incarnation, tuple(nodes))])
             self._merger.merge()
 
     def add(self, name: str, record: r.Record) -> None:

@@ -75,6 +75,8 @@ class Merger:
         self._statuses = statuses
         self._on_crash = on_crash
         self._streams: dict[str, deque[r.Record]] = {}
+        self.newest_ms: dict[str, float] = {}
+        """The time of each stream's last record."""
         self._incarnations: dict[str, int] = {}  # the current incarnation of each stream
         self._ready: list[tuple[float, str]] = []
         self._queued: set[str] = set()  # streams whose head is in `_ready` or blocked
@@ -99,6 +101,7 @@ class Merger:
         queue = self._streams.setdefault(stream, deque())
         queue.extend(records)
         if queue:
+            self.newest_ms[stream] = queue[-1][1]
             self._queue(stream)
 
     def waiting(self, stream: str) -> int:

@@ -141,6 +141,25 @@ def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster)
     assert cluster.state("n2")["log"] == ()
 
 
+def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):
+    kill, stopped_ms = cluster._processes.kill, []
+
+    def slow_kill(process):
+        requested_ms = cluster.now_ms
+        while not any(e.at_ms > requested_ms for e in cluster.trace.of("fire", node="n3")):
+            time.sleep(0.01)
+        kill(process)
+        stopped_ms.append(cluster.now_ms)
+        time.sleep(0.01)
+
+    monkeypatch.setattr(cluster._processes, "kill", slow_kill)
+    cluster.kill("n3")
+    last_step, crash = cluster.trace.of("fire", "deliver", "kill", node="n3")[-2:]
+    assert crash.kind == "kill"
+    assert last_step.at_ms <= crash.at_ms <= stopped_ms[0]
+    assert cluster.restart("n3")
+
+
 def test_recover_cancels_a_pending_kill() -> None:
     idle = Counter("n1", members=("n1",), wait_for=0, beat_ms=(10**8, 10**8))
     with LiveCluster([idle], progress=quiet) as cluster:

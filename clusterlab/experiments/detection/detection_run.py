@@ -36,7 +36,8 @@ def suspicion_events(trace: Trace, what: str = SUSPECTS) -> list[SuspicionEvent]
     crashed_ms: dict[NodeId, float] = {}
     suspected: dict[NodeId, set[NodeId]] = {}
     found = []
-    for event in trace.events:
+    # A live cluster may record a crash after the first suspicions, although it happened earlier.
+    for event in sorted(trace.of("kill", "restart", "state"), key=lambda event: event.at_ms):
         if event.node is None:
             continue
         if event.kind == "kill":

@@ -9,7 +9,7 @@ from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
-from clusterlab.experiments.base import Check, Comparison
+from clusterlab.experiments.base import Check, Comparison, RunContext
 from clusterlab.experiments.load_balancing.balancing import SERVICE_MS, users
 from clusterlab.experiments.load_balancing.service import ServiceRun
 from clusterlab.protocols.load_balancing import Users, behind_balancer
@@ -28,6 +28,13 @@ class BalancerCrashRun(ServiceRun):
         "no answer, %": "failed (%)",
         "at the second attempt, %": "succeeded on retry (%)",
     }
+
+    def inject_faults(self, cluster: BaseCluster, context: RunContext) -> None:
+        """Inject the faults. If a live restart prolongs the outage, prolong the load too."""
+        super().inject_faults(cluster, context)
+        outage_ms = cluster.now_ms - self.begin_ms - CRASH_MS
+        if cluster.engine == "live":
+            self.ms = max(self.ms, CRASH_MS + 2.5 * outage_ms)
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         overall, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
@@ -68,7 +75,7 @@ class BalancerDies(Comparison):
         ]
 
     def compare(self) -> Iterable[Check]:
-        single, standby, four = (run.stats(CRASH_MS).share for run in self.runs)
+        single, standby, four = (run.stats(run.fault_ms["kill"]).share for run in self.runs)
         yield Check("with one balancer, all requests fail", single == 0, f"{single:.0%} succeed")
         yield Check(
             "with a standby balancer, some requests fail",
