@@ -147,6 +147,7 @@ def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):
     def slow_kill(process):
         requested_ms = cluster.now_ms
         while not any(e.at_ms > requested_ms for e in cluster.trace.of("fire", node="n3")):
+            assert cluster.now_ms < requested_ms + 60_000, "n3 took no further step"
             time.sleep(0.01)
         kill(process)
         stopped_ms.append(cluster.now_ms)

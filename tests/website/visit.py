@@ -279,9 +279,11 @@ def run_whole_lab(page: Page, address: str, lab: str) -> None:
     expect(last).to_have_text(re.compile(r"\[\d+\]:"), timeout=WHOLE_LAB_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     took = time.monotonic() - started
-    broken = page.locator(f"{NOTEBOOK} .jp-MarkdownCell img").evaluate_all(BROKEN_IMAGES)
+    figures = page.locator(f"{NOTEBOOK} .jp-MarkdownCell img")
+    figure_count, broken = figures.count(), figures.evaluate_all(BROKEN_IMAGES)
     assert not broken, f"{lab} has broken figures: {broken}"
     cells = saved_work(page, address)[f"my-labs/{lab}/{lab}.ipynb"]["content"]["cells"]
+    assert figure_count >= json.dumps(cells).count("](figures/"), f"{lab} has missing figures"
     outputs = [output for cell in cells for output in cell.get("outputs", ())]
     wrong = [o for o in outputs if o["output_type"] == "error" or o.get("name") == "stderr"]
     assert outputs
@@ -506,7 +508,8 @@ def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False)
                 check(page, address)
             except Exception as error:
                 picture = site.parent / f"failed{len(failures) or ''}.png"
-                page.screenshot(path=str(picture))
+                with suppress(Exception):  # a crashed tab must not hide the original error
+                    page.screenshot(path=str(picture))
                 if not keep_going:
                     raise
                 sys.stdout.write(f"FAILED (see {picture}): {error}\n")

@@ -18,6 +18,8 @@ from clusterlab.protocols.load_balancing.policies import TwoChoices
 CRASH_MS = 2_000
 TIMEOUT_MS = 500
 """The timeout after which a user retries."""
+OUTAGE_SHARE = 0.4
+"""The share of the time after the crash that passes before the standby takes over."""
 
 
 class BalancerCrashRun(ServiceRun):
@@ -34,7 +36,7 @@ class BalancerCrashRun(ServiceRun):
         super().inject_faults(cluster, context)
         outage_ms = cluster.now_ms - self.begin_ms - CRASH_MS
         if cluster.engine == "live":
-            self.ms = max(self.ms, CRASH_MS + 2.5 * outage_ms)
+            self.ms = max(self.ms, CRASH_MS + outage_ms / OUTAGE_SHARE)
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         overall, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
