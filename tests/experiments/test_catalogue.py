@@ -7,7 +7,7 @@ import pytest
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import CATALOGUE, known, run_experiment
-from clusterlab.experiments.base import Check, Comparison, RunContext
+from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.cap.comparison import CapComparison
 from tests.effort import THOROUGH, sample
 from tests.labs.notebooks import experiments_of_labs
@@ -15,6 +15,7 @@ from tests.labs.notebooks import experiments_of_labs
 SEED = 1
 """Notebooks run with seed 0, and `make experiments` with fifty."""
 IN_LABS = set() if THOROUGH else experiments_of_labs()
+LONGEST_ON_RAY_MS = 5 * 60_000
 
 
 def test_every_experiment_has_a_well_formed_question() -> None:
@@ -35,12 +36,24 @@ def test_runs_do_not_share_nodes() -> None:
             assert not {*map(id, first)} & {*map(id, second)}, name
 
 
+def duration_on_ray_ms(experiment: Experiment) -> float:
+    """Simulate an experiment at the size that it has on Ray, and return its cluster time."""
+    if not isinstance(experiment, Comparison):
+        return experiment.run(engine="sim").duration_ms
+    experiment.live = True
+    return sum(map(duration_on_ray_ms, experiment.parts()))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sample(name for name in CATALOGUE if name not in IN_LABS))
 def test_every_experiment_passes_its_checks(name: str) -> None:
     outcome = CATALOGUE[name]().run(seed=SEED)
     assert outcome.checks
     assert outcome.ok, outcome.failures()
+    if name in known("live") and outcome.duration_ms > LONGEST_ON_RAY_MS:
+        assert duration_on_ray_ms(CATALOGUE[name]()) <= LONGEST_ON_RAY_MS, (
+            'Cluster time is real time on Ray. Shorten the live run, or set engine = "sim".'
+        )
 
 
 @pytest.mark.parametrize(
