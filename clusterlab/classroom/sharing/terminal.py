@@ -1,7 +1,6 @@
 """`clusterlab share`: a class votes on an experiment's outcome and then watches it run."""
 
 from contextlib import suppress
-from functools import partial
 from random import Random
 
 import segno
@@ -11,11 +10,12 @@ from rich.markup import escape
 from clusterlab.classroom.sharing import share
 from clusterlab.classroom.sharing.room import Permission, Room
 from clusterlab.cluster import on_engine
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import experiment_name
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments import known
-from clusterlab.experiments.base import Experiment, RunContext
+from clusterlab.experiments.base import Comparison, Experiment, RunContext
 
 
 def run(
@@ -30,20 +30,29 @@ def run(
     """Poll the class, run the experiment, reveal the answer, and let the guests inject faults.
 
     Raises:
-        ScenarioError: The experiment doesn't run on a single cluster.
+        ScenarioError: The experiment needs real servers, or has no cluster.
     """
     name = experiment_name(name)
     check_name(name, known(), "experiment")
-    experiment = known()[name]()
-    if type(experiment).run is not Experiment.run or experiment.engine:
-        raise ScenarioError(
-            f"{name} compares several runs, so there is no single cluster to share. Run it with "
-            f"`clusterlab run {name}`, or share one such as raft-failover."
-        )
+    whole = known()[name]()
+    _check_can_be_shared(whole)
     console = Console(highlight=False)
     say = lambda text: console.print(f"  {escape(text)}")  # noqa: E731 - same format as `run`
-    start = partial(experiment.start, seed=seed, speed=speed, progress=say, record=True)
-    with on_engine(engine, start) as cluster:
+
+    def start(chosen: str) -> tuple[Experiment, BaseCluster]:
+        part = _first_part(whole, chosen)
+        return part, part.start(chosen, seed, speed=speed, progress=say, record=True)
+
+    experiment, cluster = on_engine(engine or whole.engine, start)
+    with cluster:
+        if experiment is not whole:
+            label = escape(
+                {**experiment.labels, **whole.labels}.get(experiment.name, experiment.name)
+            )
+            console.print(
+                f"{name} compares several runs, and the class watches the first one ({label}). "
+                f"To see all of them, use `clusterlab run {name}`."
+            )
         room = share(cluster, host, port, may)
         try:
             _invite(console, room)
@@ -62,6 +71,27 @@ def run(
             _wait(console, "Guests can now inject faults. Press Enter to close the room.")
         finally:
             room.close()
+
+
+def _check_can_be_shared(experiment: Experiment) -> None:
+    if experiment.engine == "real":
+        reason = "needs real servers"
+    elif type(experiment).execute not in (Experiment.execute, Comparison.execute):
+        reason = "has no cluster to watch"
+    else:
+        return
+    raise ScenarioError(
+        f"{experiment.name} {reason}, so it can't be shared. Run it with "
+        f"`clusterlab run {experiment.name}`, or share an experiment such as raft-failover."
+    )
+
+
+def _first_part(experiment: Experiment, engine: str) -> Experiment:
+    """Return a comparison's first part, sized for the engine, or else the experiment itself."""
+    if not isinstance(experiment, Comparison):
+        return experiment
+    experiment.live = engine == "live"
+    return experiment.parts()[0]
 
 
 def _invite(console: Console, room: Room) -> None:

@@ -1,0 +1,43 @@
+"""`clusterlab share` with each kind of experiment."""
+
+import pytest
+
+from clusterlab import cli
+from clusterlab.experiments import base
+
+
+@pytest.fixture
+def requested(monkeypatch):
+    """The engine and the size of each cluster that is asked for. None of them starts."""
+    clusters = []
+
+    def refuse(nodes, engine, **options):
+        clusters.append((engine, len(nodes)))
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(base, "Cluster", refuse)
+    return clusters
+
+
+@pytest.mark.slow
+def test_a_comparison_shares_its_first_run_with_that_runs_own_network(typed):
+    output = typed("share crdt-bandwidth --engine sim --speed 100")
+    assert "the class watches the first one" in output
+    assert "Correct answer" in output
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"), [("partial-results", ("live", 6)), ("ecs-rolling-update", ("sim", 4))]
+)
+def test_ray_gets_only_small_and_short_runs(command, requested, monkeypatch, name, expected):
+    monkeypatch.setenv("CLUSTERLAB_ENGINE", "live")
+    command("share", name, code=cli.INTERRUPTED)
+    assert requested == [expected]
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [("speed-up", "has no cluster to watch"), ("cassandra-fifty-faults", "needs real servers")],
+)
+def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
+    assert reason in command("share", name, code=cli.USAGE)
