@@ -74,9 +74,15 @@ def _run_one(options: argparse.Namespace) -> int:
             )
     _check_arguments(options)
     experiment = known()[options.name]()
-    options.engine = experiment.engine or options.engine
+    if experiment.engine == "real":
+        options.engine = "real"
     console = Console(quiet=options.json, highlight=False)
     console.print(f"[bold]{experiment.name}[/] on {options.engine}: {experiment.question}")
+    if (experiment.engine, options.engine) == ("sim", "live"):
+        console.print(
+            "This experiment is made for the simulator. On Ray it may take hours or fail its "
+            "checks. Press Ctrl-C to stop it, and leave out --engine to simulate it."
+        )
     is_brief = options.seeds > 1
     if not is_brief:
         printing.ask_question(console, experiment.prediction)

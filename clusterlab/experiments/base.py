@@ -218,7 +218,7 @@ class Experiment(KeepsOwnNames, ABC):
     """The servers, if they are the same in every run. Empty for experiments on real servers."""
     network: Network = Network()
     engine: str | None = None
-    """The only engine that the experiment supports, or None if it runs on any engine."""
+    """The engine that the experiment is made for, or None if it runs on any engine."""
     models: tuple[BoundedModel, ...] = ()
     """The bounded models for the model checker. Empty if the question is about timing."""
     record: bool = True

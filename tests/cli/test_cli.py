@@ -100,6 +100,16 @@ def test_an_error_during_a_run_gives_a_clear_message(monkeypatch, command, error
     assert message in command("run", "raft-failover", "--engine", "live", code=code)
 
 
+def test_an_experiment_for_the_simulator_runs_on_ray_with_a_warning(monkeypatch, command):
+    def run(self, engine, **options):
+        raise EngineUnavailable(f"asked for {engine}")
+
+    monkeypatch.setattr(CATALOGUE["ecs-rolling-update"], "run", run)
+    output = command("run", "ecs-rolling-update", "--engine", "live", code=cli.USAGE)
+    assert "made for the simulator" in output
+    assert "asked for live" in output
+
+
 def test_experiments_are_listed_with_their_questions(command):
     output = command("experiments")
     assert not [name for name in CATALOGUE if name not in output]
