@@ -12,7 +12,8 @@ from typing import Any, Self
 
 from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster
 from clusterlab.core.errors import LimitReached, ScenarioError
-from clusterlab.core.node import NodeId
+from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.trace_events import AnyEvent
 
 QUIET_S = 1.0
 """Waits that are shorter than this print no progress."""
@@ -101,15 +102,21 @@ def bind(condition: Callable[..., object], cluster: BaseCluster) -> Callable[[],
 
 def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
     """Start waiting for the result of the operation that was just submitted to `node`."""
-    start = len(cluster.trace.events)
+    start, was_up = len(cluster.trace.events), cluster.health(node) == "up"
 
     def is_answered(observed: BaseCluster) -> bool:
-        events = islice(observed.trace.events, start, None)
-        results = (event.data for event in events if event.kind == "return" and event.node == node)
+        events = [e for e in islice(observed.trace.events, start, None) if e.node == node]
+        if was_up and not any(map(_is_submission, events)):
+            return True  # the operation hasn't arrived yet, so a forecast wouldn't include it
+        results = (event.data for event in events if event.kind == "return")
         return any(result["outcome"] != "info" for result in results)
 
     expects_answer = limit_ms >= OPERATION_LIMIT_MS  # callers with shorter limits expect timeouts
     return Wait(cluster, "an answer", is_answered if expects_answer else None, limit_ms)
+
+
+def _is_submission(event: AnyEvent) -> bool:
+    return event.kind == "invoke" or (event.kind == "deliver" and event.data["src"] == WORLD)
 
 
 class Wait:

@@ -26,7 +26,7 @@ import threading
 import time
 import weakref
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar, cast
@@ -57,9 +57,9 @@ from clusterlab.core.naming.aliases import with_old_keys
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, restart
-from clusterlab.core.snapshot import ClusterSnapshot, PendingTimer
+from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import StateData
+from clusterlab.core.trace_events import AnyEvent, StateData
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
@@ -78,6 +78,14 @@ UNRESPONSIVE_S = 3.0
 """If a machine is unresponsive for this long, the trace stops waiting for its records."""
 TRACE_LIMIT = 1_000_000
 """Once the trace has this many events, further messages, timers and saves are left out."""
+
+
+def _sent(events: Iterable[AnyEvent]) -> Iterator[InFlight]:
+    """Yield the messages that these events put on the network."""
+    for event in events:
+        if event.kind == "send" and (delay_ms := event.data.get("delay_ms")) is not None:
+            dst, msg = event.data["dst"], event.data["msg"]
+            yield InFlight(cast("NodeId", event.node), dst, msg, event.at_ms + delay_ms, event.seq)
 
 
 class LiveCluster(BaseCluster):
@@ -455,10 +463,16 @@ class LiveCluster(BaseCluster):
         return self._processes.of(node).pid
 
     def snapshot(self) -> ClusterSnapshot | None:
-        """Return a snapshot of the cluster's current state, excluding messages in flight."""
+        """Return an approximate snapshot of the cluster, which keeps running in the meantime.
+
+        The nodes are queried one after another. So that no message is missing, the snapshot has
+        every message that was in flight during that time, even if its receiver has handled it.
+        """
         now_ms, names = self.now_ms, self.servers + self.clients
         if not all(self._processes.of(name).machine.is_responsive for name in names):
             return None
+        first = len(self.trace.events)
+        in_flight = self._collector.in_flight()
         nodes, timers = {}, []
         for name in names:
             process = self._processes.of(name)
@@ -473,6 +487,9 @@ class LiveCluster(BaseCluster):
             else:
                 node = restart(node, self.state(name))
             nodes[name] = node
+        events = list(self.trace.events)
+        listed = {message.seq for message in in_flight}
+        in_flight += [message for message in _sent(events[first:]) if message.seq not in listed]
         return ClusterSnapshot(
             now_ms=now_ms,
             servers=[nodes[name] for name in self.servers],
@@ -483,7 +500,8 @@ class LiveCluster(BaseCluster):
             timers=sorted(timers, key=lambda timer: timer.due_ms),
             faults=tuple(self._faults),
             statuses={name: cast("StateData", self.status(name)) for name in names},
-            events=list(self.trace.events),
+            in_flight=in_flight,
+            events=events,
         )
 
     # --- clients ---

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.node import NodeId
+from clusterlab.core.snapshot import InFlight
 from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.live import records as r
 from clusterlab.live.merge import DRIVER, Crash, Merger
@@ -130,6 +131,11 @@ class Collector:
         """If the message sent by event `seq` is in flight, return its name and receiver."""
         with self._lock:
             return self._merger.flight(seq)
+
+    def in_flight(self) -> list[InFlight]:
+        """Return the messages that are in flight according to the merged records."""
+        with self._lock:
+            return self._merger.in_flight()
 
     def collect(self, seconds: float) -> None:
         """Read and merge new records for about `seconds`. This is called periodically."""

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.faults import Kill
 from clusterlab.core.node import WORLD, NodeId, Timer
+from clusterlab.core.snapshot import InFlight
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import (
     DeliverData,
@@ -113,6 +114,10 @@ class Merger:
         """If the message sent by event `seq` is in flight, return its name and receiver."""
         found = ((name, f.dst) for name, f in self._in_flight.items() if f.seq == seq)
         return next(found, None)
+
+    def in_flight(self) -> list[InFlight]:
+        """Return the messages that have been neither delivered nor dropped."""
+        return [InFlight(f.src, f.dst, f.msg, f.due_ms, f.seq) for f in self._in_flight.values()]
 
     def note(self, data: NoteData) -> None:
         """Append a cluster-wide note to the trace."""

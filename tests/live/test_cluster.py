@@ -14,6 +14,7 @@ import psutil
 import pytest
 
 from clusterlab import WORLD, Client, Kill, Network, Raft, Restart, counting_writes
+from clusterlab._runtime import waiting
 from clusterlab.core.errors import (
     EngineUnavailable,
     HandlerRaised,
@@ -31,6 +32,7 @@ from clusterlab.live.idle import Spare, Spares
 from clusterlab.live.machine import is_alive, wait_for
 from clusterlab.live.session import session
 from clusterlab.replay.replay import replay
+from clusterlab.sim.lookahead import look_ahead
 from tests.live.nodes import Add, Counter, Explode, counters
 from tests.processes import MARK, command, marked_processes
 
@@ -139,6 +141,17 @@ def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster)
     assert len(cluster.trace.of("corrupt_disk")) == 2
     cluster.restart("n2", disk="lose")
     assert cluster.state("n2")["log"] == ()
+
+
+def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
+    monkeypatch.setattr(cluster, "look_ahead", look_ahead)
+    monkeypatch.setattr(waiting, "LOOK_AHEAD_S", (0.0, 0.0))
+    for node in ("n2", "n3"):
+        cluster.link("n1", node, delay_ms=(300, 300))
+    assert cluster.invoke("n1", Add(1)) >= 1  # the counter never sends a message again
+    cluster.isolate("n1")
+    with pytest.raises(OperationUnknown, match="n1 is isolated, so the wait"):
+        cluster.invoke("n1", Add(0))
 
 
 def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from clusterlab import Cluster, Raft
+from clusterlab import Cluster, Put, Raft
 from clusterlab._runtime import waiting
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster
 from clusterlab.core.errors import LimitReached, OperationUnknown, ScenarioError
 from clusterlab.protocols.replication import Asynchronous
 
@@ -95,6 +95,12 @@ def test_waits_fail_early_and_print_progress_during_playback(
     finally:
         five.stop()
     assert re.fullmatch(r"Waiting for 30 ms of cluster time: \d s so far\.", messages[0])
+
+
+def test_an_operation_that_has_not_reached_its_client_is_not_given_up(five):
+    wait = waiting.waiting_for(five, five.clients[0], OPERATION_LIMIT_MS)
+    five.submit(five.clients[0], Put("x", 2))
+    assert wait.why_hopeless(OPERATION_LIMIT_MS) is None
 
 
 @pytest.mark.parametrize("takes_cluster", [False, True])
