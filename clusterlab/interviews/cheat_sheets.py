@@ -37,6 +37,7 @@ PAGE_STYLE = """
 @media print {
   :root { color-scheme: light }
   body, .cheat-sheet { margin: 0 auto }
+  .cheat-sheet { zoom: 0.93 } /* leaves room for wide fonts, such as DejaVu Sans */
   .cheat-sheet + .cheat-sheet { break-before: page }
 }
 """
