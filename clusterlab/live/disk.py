@@ -55,8 +55,8 @@ _PUT = "INSERT OR REPLACE INTO saved VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
 _PUT_FRAME = "INSERT OR REPLACE INTO frames VALUES (1, ?, ?)"
 _DELETE_FROM = "DELETE FROM saved WHERE node = ? AND field = ? AND position >= ?"
 _SHORTEN_LAST = """
-UPDATE saved SET length = min(length, ?3 - position) WHERE node = ?1 AND field = ?2
-AND position = (SELECT max(position) FROM saved WHERE node = ?1 AND field = ?2)
+UPDATE saved SET length = min(length, :end - position) WHERE node = :node AND field = :field
+AND position = (SELECT max(position) FROM saved WHERE node = :node AND field = :field)
 """
 _NEWEST_FRAME = """
 SELECT max(frame) FROM (SELECT life, frame FROM saved UNION ALL SELECT life, frame FROM frames)
@@ -136,7 +136,7 @@ class Disk:
             position = self._lengths.get((node, field), 0) + 1 if place == NEXT else place
             if position < self._lengths.get((node, field), 0):  # overwrite the tail
                 self._db.execute(_DELETE_FROM, (node, field, position))
-                self._db.execute(_SHORTEN_LAST, (node, field, position))
+                self._db.execute(_SHORTEN_LAST, {"node": node, "field": field, "end": position})
             self._db.execute(
                 _PUT, (node, field, position, length, 0, value, crc32(value), incarnation, frame)
             )
