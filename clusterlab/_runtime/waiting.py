@@ -104,7 +104,7 @@ def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
     """Start waiting for the result of the operation that was just submitted to `node`."""
     start, was_up = len(cluster.trace.events), cluster.health(node) == "up"
 
-    def is_answered(observed: BaseCluster) -> bool:
+    def may_be_answered(observed: BaseCluster) -> bool:
         events = [e for e in islice(observed.trace.events, start, None) if e.node == node]
         if was_up and not any(map(_is_submission, events)):
             return True  # the operation hasn't arrived yet, so a forecast wouldn't include it
@@ -112,7 +112,7 @@ def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
         return any(result["outcome"] != "info" for result in results)
 
     expects_answer = limit_ms >= OPERATION_LIMIT_MS  # callers with shorter limits expect timeouts
-    return Wait(cluster, "an answer", is_answered if expects_answer else None, limit_ms)
+    return Wait(cluster, "an answer", may_be_answered if expects_answer else None, limit_ms)
 
 
 def _is_submission(event: AnyEvent) -> bool:

@@ -34,20 +34,20 @@ def run(
     """
     name = experiment_name(name)
     check_name(name, known(), "experiment")
-    whole = known()[name]()
-    _check_can_be_shared(whole)
+    selected = known()[name]()
+    _check_can_be_shared(selected)
     console = Console(highlight=False)
     say = lambda text: console.print(f"  {escape(text)}")  # noqa: E731 - same format as `run`
 
     def start(chosen: str) -> tuple[Experiment, BaseCluster]:
-        part = _first_part(whole, chosen)
+        part = _first_part(selected, chosen)
         return part, part.start(chosen, seed, speed=speed, progress=say, record=True)
 
-    experiment, cluster = on_engine(engine or whole.engine, start)
+    experiment, cluster = on_engine(engine or selected.engine, start)
     with cluster:
-        if experiment is not whole:
+        if experiment is not selected:
             label = escape(
-                {**experiment.labels, **whole.labels}.get(experiment.name, experiment.name)
+                {**experiment.labels, **selected.labels}.get(experiment.name, experiment.name)
             )
             console.print(
                 f"{name} compares several runs, and the class watches the first one ({label}). "
