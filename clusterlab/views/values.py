@@ -76,6 +76,7 @@ class FieldHistory:
         self._walk = Reconstruction(trace)
         self._changes: list[FieldChange] = []
         self._now: dict[NodeId, dict[str, Any]] = {}
+        self._logs: dict[tuple[NodeId, str], LogValue | None] = {}
         self._marks: dict[NodeId, Mapping[str, Mapping[str, int]]] = {}
         self._states: dict[NodeId, str] = {}
         self._lock = threading.Lock()
@@ -121,7 +122,11 @@ class FieldHistory:
 
         The result starts at event `start` and contains at most SAVED_MAX changes.
         """
-        window = self.window(start, len(self._trace), None)
+        end, count = start, 0
+        while end < len(self._trace) and count <= SAVED_MAX:
+            count += len(self.window(end, end + SAVED_MAX, None, base=False)["changes"])
+            end += SAVED_MAX
+        window = self.window(start, end, None)
         kept = window["changes"][:SAVED_MAX]
         until = window["until"] if len(kept) == len(window["changes"]) else kept[-1].seq + 1
         return {**window, "changes": kept, "until": until}
@@ -156,7 +161,9 @@ class FieldHistory:
             before = old.get(name, _NOTHING)
             if before is _NOTHING or (before is not value and before != value):
                 start = seen.marks.get(name, {}).get("start", 0)
-                changed[name] = _as_json(before, value, start)
+                old_log = None if before is _NOTHING else self._logs[seen.node, name]
+                log = self._logs[seen.node, name] = as_log(value, start, old_log)
+                changed[name] = format_value(value) if log is None else _new_cells(old_log, log)
         changed |= {name: None for name in old if name not in new}
         marks = None if seen.marks == self._marks.get(seen.node, {}) else _plain(seen.marks)
         state = "dead" if seen.dead else "up" if seen.whole else "disk"
@@ -187,8 +194,10 @@ def number_of(entry: Any) -> int | None:
     return first if type(first) is int else number_of(first)
 
 
-def as_log(value: Any, start: int = 0) -> LogValue | None:
+def as_log(value: Any, start: int = 0, old: LogValue | None = None) -> LogValue | None:
     """Return the value as a log, or None if it doesn't have that shape.
+
+    Entries that are the same as in the `old` log aren't examined again.
 
     >>> as_log(((1, "x"), (2, "y")))
     LogValue(start=0, entries=((1, 'x'), (2, 'y')))
@@ -200,31 +209,33 @@ def as_log(value: Any, start: int = 0) -> LogValue | None:
     if type(value) is dict and value and all(type(key) is int for key in value):
         first, last = min(value), max(value)
         if last - first < HOLES_MAX * len(value) and None not in value.values():
-            return as_log(tuple(value.get(slot) for slot in range(first, last + 1)), first - 1)
-    elif (
-        type(value) in (tuple, list, deque)
-        and any(entry is not None for entry in value)
-        and all(entry is None or number_of(entry) is not None for entry in value)
-    ):
-        return LogValue(start, tuple(value))
+            return as_log(tuple(map(value.get, range(first, last + 1))), first - 1, old)
+    elif type(value) in (tuple, list, deque) and any(entry is not None for entry in value):
+        log = LogValue(start, tuple(value))
+        added = log.entries[_unchanged(old, log) :]
+        if all(entry is None or number_of(entry) is not None for entry in added):
+            return log
     return None
 
 
-def _as_json(old: Any, new: Any, start: int) -> JSON:
-    """Convert a value to JSON. For a log, include only the cells that have changed."""
-    log = as_log(new, start)
-    if log is None:
-        return format_value(new)
-    before = as_log(old, start)
-    keep = 0
-    if before is not None and before.start == log.start:
-        pairs = zip(before.entries, log.entries, strict=False)
-        shorter = min(len(before.entries), len(log.entries))
-        keep = next((at for at, (a, b) in enumerate(pairs) if a is not b and a != b), shorter)
+def _unchanged(old: LogValue | None, new: LogValue) -> int:
+    """Return how many entries two logs have in common at their beginning."""
+    if old is None or old.start != new.start:
+        return 0
+    shorter = min(len(old.entries), len(new.entries))
+    if old.entries[:shorter] == new.entries[:shorter]:  # the usual case, and much faster
+        return shorter
+    pairs = zip(old.entries, new.entries, strict=False)
+    return next(at for at, (a, b) in enumerate(pairs) if a is not b and a != b)
+
+
+def _new_cells(old: LogValue | None, new: LogValue) -> JSON:
+    """Convert a log to JSON, with only the cells that have changed."""
+    keep = _unchanged(old, new)
     return {
-        "start": log.start,
+        "start": new.start,
         "keep": keep,
-        "cells": [_cell(entry) for entry in log.entries[keep:]],
+        "cells": [_cell(entry) for entry in new.entries[keep:]],
     }
 
 

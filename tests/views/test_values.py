@@ -98,6 +98,26 @@ def test_a_growing_log_sends_only_new_cells() -> None:
     assert [change.marks for change in changes] == [{"pages": {"read": n}} for n in range(4)]
 
 
+def test_each_entry_of_a_growing_log_is_examined_only_when_it_is_added(monkeypatch):
+    examined = []
+    monkeypatch.setattr(
+        "clusterlab.views.values.number_of", lambda entry: examined.append(entry) or entry.epoch
+    )
+    pages = tuple(Item(number) for number in range(300))
+    trace = log_trace(*(pages[:length] for length in range(1, 301)))
+    window = FieldHistory(trace).window(0, len(trace), None)
+    assert [cell[0] for cell in folded(window, len(trace))["b"]["pages"]] == list(range(300))
+    assert len(examined) <= 2 * len(pages)
+
+
+def test_a_field_can_stop_being_a_log_and_become_one_again():
+    trace = log_trace((Item(1),), (Item(1), "torn"), (Item(1), Item(2)), (Item(1),))
+    window = FieldHistory(trace).window(0, len(trace), None)
+    shown = [folded(window, until)["b"]["pages"] for until in range(2, 6)]
+    first, second = [1, repr(Item(1))], [2, repr(Item(2))]
+    assert shown == [[first], repr((Item(1), "torn")), [first, second], [first]]
+
+
 # ---- windows -------------------------------------------------------------------------------------
 
 
@@ -142,6 +162,16 @@ def test_a_long_run_is_processed_over_several_requests(
     assert len(answers) > 1
     assert answers[0]["changes"] == answers[0]["base"] == []
     assert folded(answers[-1], end) == folded(FieldHistory(run).window(0, end, None), end)
+
+
+@pytest.mark.parametrize("start", [0, 101])
+def test_a_saved_page_processes_little_more_than_it_stores(run, monkeypatch, start):
+    monkeypatch.setattr("clusterlab.views.values.SAVED_MAX", 10)
+    saved = FieldHistory(run).saved(start)
+    whole = FieldHistory(run).window(start, len(run), None)
+    assert (saved["base"], saved["changes"]) == (whole["base"], whole["changes"][:10])
+    assert saved["until"] == whole["changes"][9].seq + 1
+    assert saved["reached"] <= whole["changes"][10].seq + 10 < len(run)
 
 
 def test_a_server_pair_marks_what_is_committed() -> None:
