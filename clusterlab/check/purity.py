@@ -93,6 +93,8 @@ def functions_of(node_class: type[Node]) -> list[FunctionType]:
             # Python 3.14 compiles a class's annotations to a function, which no handler runs.
             if isinstance(inner, FunctionType) and inner.__name__ != "__annotate__":
                 functions.append(inner)
+                if (body := inspect.unwrap(inner)) is not inner and isinstance(body, FunctionType):
+                    functions.append(body)  # the method that a decorator wraps
     return functions
 
 

@@ -6,13 +6,13 @@ function once all of its lines have run. Methods that only produce display outpu
 
 import sys
 from collections.abc import Iterable, Mapping
-from inspect import isgeneratorfunction
+from inspect import isgeneratorfunction, unwrap
 from itertools import pairwise
 from pathlib import Path
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.aliases import aliases, aliases_of
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
@@ -25,11 +25,13 @@ DISPLAY_METHODS = {
     "status",
     "marks",
     "gauges",
+    "drawing",
     "describe_change",
     "__post_init__",
     "__str__",
     "__repr__",
 }
+_GENERATED_METHODS = {"__init__", "__setstate__", "__annotate__", "__annotate_func__"}
 
 SourceLine: TypeAlias = tuple[str, int]
 """A file name and a line number."""
@@ -81,12 +83,14 @@ class LineCoverage:
 
 
 def _handler_code(cls: type[Node]) -> Iterable[CodeType]:
+    left_out = DISPLAY_METHODS | _GENERATED_METHODS
+    left_out |= {old for old, new in aliases_of(cls).items() if new in left_out}
     for name, value in vars(cls).items():
         function = getattr(value, "fget", value)
-        if isgeneratorfunction(body := getattr(function, "__wrapped__", None)):
-            function = body  # a procedure
-        if isinstance(function, FunctionType) and name not in DISPLAY_METHODS:
-            yield function.__code__
+        body = unwrap(function) if callable(function) else None  # without its decorators
+        is_method = isinstance(function, FunctionType) or isgeneratorfunction(body)
+        if is_method and isinstance(body, FunctionType) and name not in left_out:
+            yield body.__code__
 
 
 @aliases(ran="executed")

@@ -5,6 +5,7 @@ import os
 import random
 import time
 from dataclasses import dataclass, field
+from functools import wraps
 from random import Random
 from typing import Any, ClassVar
 
@@ -238,6 +239,10 @@ def pokes(body: Any, **fields: Any) -> type[Node]:
     return type("Poked", (Node,), members)
 
 
+def decorated(method):
+    return wraps(method)(lambda *arguments: method(*arguments))
+
+
 NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
     (SetPop, "set order", "depends on the iteration order of a set"),
     (pokes(lambda self, src, m: self.send(next(iter(self.peers)), m), peers=frozenset("xy")),
@@ -261,6 +266,7 @@ NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
     (Global, "globals", "changes the global count, which all nodes share"),
     (pokes(lambda self, src, m: seen.append(src)),
      "globals", "changes the global seen, which all nodes share"),
+    (pokes(decorated(Global.on_poke)), "globals", "changes the global count, which all nodes"),
     (ChangesClassAttribute, "globals", "changes the class attribute total, which all nodes share"),
     (AliasesTwoFields, "sharing", "stores the same list in both self.a and self.b"),
     (pokes(lambda self, src, m: self.send(src, Carry(n for n in ()))), "state", "can't be copied"),

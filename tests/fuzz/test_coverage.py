@@ -1,10 +1,12 @@
 """Pairs of features and faults: counted, and looked for where they were not seen."""
 
 from collections import Counter
-from functools import partial
+from functools import partial, wraps
 from inspect import getsourcelines
+from pathlib import Path
 
 from clusterlab.fuzz.fuzzer import CoverageSeeds, fuzz, fuzz_model
+from clusterlab.fuzz.line_coverage import LineCoverage
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.report import pairs_of
 from clusterlab.fuzz.run import runner_for
@@ -83,3 +85,36 @@ def test_lines_that_never_ran_are_reported() -> None:
     unreached = getsourcelines(RareBranch.on_period_due)[1] + 2
     assert f"fuzz/test_coverage.py {unreached}" in report.unexecuted_lines
     assert "Lines never executed" in str(report)
+
+
+def decorated(method):
+    @wraps(method)
+    def wrapper(*arguments):
+        return method(*arguments)
+
+    return wrapper
+
+
+class DecoratedBranch(Swim):
+    @decorated
+    def on_period_due(self, t):
+        if len(self.members) > 1_000:
+            self.number = 0
+        super().on_period_due(t)
+
+    def drawing(self):
+        return []
+
+
+def test_the_body_of_a_decorated_method_is_covered_and_a_drawing_is_not():
+    report = fuzz(partial(DecoratedBranch.group, 3), seeds=[9], fault_phase_ms=500)
+    unreached = getsourcelines(DecoratedBranch.on_period_due)[1] + 3
+    ours = [lines for lines in report.unexecuted_lines if "test_coverage" in lines]
+    assert ours == [f"fuzz/test_coverage.py {unreached}"]
+
+
+def test_the_coverage_of_a_protocol_has_no_generated_code_or_wrappers():
+    nodes = [node for target in TARGETS.values() for node in target.models()[0].servers()]
+    files = {Path(file) for file, _ in LineCoverage(nodes).executed()}
+    assert len(files) > 50
+    assert [file for file in files if not file.is_file() or "core" in file.parts[-3:]] == []
