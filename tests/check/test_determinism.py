@@ -240,7 +240,7 @@ def pokes(body: Any, **fields: Any) -> type[Node]:
 
 
 def decorated(method):
-    return wraps(method)(lambda *arguments: method(*arguments))
+    return wraps(method)(lambda self, src, m: method(self, src, m=m))
 
 
 NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
