@@ -2,8 +2,9 @@
 
 import pytest
 
-from clusterlab import cli
+from clusterlab import cli, run_experiment
 from clusterlab.experiments import base
+from clusterlab.sim import Simulation
 
 
 @pytest.fixture
@@ -41,3 +42,18 @@ def test_ray_gets_only_small_and_short_runs(command, requested, monkeypatch, nam
 )
 def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
     assert reason in command("share", name, code=cli.USAGE)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("option", "is_sped_up"), [("", True), ("--speed 0.2", False)])
+def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(
+    typed, monkeypatch, option, is_sped_up
+):
+    speeds = []
+    monkeypatch.setattr(Simulation, "play", lambda _, speed: speeds.append(speed))
+    output = typed(f"share kubernetes-without-etcd {option}")
+    duration_s = run_experiment("kubernetes-without-etcd", quiet=True).duration_ms / 1000
+    assert f"takes about {duration_s / 0.2 / 60:,.0f} minutes" in output
+    assert f"speed {speeds[-1]:g}" in output
+    assert (speeds[0], 200 < duration_s / speeds[-1] <= 300) == (0.2, is_sped_up)
+    assert "Correct answer" in output

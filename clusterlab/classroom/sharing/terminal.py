@@ -1,6 +1,7 @@
 """`clusterlab share`: a class votes on an experiment's outcome and then watches it run."""
 
 from contextlib import suppress
+from math import ceil
 from random import Random
 
 import segno
@@ -17,6 +18,10 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments import known
 from clusterlab.experiments.base import Comparison, Experiment, RunContext
 
+_DEFAULT_SPEED = 0.2
+_LONGEST_S = 300
+"""A run that would take longer than this to watch is sped up, or else announced."""
+
 
 def run(
     name: str,
@@ -24,7 +29,7 @@ def run(
     port: int,
     may: Permission,
     seed: int = 0,
-    speed: float = 0.2,
+    speed: float | None = None,
     engine: str | None = None,
 ) -> None:
     """Poll the class, run the experiment, reveal the answer, and let the guests inject faults.
@@ -41,7 +46,8 @@ def run(
 
     def start(chosen: str) -> tuple[Experiment, BaseCluster]:
         part = _first_part(selected, chosen)
-        return part, part.start(chosen, seed, speed=speed, progress=say, record=True)
+        first_speed = _DEFAULT_SPEED if speed is None else speed
+        return part, part.start(chosen, seed, speed=first_speed, progress=say, record=True)
 
     experiment, cluster = on_engine(engine or selected.engine, start)
     with cluster:
@@ -57,9 +63,13 @@ def run(
         try:
             _invite(console, room)
             room.ask(name)
+            rehearsal = _first_part(known()[name](), cluster.engine).run(engine="sim", seed=seed)
+            faster = _announce_duration(console, cluster, rehearsal.duration_ms, speed is None)
             _wait(console, "When everyone has voted, press Enter to run the experiment.")
             for option, count in room.close_vote().items():
                 console.print(f"{count:4} {escape(option)}")
+            if faster is not None:
+                room.show(cluster, faster)
             checks, _ = experiment.results(cluster, RunContext(Random(seed), say))
             for check in checks:
                 console.print(f"{'' if check.ok else 'Not this time: '}{escape(check.name)}")
@@ -92,6 +102,22 @@ def _first_part(experiment: Experiment, engine: str) -> Experiment:
         return experiment
     experiment.live = engine == "live"
     return experiment.parts()[0]
+
+
+def _announce_duration(
+    console: Console, cluster: BaseCluster, duration_ms: float, may_speed_up: bool
+) -> float | None:
+    """Say if a run is too long for a class, and return a faster speed if it should have one."""
+    watching_s = duration_ms / 1000 / cluster.speed
+    if watching_s <= _LONGEST_S:
+        return None
+    faster = ceil(10 * duration_ms / 1000 / _LONGEST_S) / 10
+    too_long = f"At speed {cluster.speed:g}, this run takes about {watching_s / 60:,.0f} minutes"
+    if may_speed_up and cluster.engine == "sim":
+        console.print(f"{too_long}, so it will play at speed {faster:g}. To choose, use --speed.")
+        return faster
+    console.print(f"{too_long}. To shorten it, start again with --engine sim --speed {faster:g}.")
+    return None
 
 
 def _invite(console: Console, room: Room) -> None:
