@@ -8,6 +8,7 @@ whether any process was left running. The tests use the same helpers for a small
 import argparse
 import inspect
 import json
+import re
 import shutil
 import sys
 import tempfile
@@ -85,11 +86,24 @@ def notebook(*cells: str) -> str:
     return json.dumps({"cells": code, "metadata": {}, "nbformat": 4, "nbformat_minor": 5})
 
 
+def _classes_used_by(answer: type) -> set[str]:
+    """The names of an answer and of the classes of its module that it extends or calls."""
+    members = vars(import_module(answer.__module__))
+    used = [answer]
+    for cls in used:  # the list grows during the loop
+        for word in re.findall(r"\w+", inspect.getsource(cls)):
+            other = members.get(word)
+            is_local = isinstance(other, type) and other.__module__ == answer.__module__
+            if is_local and other not in used:
+                used.append(other)
+    return {cls.__name__ for cls in used}
+
+
 def answer_cells(name: str, answer: type, change: Change | None = None) -> tuple[str, str]:
     """Two cells with an answer: its code with `change` applied, and the call that checks it."""
     module = import_module(answer.__module__)
     text = inspect.getsource(module)
-    used = {cls.__name__ for cls in answer.__mro__}
+    used = _classes_used_by(answer)
     for other, cls in vars(module).items():  # the grader would find the other answers too
         is_answer = isinstance(cls, type) and issubclass(cls, Node)
         if is_answer and cls.__module__ == module.__name__ and other not in used:

@@ -3,6 +3,7 @@
 import ast
 import csv
 import json
+import re
 from pathlib import Path
 
 import psutil
@@ -226,3 +227,9 @@ def test_each_node_of_a_mixed_cluster_runs_its_own_students_class():
         for _ in range(2):
             node = step(node, Deliver("c1", Ping(0))).node
         assert step(restart(node), Deliver("c1", Ping(0))).effects[-1].msg == Ping(after_a_crash)
+
+
+def test_a_sample_answer_keeps_the_other_answer_that_it_calls():
+    (answer,) = (cls for cls in answers("14/slots")[0] if cls.__name__ == "NotesNoOps")
+    code, _ = answer_cells("14/slots", answer)
+    assert re.findall(r"(?m)^class (\w+)", code) == ["SlotsSolution", "NotesNoOps"]
