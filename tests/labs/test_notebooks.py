@@ -59,6 +59,8 @@ def begin(self, *given, seed=0, _begin=Simulation.__init__, **options):
 def run(self, ms=None, _run=Simulation.run, **options):
     _run(self, ms and ms * (1 + TAKE / 20), **options)
 
+_EXACT_RUN = Simulation.run
+
 # Nobody watches, so time passes only where a cell lets it.
 mock.patch.multiple(Simulation, __init__=begin, run=run, play=lambda *_: None).start()
 
@@ -73,8 +75,9 @@ def watch(card, watcher, _watch=PredictionWidget._watch):
 
 mock.patch.object(PredictionWidget, "_watch", watch).start()
 
-def run_experiment(name, _run=clusterlab.run_experiment, **options):
-    outcome = _run(name, **options)
+def run_experiment(name, _run=clusterlab.run_experiment, _exact=_EXACT_RUN, **options):
+    with mock.patch.object(Simulation, "run", _exact):  # a script isn't late, as a learner is
+        outcome = _run(name, **options)
     assert outcome.ok or options.keys() - {"engine", "quiet"}, f"{name}: {outcome.failures()}"
     return outcome
 
@@ -106,11 +109,12 @@ def run_all(
 ) -> list[Any]:
     """Run a notebook; returns its code cells with their outputs.
 
-        In each `take` the simulator has another seed, and learners act a little later.
+    In each `take` the simulator has another seed, and learners act a little later.
 
-        Exercises are checked in the same way on every engine, so they are checked only in the
-        simulator.
-    There, each question's run must show the expected answer, and the experiments must pass.
+    Exercises are checked in the same way on every engine, so they are checked only in the
+    simulator. There, each question's run must show the expected answer, and the experiments must
+    pass.
+
     The code in `first` runs before the notebook.
     """
     before = [f"import os; os.environ.update({settings(engine)})"]
