@@ -39,6 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--speed",
         type=float,
+        default=0.2,
         help="seconds of cluster time per second of real time (default: 0.2, or faster if a "
         "simulated run would take more than five minutes)",
     )

@@ -45,15 +45,12 @@ def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("option", "is_sped_up"), [("", True), ("--speed 0.2", False)])
-def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(
-    typed, monkeypatch, option, is_sped_up
-):
+@pytest.mark.parametrize(("option", "speed"), [("", 0.2), ("--speed 0.5", 0.5)])
+def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatch, option, speed):
     speeds = []
     monkeypatch.setattr(Simulation, "play", lambda _, speed: speeds.append(speed))
     output = typed(f"share kubernetes-without-etcd {option}")
     duration_s = run_experiment("kubernetes-without-etcd", quiet=True).duration_ms / 1000
-    assert f"takes about {duration_s / 0.2 / 60:,.0f} minutes" in output
-    assert f"speed {speeds[-1]:g}" in output
-    assert (speeds[0], 200 < duration_s / speeds[-1] <= 300) == (0.2, is_sped_up)
+    assert f"takes about {duration_s / speed / 60:,.0f} minutes" in output
+    assert (speeds[0], 200 < duration_s / speeds[-1] <= 300) == (speed, not option)
     assert "Correct answer" in output

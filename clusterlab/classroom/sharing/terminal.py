@@ -29,7 +29,7 @@ def run(
     port: int,
     may: Permission,
     seed: int = 0,
-    speed: float | None = None,
+    speed: float = _DEFAULT_SPEED,
     engine: str | None = None,
 ) -> None:
     """Poll the class, run the experiment, reveal the answer, and let the guests inject faults.
@@ -46,8 +46,7 @@ def run(
 
     def start(chosen: str) -> tuple[Experiment, BaseCluster]:
         part = _first_part(selected, chosen)
-        first_speed = _DEFAULT_SPEED if speed is None else speed
-        return part, part.start(chosen, seed, speed=first_speed, progress=say, record=True)
+        return part, part.start(chosen, seed, speed=speed, progress=say, record=True)
 
     experiment, cluster = on_engine(engine or selected.engine, start)
     with cluster:
@@ -64,7 +63,7 @@ def run(
             _invite(console, room)
             room.ask(name)
             rehearsal = _first_part(known()[name](), cluster.engine).run(engine="sim", seed=seed)
-            faster = _announce_duration(console, cluster, rehearsal.duration_ms, speed is None)
+            faster = _announce_duration(console, cluster, rehearsal.duration_ms)
             _wait(console, "When everyone has voted, press Enter to run the experiment.")
             for option, count in room.close_vote().items():
                 console.print(f"{count:4} {escape(option)}")
@@ -104,16 +103,14 @@ def _first_part(experiment: Experiment, engine: str) -> Experiment:
     return experiment.parts()[0]
 
 
-def _announce_duration(
-    console: Console, cluster: BaseCluster, duration_ms: float, may_speed_up: bool
-) -> float | None:
+def _announce_duration(console: Console, cluster: BaseCluster, duration_ms: float) -> float | None:
     """Say if a run is too long for a class, and return a faster speed if it should have one."""
     watching_s = duration_ms / 1000 / cluster.speed
     if watching_s <= _LONGEST_S:
         return None
     faster = ceil(10 * duration_ms / 1000 / _LONGEST_S) / 10
     too_long = f"At speed {cluster.speed:g}, this run takes about {watching_s / 60:,.0f} minutes"
-    if may_speed_up and cluster.engine == "sim":
+    if cluster.speed == _DEFAULT_SPEED and cluster.engine == "sim":
         console.print(f"{too_long}, so it will play at speed {faster:g}. To choose, use --speed.")
         return faster
     console.print(f"{too_long}. To shorten it, start again with --engine sim --speed {faster:g}.")
