@@ -54,7 +54,9 @@ from clusterlab.notebook.traffic_run import ControlledRun
 from clusterlab.sim import Simulation
 
 def begin(self, *given, seed=0, _begin=Simulation.__init__, **options):
-    _begin(self, *given, seed=seed + TAKE, **options)
+    import sys  # A quiz's data comes from one run with a fixed seed, which no learner can change.
+    is_quiz = sys._getframe(1).f_globals.get("__name__", "").startswith("clusterlab.course.")
+    _begin(self, *given, seed=seed if is_quiz else seed + TAKE, **options)
 
 def run(self, ms=None, _run=Simulation.run, **options):
     _run(self, ms and ms * (1 + TAKE / 20), **options)
@@ -93,6 +95,9 @@ SceneRecorder({folder!r}).start(get_ipython())
 EMPTY = """
 from unittest import mock
 mock.patch.stopall()
+import sys
+if live := sys.modules.get("clusterlab.live.session"):
+    live.session._stop_users()  # a lab's last cluster keeps running, for the learner to play with
 get_ipython().run_line_magic('reset', '-f')
 """
 
