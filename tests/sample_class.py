@@ -89,7 +89,7 @@ def notebook(*cells: str) -> str:
 def _classes_used_by(answer: type) -> set[str]:
     """The names of an answer and of the classes of its module that it extends or calls."""
     members = vars(import_module(answer.__module__))
-    used = [answer]
+    used = [members[answer.__name__]]  # a mistake is an edited copy, whose source is not in a file
     for cls in used:  # the list grows during the loop
         for word in re.findall(r"\w+", inspect.getsource(cls)):
             other = members.get(word)
