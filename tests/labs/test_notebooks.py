@@ -78,7 +78,7 @@ def watch(card, watcher, _watch=PredictionWidget._watch):
 mock.patch.object(PredictionWidget, "_watch", watch).start()
 
 def run_experiment(name, _run=clusterlab.run_experiment, _exact=_EXACT_RUN, **options):
-    with mock.patch.object(Simulation, "run", _exact):  # a script isn't late, as a learner is
+    with mock.patch.object(Simulation, "run", _exact):  # only the learner's cells run late
         outcome = _run(name, **options)
     assert outcome.ok or options.keys() - {"engine", "quiet"}, f"{name}: {outcome.failures()}"
     return outcome

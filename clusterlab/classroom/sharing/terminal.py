@@ -20,7 +20,7 @@ from clusterlab.experiments.base import Comparison, Experiment, RunContext
 
 _DEFAULT_SPEED = 0.2
 _LONGEST_S = 300
-"""A run that would take longer than this to watch is sped up, or else announced."""
+"""A run that would take longer than this to watch is sped up, or gets a warning."""
 
 
 def run(
@@ -62,8 +62,8 @@ def run(
         try:
             _invite(console, room)
             room.ask(name)
-            rehearsal = _first_part(known()[name](), cluster.engine).run(engine="sim", seed=seed)
-            faster = _announce_duration(console, cluster, rehearsal.duration_ms)
+            dry_run = _first_part(known()[name](), cluster.engine).run(engine="sim", seed=seed)
+            faster = _warn_if_too_long(console, cluster, dry_run.duration_ms)
             _wait(console, "When everyone has voted, press Enter to run the experiment.")
             for option, count in room.close_vote().items():
                 console.print(f"{count:4} {escape(option)}")
@@ -103,15 +103,15 @@ def _first_part(experiment: Experiment, engine: str) -> Experiment:
     return experiment.parts()[0]
 
 
-def _announce_duration(console: Console, cluster: BaseCluster, duration_ms: float) -> float | None:
-    """Say if a run is too long for a class, and return a faster speed if it should have one."""
+def _warn_if_too_long(console: Console, cluster: BaseCluster, duration_ms: float) -> float | None:
+    """Warn if a run is too long for a class. Return a faster speed, or None to keep the speed."""
     watching_s = duration_ms / 1000 / cluster.speed
     if watching_s <= _LONGEST_S:
         return None
     faster = ceil(10 * duration_ms / 1000 / _LONGEST_S) / 10
     too_long = f"At speed {cluster.speed:g}, this run takes about {watching_s / 60:,.0f} minutes"
     if cluster.speed == _DEFAULT_SPEED and cluster.engine == "sim":
-        console.print(f"{too_long}, so it will play at speed {faster:g}. To choose, use --speed.")
+        console.print(f"{too_long}, so it will play at speed {faster:g}. Use --speed to change it.")
         return faster
     console.print(f"{too_long}. To shorten it, start again with --engine sim --speed {faster:g}.")
     return None
