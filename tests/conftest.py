@@ -78,6 +78,12 @@ def no_temporary_module_is_left(tmp_path: Path) -> Iterator[None]:
 
 
 @pytest.fixture
+def no_look_ahead_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let predictions about a wait finish, however busy the machine is."""
+    monkeypatch.setattr("clusterlab.sim.lookahead.TIME_LIMIT_S", float("inf"))
+
+
+@pytest.fixture
 def typed(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Callable[..., str]:

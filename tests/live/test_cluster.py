@@ -143,6 +143,7 @@ def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster)
     assert cluster.state("n2")["log"] == ()
 
 
+@pytest.mark.usefixtures("no_look_ahead_limit")
 def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
     monkeypatch.setattr(cluster, "look_ahead", look_ahead)
     monkeypatch.setattr(waiting, "LOOK_AHEAD_S", (0.0, 0.0))

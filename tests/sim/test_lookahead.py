@@ -10,6 +10,8 @@ from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster
 from clusterlab.core.errors import LimitReached, OperationUnknown, ScenarioError
 from clusterlab.protocols.replication import Asynchronous
 
+pytestmark = pytest.mark.usefixtures("no_look_ahead_limit")
+
 
 @pytest.fixture
 def five() -> BaseCluster:
@@ -53,6 +55,14 @@ def test_partitions_and_pauses_are_named(five: BaseCluster) -> None:
         f"{others[0]} is paused and the network is partitioned ({leader} {here} | "
     )
     assert message.endswith(f'Resume {others[0]} with `cluster.resume("{others[0]}")`.')
+
+
+def test_a_prediction_that_takes_too_long_leaves_the_usual_timeout(five, monkeypatch):
+    monkeypatch.setattr("clusterlab.sim.lookahead.TIME_LIMIT_S", -1.0)
+    for node in five.servers[:3]:
+        five.kill(node)
+    with pytest.raises(LimitReached, match="Timed out after 500 ms"):
+        five.run_until(lambda c: len(c.state("n4")["log"]) > 50, 500, fail_fast=True)
 
 
 def test_a_healthy_leader_is_not_replaced() -> None:
