@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -15,6 +16,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Put
 from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.values import shapes
 from clusterlab.protocols.client import Client, mixed_workload
 from clusterlab.protocols.paxos import Acceptor, Propose
 from clusterlab.protocols.raft import Raft, RequestVote
@@ -250,6 +252,26 @@ def test_choices_are_inferred_from_later_outputs() -> None:
     wrong = replay(changed(sim.trace, seq, data=7), [Dice("d1")])
     assert wrong.disagreements[0].event.seq == seq
     assert "doesn't record the results of `choose`" in str(wrong)
+
+
+class Diary(Node):
+    entries: tuple[Put, ...] = durable(())
+
+    def on_start(self) -> None:
+        self.set_timer(Tick(0), 1)
+
+    def on_tick(self, timer: Tick) -> None:
+        self.entries += (Put("x", len(self.entries)),)
+        self.set_timer(Tick(0), 1)
+
+
+def test_a_step_inspects_only_the_new_entries_of_a_log(monkeypatch: pytest.MonkeyPatch) -> None:
+    sim = Simulation([Diary("n1")])
+    sim.run(1_000)
+    inspect = mock.Mock(wraps=shapes.all_immutable)
+    monkeypatch.setattr(shapes, "all_immutable", inspect)
+    assert replay(sim.trace, [Diary("n1")]).ok
+    assert 0 < sum(len(call.args[0]) for call in inspect.call_args_list) < 20 * 1_000
 
 
 class Clock(Node):

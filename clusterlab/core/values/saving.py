@@ -16,6 +16,7 @@ from clusterlab.core.values.shapes import (
     SHAPES,
     all_immutable,
     attributes,
+    cache_immutable,
     is_immutable,
 )
 
@@ -63,6 +64,7 @@ def diff(old: Any, new: Any) -> Any:
     if type(old) is not tuple or type(new) is not tuple:
         return copy_value(new)
     if splice := append_only_splice(old, new):
+        cache_immutable(new)  # otherwise, the next step would inspect every entry again
         return splice
     keep = common_prefix_length(old, new)
     return Splice(keep, copy_value(new[keep:]))
