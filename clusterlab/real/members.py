@@ -10,7 +10,7 @@ import signal
 import socket
 import struct
 import subprocess
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import psutil
@@ -37,6 +37,7 @@ class Members:
         for folder in self.folder.values():
             folder.mkdir()
         self._started: dict[NodeId, subprocess.Popen[bytes]] = {}
+        self._likely_owners: set[int] = set()  # the servers, and children that have connected
 
     def start(
         self, name: NodeId, command: Sequence[str | Path], env: Mapping[str, str] | None = None
@@ -58,6 +59,7 @@ class Members:
                 env={**ENVIRONMENT, "HOME": folder, "TMPDIR": folder, **(env or {})},
                 start_new_session=True,
             )
+        self._likely_owners.add(self._started[name].pid)
 
     def processes(self, name: NodeId) -> list[psutil.Process]:
         """Return the processes that are running in the member's directory."""
@@ -78,17 +80,32 @@ class Members:
         inode = socket_inode(source_port, target_port)
         if inode == 0:
             return None  # the connection is already closed
-        for process in cleanup_process.working_in(str(self.root)):
+        for process in self._likely_owners_first():
             try:
                 if (
                     has_socket(process, inode)
                     if inode
                     else has_connection(process, source_port, target_port)
                 ):
-                    return Path(process.cwd()).relative_to(self.root).parts[0]
+                    name = Path(process.cwd()).relative_to(self.root).parts[0]
+                    self._likely_owners.add(process.pid)
+                    return name
             except (psutil.Error, OSError, ValueError):
                 continue
         return None
+
+    def _likely_owners_first(self) -> Iterator[psutil.Process]:
+        """Yield the processes that probably own a connection, then all of the members' processes.
+
+        Finding them all means inspecting every process on the machine. While another thread keeps
+        Python busy, that takes longer than a server waits for a new connection.
+        """
+        for pid in self._likely_owners.copy():
+            try:
+                yield psutil.Process(pid)
+            except psutil.Error:
+                self._likely_owners.discard(pid)
+        yield from cleanup_process.working_in(str(self.root))
 
     def kill(self, name: NodeId) -> None:
         """Send SIGKILL to all of the member's processes, and wait until they have exited."""

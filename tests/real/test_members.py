@@ -7,10 +7,12 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from unittest import mock
 
 import psutil
 import pytest
 
+from clusterlab._runtime import cleanup_process
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.real import RealCluster, programs
 from clusterlab.real.members import Members, has_socket
@@ -72,6 +74,32 @@ def test_a_member_includes_every_process_in_its_folder() -> None:
     finally:
         members.stop()
     assert not members.root.exists()
+
+
+@pytest.mark.parametrize(
+    ("launcher", "searches"), [([], 0), (["/bin/sh", "-c", '"$@"; exit', "sh"], 1)]
+)
+def test_connections_are_attributed_without_searching_all_processes_each_time(
+    monkeypatch: pytest.MonkeyPatch, launcher: list[str], searches: int
+) -> None:
+    """In a busy kernel, a search takes so long that the servers give up and connect again."""
+    search = mock.Mock(wraps=cleanup_process.working_in)
+    monkeypatch.setattr(cleanup_process, "working_in", search)
+    members = Members(["a", "b"])
+    try:
+        members.start("a", [sys.executable, "-c", "pass"])  # this one exits at once
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            port = server.getsockname()[1]
+            call = f"socket.create_connection(('127.0.0.1', {port})).recv(1)"
+            program = f"import socket\nfor _ in range(3): {call}"
+            members.start("b", [*launcher, sys.executable, "-c", program])
+            for _ in range(3):
+                connection, (_, source_port) = server.accept()
+                with connection:
+                    assert members.connection_owner(source_port, port) == "b"
+        assert search.call_count == searches
+    finally:
+        members.stop()
 
 
 def test_a_server_does_not_inherit_the_shells_environment() -> None:
