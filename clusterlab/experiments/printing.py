@@ -18,11 +18,12 @@ def ask_question(console: Console, prediction: Prediction) -> None:
     for number, option in enumerate(prediction.options, 1):
         console.print(f"  {number}. {escape(option)}")
     if sys.stdin.isatty() and console.is_terminal and not console.quiet:
-        reply = console.input(
-            f"Choose 1 to {len(prediction.options)}, or press Enter to skip: "
-        ).strip()
-        if reply.isdecimal() and 0 < int(reply) <= len(prediction.options):
-            console.print(f"Your prediction: {escape(prediction.options[int(reply) - 1])}")
+        count = len(prediction.options)
+        while reply := console.input(f"Choose 1 to {count}, or press Enter to skip: ").strip():
+            if reply.isdecimal() and 0 < int(reply) <= count:
+                console.print(f"Your prediction: {escape(prediction.options[int(reply) - 1])}")
+                break
+            console.print("Type the number of an option.")
 
 
 def print_outcome(console: Console, outcome: Outcome, *, brief: bool) -> None:

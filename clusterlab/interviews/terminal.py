@@ -70,10 +70,7 @@ def _ask(console: Console, interview: Interview) -> None:
     interview.stop_clock()
     took = format_duration(left_s - interview.left_s)
     console.print(f"You took {took}. Did you cover these points? Type y for yes, or Enter for no.")
-    named = [
-        console.input(escape(f"- {point} [y/N] ")).strip().lower().startswith("y")
-        for point in turn.points
-    ]
+    named = [_ask_point(console, point) for point in turn.points]
     terms = _ask_terms(console, turn.terms)
     try:
         if turn.is_last:
@@ -136,6 +133,15 @@ def _debrief(console: Console, question: InterviewQuestion) -> None:
                 console.print(repr(crash(question.name, choices[reply])), markup=False)
             else:
                 console.print(f"Type a whole number from 1 to {test.max_count}.")
+
+
+def _ask_point(console: Console, point: str) -> bool:
+    """Return whether the candidate covered this point."""
+    while True:
+        initial = console.input(escape(f"- {point} [y/N] ")).strip().lower()[:1]
+        if initial in ("y", "n", ""):
+            return initial == "y"
+        console.print("Type y for yes, or Enter for no.")
 
 
 def _ask_terms(console: Console, terms: tuple[str, ...]) -> list[str]:

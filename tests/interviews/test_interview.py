@@ -225,6 +225,13 @@ def test_the_interview_runs_in_a_terminal(monkeypatch, typed):
         assert words in output
 
 
+def test_a_reply_that_is_neither_yes_nor_no_is_asked_for_again(monkeypatch, typed):
+    monkeypatch.setattr(mock, "Random", lambda: Random(0))
+    output = typed("interview design --level junior", "", "t", " Yes", "NO", *[""] * 9)
+    assert output.count("[y/N] Type y for yes, or Enter for no.") == 1
+    assert "1 of 6" in output
+
+
 # ---- and afterwards ------------------------------------------------------------------------------
 
 
