@@ -144,8 +144,8 @@ def add_cell(page: Page, code: str) -> Locator:
     return cell
 
 
-def run_cell(page: Page, code: str) -> str:
+def run_cell(page: Page, code: str, limit_ms: float | None = None) -> str:
     cell = add_cell(page, code)
     output = cell.locator(".jp-OutputArea-executeResult .jp-OutputArea-output")
-    output.wait_for()
+    output.wait_for(timeout=limit_ms)
     return output.inner_text().strip()

@@ -237,5 +237,6 @@ def test_running_the_solutions_leaves_the_learners_progress_alone(kernel, tmp_pa
     code = "from clusterlab.workspace.progress import progress_path; print(progress_path())"
     cell = nbformat.v4.new_code_cell(code)
     kernel.nb = nbformat.v4.new_notebook(cells=[cell])
+    kernel.reset_execution_trackers()  # ignore updates of an earlier notebook's views
     kernel.execute_cell(cell, 0)
     assert Path(shown(cell).strip()).is_relative_to(tmp_path_factory.getbasetemp())

@@ -10,6 +10,7 @@ import psutil
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
+from tests.browser import LIMIT_MS
 from tests.labs.jupyter import add_cell, run_cell
 from tests.labs.view_controls import ViewControls, choose_theme
 from tests.views.test_accessibility import serious_violations
@@ -60,7 +61,8 @@ def walk_through_view(page: Page, folder: Path) -> None:
     watch_chart_grow(page)
 
     saved = folder / "run.html"
-    run_cell(page, f"view.save_html({str(saved)!r})")
+    # On a busy machine, the run is longer by now, and each of its events takes longer to save.
+    run_cell(page, f"view.save_html({str(saved)!r})", limit_ms=4 * LIMIT_MS)
     drawn = run_cell(page, "[e.data['groups'] for e in cluster.trace.of('partition')]")
     assert [sorted(map(sorted, groups)) for groups in literal_eval(drawn)] == [sides]
     run_cell(page, "cluster.stop(); 1")
