@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusterlab import Cluster, Raft
 from tests.bench.event_generator import trace_of
 from tests.views.conftest import Hello, TraceBuilder
 
@@ -65,6 +66,24 @@ def test_figures_that_change_in_every_frame_are_not_animated(show_page, frame_ms
         screen.page.clock.fast_forward(frame_ms)
     assert animated.count() == 0
     screen.wait(200)
+    screen.js("view.seek(0.9)")
+    screen.wait(20)
+    assert animated.count() > 0
+
+
+@pytest.mark.parametrize(("gap_ms", "is_animated"), [(300, False), (1000, True)])
+def test_logs_are_animated_only_if_they_rest_between_scrolls(show_page, gap_ms, is_animated):
+    cluster = Cluster(Raft.group(3), engine="sim", seed=1)
+    for number in range(200):
+        cluster.put("x", number)
+    screen = show_page(cluster.trace, unfold=[])
+    screen.wait(3000)
+    for share in (0.4, 0.5, 0.6):
+        screen.js("view.seek(given)", share)
+        screen.wait(gap_ms)
+    animated = screen.page.locator(".cl-animated")
+    assert bool(animated.count()) == is_animated
+    screen.wait(3000)
     screen.js("view.seek(0.9)")
     screen.wait(20)
     assert animated.count() > 0

@@ -14,6 +14,8 @@ import { COMPACT_HEIGHT } from "./sizes.js";
 
 const REPAINT_MS = 45; // for a lease's remaining time, and for figures that change in every frame
 const BURST_MAX = 10; // repaints in quick succession, after which they are limited and not animated
+const SLIDE_MS = 380; // as in figures.css; logs that scroll again this soon would never come to rest
+const STILL_MS = 2000; // how long nothing is animated after that
 const GRID_REPAINT_MS = 250; // repainting fifty rows takes more than one frame
 const CROWDED_REPAINT_MS = 1200; // the same while hundreds of messages leave no time to spare
 const COLUMN_GAP = 14;
@@ -37,6 +39,7 @@ export class NodeData {
     this.layout = null;
     this.paintedAt = -Infinity;
     this.burst = 0;
+    this.scroll = { position: "", at: -Infinity, stillUntil: -Infinity };
     this.justChanged = false; // whether the latest look at the figures found a change
   }
 
@@ -120,7 +123,19 @@ export class NodeData {
     // Thin rows stay on their own layer, where no message flies, so that repainting them doesn't repaint the nodes.
     const parent = layout.grid ? this.element : this.stage.figureLayer;
     if (this.shapes.front.parentNode !== parent) parent.append(this.shapes.front);
-    this.shapes.paint(shapes, animate);
+    const isRushing = this.scrollsFast(common.windows);
+    this.shapes.paint(shapes, animate && !isRushing);
+  }
+
+  // Note where the logs have scrolled to, and return whether they have lately scrolled too often to be animated.
+  scrollsFast(windows) {
+    const { scroll, paintedAt } = this;
+    const position = [...windows.values()].map(({ resumesAt }) => resumesAt ?? 1).join();
+    if (position !== scroll.position) {
+      if (paintedAt - scroll.at < SLIDE_MS) scroll.stillUntil = paintedAt + STILL_MS;
+      Object.assign(scroll, { position, at: scroll.position ? paintedAt : -Infinity });
+    }
+    return paintedAt < scroll.stillUntil;
   }
 
   // A peer's [next index, match index], according to the newest leader that can reach it.
@@ -345,7 +360,7 @@ function compareNodes(model, groups, style) {
     return windows.get(key) ?? windows.set(key, logWindow(allOf("log", name), width, style)).get(key);
   };
   const order = [...model.nodes.keys()];
-  return { usual, copies, allOf, windowOf, shadeOf: (name) => Math.max(0, order.indexOf(name)) };
+  return { usual, copies, allOf, windows, windowOf, shadeOf: (name) => Math.max(0, order.indexOf(name)) };
 }
 
 function onStage(shapes, node, figure, left, top, scale, faded) {
