@@ -2,9 +2,8 @@
 
 import pytest
 
-from clusterlab import Cluster, Raft
-from tests.bench.event_generator import trace_of
-from tests.views.conftest import Hello, TraceBuilder
+from clusterlab import Cluster, Node, Raft, draw, volatile
+from tests.views.conftest import Alarm, Hello, TraceBuilder
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -57,9 +56,25 @@ def test_a_busy_recording_starts_with_a_time_range_that_is_not_crowded(show_page
     assert show_page(builder.trace).js("view.spaceTime.span") == pytest.approx(2 * 600)
 
 
+class Counter(Node):
+    ticks: int = volatile(0)
+
+    def on_start(self):
+        self.set_timer(Alarm(), 10)
+
+    def on_alarm(self, t):
+        self.ticks += 1
+        self.set_timer(Alarm(), 10)
+
+    def drawing(self):
+        return [draw.Value("ticks", self.ticks)]
+
+
 @pytest.mark.parametrize("frame_ms", [16, pytest.param(200, marks=pytest.mark.long)])
 def test_figures_that_change_in_every_frame_are_not_animated(show_page, frame_ms):
-    screen = show_page(trace_of(1000), unfold=[])
+    cluster = Cluster([Counter("n1"), Counter("n2")], engine="sim")
+    cluster.run(1000)
+    screen = show_page(cluster.trace, unfold=[])
     animated = screen.page.locator(".cl-animated")
     for step in range(1, 16):
         screen.js("view.seek(given)", step / 20)
