@@ -7,6 +7,7 @@ from functools import cache
 from importlib import import_module
 from inspect import get_annotations
 from pathlib import Path
+from zlib import crc32
 
 import pytest
 
@@ -60,6 +61,12 @@ def test_the_manual_lists_every_rename(page, generate, example, golden):
     assert marker
     assert example in generated
     golden(DOCS / page, f"{prose}{marker}\n\n{generated}")
+
+
+def test_nothing_is_renamed_any_more():
+    """Every new name can clash with a user's own. If this fails, undo the rename."""
+    pairs = sorted(set(re.findall(r"^\| `(.+?)` \| `(.+?)`", tables(), re.MULTILINE)))
+    assert (len(pairs), crc32(repr(pairs).encode())) == (566, 2339655469)
 
 
 @pytest.mark.long

@@ -64,6 +64,7 @@ def without_newer_targets(printed, expected):
     )
 
 
+@pytest.mark.filterwarnings("ignore:.* doesn't override .*, because")
 @pytest.mark.parametrize("path", list(programs()))
 def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
     runpy.run_path(str(path), run_name="__main__")

@@ -1,9 +1,11 @@
 """A name that a user's subclass defined before the package had it keeps its meaning."""
 
 import dataclasses
+import functools
 import inspect
 import pickle
 import textwrap
+import warnings
 from pathlib import Path
 
 import pytest
@@ -20,6 +22,8 @@ from clusterlab.protocols.load_balancing import Balancer
 from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.sim import Simulation
 from tests.releases.late_names import gained_members, source
+
+pytestmark = pytest.mark.filterwarnings("ignore:.* doesn't override .*, because")
 
 
 def test_the_table_of_late_names_is_current(golden):
@@ -66,7 +70,8 @@ def test_every_late_name_can_be_a_users_own(kind):
             {DEFINITIONS[kind].format(name=name)}
             def helper(self): return self.{name}
         """
-        mine = program(text, Base=base)["Mine"]
+        with pytest.warns(UserWarning, match=f"Mine.{name} doesn't .* Rename your `{name}`"):
+            mine = program(text, Base=base)["Mine"]
         assert name in own_names(mine), (base, name)
         if kind == "method":
             assert getattr(mine, name)(*range(10)) == "mine", (base, name)
@@ -77,13 +82,17 @@ def test_every_late_name_can_be_a_users_own(kind):
             assert getattr(ours, "__func__", ours) == getattr(expected, "__func__", expected)
 
 
-def test_every_late_method_can_still_be_overridden():
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("prefix", ["", "my_"])
+def test_every_late_method_can_be_overridden_with_any_parameter_names(prefix):
     for base, name in late_members():
         method = inspect.getattr_static(base, name, None)
         if inspect.isfunction(method) and name not in getattr(base, "__dataclass_fields__", ()):
             bare = [
                 one.replace(
-                    annotation=one.empty, default=one.empty if one.default is one.empty else None
+                    name=one.name if one.name == "self" else prefix + one.name,
+                    annotation=one.empty,
+                    default=one.empty if one.default is one.empty else None,
                 )
                 for one in inspect.signature(method).parameters.values()
             ]
@@ -147,20 +156,26 @@ def test_a_class_can_override_the_old_name_and_have_a_helper_with_the_new_one():
     assert Child.group(3)[0].scale_timeout(1) == "MINE"
 
 
-def test_a_helper_with_other_parameter_names_is_separate_only_if_the_class_calls_it():
-    class Helper(Swim):
-        def scale_timeout(self, factor):
-            return "mine"
-
-        def label(self):
-            return self.scale_timeout(2)
-
+def test_a_method_that_could_be_an_override_is_one_even_if_the_class_calls_it():
     class Override(Swim):
         def scale_timeout(self, delay):
             return 2 * delay
 
-    assert Helper.group(3)[0].label() == "mine"
-    assert digest(Helper.group(3)) == digest(Swim.group(3)) != digest(Override.group(3))
+    class Calling(Swim):
+        def scale_timeout(self, delay):
+            return 2 * delay
+
+        def label(self):
+            return self.scale_timeout(2)
+
+    class Partial(Swim):
+        def multiply(self, delay, factor):
+            return factor * delay
+
+        scale_timeout = functools.partialmethod(multiply, factor=2)
+
+    assert digest(Override.group(3)) != digest(Swim.group(3))
+    assert digest(Calling.group(3)) == digest(Partial.group(3)) == digest(Override.group(3))
 
 
 def test_an_old_name_is_evidence_only_if_it_is_used_on_the_node_itself():
@@ -175,14 +190,24 @@ def test_an_old_name_is_evidence_only_if_it_is_used_on_the_node_itself():
     assert (list(own_names(Helper)), list(own_names(Override))) == (["scale_timeout"], [])
 
 
-def test_a_mismatch_that_the_class_never_uses_is_reported():
-    with pytest.warns(UserWarning, match="Mine.scale_timeout doesn't match Swim") as caught:
-
-        class Mine(Swim):
-            def scale_timeout(self):
-                return 1
-
-    assert caught[0].filename == __file__
+@pytest.mark.parametrize(
+    ("base", "body", "reason"),
+    [
+        (Swim, "def scale_timeout(self): pass", "it can't be called with the arguments (ms)"),
+        (Bully, "timeout_ms: int = 1; patience_ms: int = 2", "your class also uses `patience_ms`"),
+        (Swim, "scale_timeout: int = 2", "it is a setting rather than a method"),
+        (Bully, "timeout_ms: str = 'long'", "it holds another type of value"),
+        (Node, "def drawing(self): return dict()", "your program doesn't import `draw`"),
+        (Node, "def _handler(self): pass", "it can't be called with the arguments (m, src)"),
+    ],
+)
+def test_two_meanings_come_with_one_warning_that_gives_the_reason(base, body, reason):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        mine = program(f"class Mine(Base):\n    {body}\nclass Child(Mine): pass", Base=base)
+    (name,), (warning,) = own_names(mine["Child"]), caught
+    assert str(warning.message).startswith(f"Mine.{name} doesn't override {base.__name__}.{name}")
+    assert reason in str(warning.message)
+    assert (warning.filename, warning.lineno) == ("<string>", 1)
 
 
 def test_a_class_can_declare_a_setting_under_both_names():
@@ -200,7 +225,9 @@ class Desk(Bully):
 
 
 def test_a_redeclared_setting_is_separate_if_ours_is_passed_by_its_old_name():
-    nodes = Desk.group(3, patience_ms=170)
+    with pytest.warns(UserWarning, match="Desk.timeout_ms .* you pass `patience_ms`") as caught:
+        nodes = Desk.group(3, patience_ms=170)
+    assert caught[0].filename == __file__
     for node in (nodes[0], restart(nodes[0]), pickle.loads(pickle.dumps(nodes[0]))):  # noqa: S301
         assert isinstance(node, Desk)
         assert (node.patience_ms, node.timeout_ms) == (170, 60_000)
@@ -222,8 +249,7 @@ def test_both_meanings_of_a_field_can_be_assigned():
 
 
 def test_a_users_timer_can_have_the_name_of_one_of_ours():
-    mine = program(
-        """
+    text = """
         from clusterlab import Timer
 
         class HeartbeatDue(Timer):
@@ -238,9 +264,9 @@ def test_a_users_timer_can_have_the_name_of_one_of_ours():
 
             def on_heartbeat_due(self, t):
                 self.beats += 1
-        """,
-        Base=HeartbeatDetector,
-    )["Mine"]
+        """
+    with pytest.warns(UserWarning, match="Rename your message class and its handler"):
+        mine = program(text, Base=HeartbeatDetector)["Mine"]
     sim = Simulation(mine.group(2))
     sim.run(1000)
     assert sim.state("n1")["beats"] == 1
@@ -290,24 +316,22 @@ def test_a_dataclass_that_extends_one_of_ours_accepts_old_keywords():
     assert read_as_package(trial, "fault_phase_ms") == 300
 
 
-class OldAnswer(Raft):
-    """An answer to 16/append-entries with a helper that has the new name of `take_over`."""
-
-    def has_entry(self, index, term):
-        return index <= self.last_log_index and self.term_at(index) == term
-
-    def merge_entries(self, prev, entries):
-        return [at for at, one in enumerate(entries, prev + 1) if not self.has_entry(at, one.term)]
-
-    def take_over(self, prev, entries):
-        for first in self.merge_entries(prev, entries)[:1]:
-            if first <= self.last_log_index:
-                self.truncate(first - 1)
-            self.store(entries[first - prev - 1 :])
-
-
 @pytest.mark.long
 def test_an_answer_can_have_a_helper_with_the_new_name_of_the_method_that_it_writes():
+    class OldAnswer(Raft):
+        def has_entry(self, index, term):
+            return index <= self.last_log_index and self.term_at(index) == term
+
+        def merge_entries(self, prev, entries):
+            numbered = enumerate(entries, prev + 1)
+            return [at for at, one in numbered if not self.has_entry(at, one.term)]
+
+        def take_over(self, prev, entries):
+            for first in self.merge_entries(prev, entries)[:1]:
+                if first <= self.last_log_index:
+                    self.truncate(first - 1)
+                self.store(entries[first - prev - 1 :])
+
     feedback = check_exercise("16/append-entries", OldAnswer)
     assert feedback.ok, feedback
 

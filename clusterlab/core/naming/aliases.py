@@ -24,6 +24,7 @@ from clusterlab.core.naming.own_names import (
     is_built_in,
     own_names,
     separate_own_names,
+    warn_of_two_meanings,
 )
 
 T = TypeVar("T", bound=Callable[..., Any])
@@ -478,6 +479,9 @@ def _watch_for_own_settings(cls: type[Any], new_names: Mapping[str, str]) -> Non
         if old_names.isdisjoint(settings):
             initialize(self, *args, **settings)
         else:
+            for old in sorted(old_names & settings.keys()):
+                reason = f"you pass `{old}`, which is the old name of that setting"
+                warn_of_two_meanings(cls, new_names[old], reason)
             object.__setattr__(self, "__class__", self._with_own_settings)
             self.__init__(*args, **settings)
 

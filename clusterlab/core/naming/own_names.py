@@ -3,8 +3,9 @@
 Suppose that an old subclass has a helper called `reject`, and that a later release gives the base
 class a `reject` of its own. Python would treat the helper as an override. `separate_own_names`
 looks at every such definition when the subclass is created. If it is evidently unrelated (see
-`_is_unrelated`), the name gets two meanings in that class: the package's code reaches the inherited
-member, and all other code reaches the user's.
+`reason_to_separate`), the name gets two meanings in that class: the package's code reaches the
+inherited member, and all other code reaches the user's. That always comes with a warning, because a
+mistaken override looks the same. A definition that could be an override is one.
 
 This applies only to the names in `late_names.py`, to new names from `@aliases`, and to private
 names. A class without such a clash is left exactly as it was written.
@@ -32,6 +33,16 @@ _RESULT_TYPES = {
     "drawing": ("clusterlab.core.display.draw", "draw"),
 }
 """Methods of `Node` whose overrides need something from this module, which has this name."""
+
+_KIND_NAMES = {
+    "method": "method",
+    "property": "property",
+    "constant": "class attribute",
+    "setting": "setting",
+    "durable": "durable field",
+    "volatile": "volatile field",
+    "component": "component",
+}
 
 _FORWARDERS = ("__getattr__", "__setattr__", "with_new_keywords")
 """Functions of the package that may pass a name on for their caller."""
@@ -83,11 +94,28 @@ def separate_own_names(cls: type[Any]) -> None:
         return
     _examined.add(cls)
     subclass, known = _Subclass(cls), vars(cls).get("_known_as_own")
-    found = {*filter(subclass.is_own, subclass.late_names())} if known is None else set(known)
-    if names := sorted(found.union(*map(own_names, cls.__bases__))):
-        for name in names:
+    names = {name for base in cls.__bases__ for name in own_names(base)}.union(known or ())
+    for name in sorted({*subclass.late_names()} - names) if known is None else ():
+        if reason := subclass.reason_to_separate(name):
+            warn_of_two_meanings(cls, name, reason)
+            names.add(name)
+    if names:
+        for name in sorted(names):
             _move_inherited_value(subclass, name)
-        cls._own_names = {name: subclass.old_names(name) for name in names}
+        cls._own_names = {name: subclass.old_names(name) for name in sorted(names)}
+
+
+def warn_of_two_meanings(cls: type, name: str, reason: str) -> None:
+    """Warn that a user's definition doesn't override the inherited member, and say what to do."""
+    definer = _owner(_users_classes(cls), name) or cls
+    owner = _owner([base for base in cls.__mro__ if is_built_in(base)], name) or cls
+    yours = "your message class and its handler" if name.startswith("on_") else f"your `{name}`"
+    warnings.warn(
+        f"{definer.__name__}.{name} doesn't override {owner.__name__}.{name}, because {reason}. "
+        f"Your code uses yours, but clusterlab keeps using its own. Rename {yours}, or, if you "
+        f"meant to override it, declare it as {owner.__name__} does.",
+        stacklevel=_levels_to_user(),
+    )
 
 
 def install_own_names(cls: type[Any]) -> None:
@@ -135,7 +163,7 @@ class KeepsOwnNames:
 
 class _Member(NamedTuple):
     kind: str
-    """One of "method", "property", "constant", "setting", "durable", "volatile" and "component"."""
+    """A key of `_KIND_NAMES`."""
     value: Any
     """The function, or the initial value, which may be MISSING."""
 
@@ -170,36 +198,29 @@ class _Subclass:
     def old_names(self, name: str) -> tuple[str, ...]:
         return tuple(old for old, new in self.new_names.items() if new == name)
 
-    def is_own(self, name: str) -> bool:
-        """Whether the user's definition of a late name is unrelated to the inherited one."""
+    def reason_to_separate(self, name: str) -> str:
+        """Say why the user's definition of a late name isn't an override. Return "" if it is."""
         definer, owner = _owner(self.users, name), _owner(self.built_ins, name)
         assert definer is not None
         assert owner is not None
         theirs, ours = _member(definer, name), _member(owner, self.new_names.get(name, name))
         if is_built_in(theirs.value) and theirs.kind == "method":
-            return False
+            return ""
         if self._calls_inherited(name, theirs):
-            return False
-        olds = self.old_names(name)
+            return ""
         if name.startswith("on_"):
-            return self._has_own_message(name, ours)
-        if any(old in _declared(definer) and _member(definer, old) != theirs for old in olds):
-            return True
+            is_own = self._has_own_message(name, ours)
+            return "it handles a message class of your own with the same name" if is_own else ""
         is_used = name in self._mentions(without=theirs.value)
         function = _function(theirs.value)
         nearby = self._functions if is_used else [function] if function else []
-        if any(_uses_member(function, old) for function in nearby for old in olds):
-            return True
-        if not (_is_unrelated(theirs, ours, is_used=is_used) or self._lacks_result(name, theirs)):
-            return False
-        # Each of these could also be a mistake in a new program.
-        if not is_used or (theirs.kind, ours.kind) == ("constant", "setting"):
-            warnings.warn(
-                f"{definer.__name__}.{name} doesn't match {owner.__name__}.{name}, so it doesn't "
-                f"override it. If it should, declare it as {owner.__name__} does.",
-                stacklevel=_levels_to_user(),
-            )
-        return True
+        for old in self.old_names(name):
+            is_declared = old in _declared(definer) and _member(definer, old) != theirs
+            if is_declared or any(_uses_member(function, old) for function in nearby):
+                return f"your class also uses `{old}`, which is the old name of that member"
+        if self._lacks_result(name, theirs):
+            return f"your program doesn't import `{_RESULT_TYPES[name][1]}`, which its result needs"
+        return _mismatch(theirs, ours, is_used=is_used)
 
     @cached_property
     def _functions(self) -> list[FunctionType]:
@@ -259,8 +280,8 @@ class _Subclass:
         return module not in map(_module_name, values)
 
 
-def _is_unrelated(theirs: _Member, ours: _Member, *, is_used: bool) -> bool:
-    """Whether a definition makes no sense as an override.
+def _mismatch(theirs: _Member, ours: _Member, *, is_used: bool) -> str:
+    """Say why a definition makes no sense as an override. Return "" if it does.
 
     Args:
         theirs: The user's definition.
@@ -268,35 +289,41 @@ def _is_unrelated(theirs: _Member, ours: _Member, *, is_used: bool) -> bool:
         is_used: Whether the user's other methods use the name.
     """
     kinds = {theirs.kind, ours.kind}
+    other_kind = f"it is a {_KIND_NAMES[theirs.kind]} rather than a {_KIND_NAMES[ours.kind]}"
+    other_type = "it holds another type of value"
     if kinds == {"method"}:
-        return _has_other_parameters(theirs.value, ours.value, is_used=is_used)
+        expected = _parameters(ours.value)
+        if _accepts_arguments(_parameters(theirs.value), expected):
+            return ""
+        return f"it can't be called with the arguments ({', '.join(one.name for one in expected)})"
     if "method" in kinds:
-        return ours.kind == "setting" or not (callable(theirs.value) and callable(ours.value))
+        fits = ours.kind != "setting" and _acts_as_method(theirs) and _acts_as_method(ours)
+        return "" if fits else other_kind
     if kinds <= {"durable", "volatile"}:
-        is_pointless = theirs.kind == ours.kind and theirs.value == ours.value
-        return is_used and (is_pointless or _category(theirs.value) != _category(ours.value))
+        if is_used and theirs.kind == ours.kind and theirs.value == ours.value:
+            return "it only repeats the inherited declaration, which you could remove"
+        return other_type if is_used and _category(theirs.value) != _category(ours.value) else ""
     if kinds & {"durable", "volatile", "component"}:
-        return len(kinds) > 1
+        return other_kind if len(kinds) > 1 else ""
     if ours.kind == "setting" and theirs.kind != "setting":
-        return is_used or theirs.kind == "property"  # otherwise, it just lacks its annotation
+        # If it is unused, it just lacks its annotation.
+        return other_kind if is_used or theirs.kind == "property" else ""
     values = [one.value for one in (theirs, ours) if one.kind != "property"]
-    return (
-        len({isinstance(one, str) for one in values if one is not None and one is not MISSING}) > 1
-    )
+    is_text = {isinstance(one, str) for one in values if one is not None and one is not MISSING}
+    return other_type if len(is_text) > 1 else ""
 
 
-def _has_other_parameters(theirs: Any, ours: Any, *, is_used: bool) -> bool:
-    given, expected = _parameters(theirs), _parameters(ours)
-    required = [
-        one for one in expected if one.default is one.empty and one.kind < one.VAR_POSITIONAL
-    ]
+def _acts_as_method(member: _Member) -> bool:
+    """Whether a member can be called, like the result of `functools.partialmethod`."""
+    is_descriptor = member.kind == "constant" and inspect.ismethoddescriptor(member.value)
+    return is_descriptor or callable(member.value)
+
+
+def _accepts_arguments(given: list[inspect.Parameter], expected: list[inspect.Parameter]) -> bool:
+    """Whether a method can take the place of another. The parameters' names don't matter."""
     positional = [one for one in expected if one.kind < one.VAR_POSITIONAL]
-    if not any(_accepts(given, count) for count in range(len(required), len(positional) + 1)):
-        return True
-    if any(one.kind is one.VAR_POSITIONAL for one in given):
-        return False
-    names, expected_names = ({one.name.lstrip("_") for one in some} for some in (given, expected))
-    return is_used and names != expected_names and names.isdisjoint(expected_names)
+    required = [one for one in positional if one.default is one.empty]
+    return any(_accepts(given, count) for count in range(len(required), len(positional) + 1))
 
 
 def _parameters(method: Any) -> list[inspect.Parameter]:
@@ -387,9 +414,11 @@ def _module_name(value: Any) -> str:
 
 
 def _levels_to_user() -> int:
-    """The `stacklevel` that attributes a warning to the user's class statement."""
+    """The `stacklevel` that attributes a warning to the user's class statement or call."""
     level, frame = 1, sys._getframe(1)
-    while frame.f_back is not None and _is_package_code(frame):
+    while frame.f_back is not None and (
+        _is_package_code(frame) or frame.f_globals.get("__name__") == "abc"
+    ):
         level, frame = level + 1, frame.f_back
     return level
 
