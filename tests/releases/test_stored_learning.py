@@ -1,0 +1,68 @@
+"""The game links, progress and exams of a release mean today what they meant then.
+
+The stored files must never be updated to match today's package.
+"""
+
+import json
+import shutil
+
+import pytest
+
+from clusterlab.workspace import progress
+from tests.browser import browser
+from tests.game.player import local_game, new_player
+from tests.releases import readings
+from tests.releases.test_kept import kept
+from website.game import build_page
+
+
+def read(path):
+    return json.loads(path.read_text("utf-8"))
+
+
+@pytest.mark.slow
+@kept("game/links.json")
+def test_game_links_lead_to_the_same_positions(path):
+    expected = read(path)
+    assert {url: readings.game_link(url) for url in expected} == expected
+
+
+@pytest.mark.browser
+@pytest.mark.long
+@kept("game/stars.json")
+def test_the_game_shows_the_same_stars_locally_and_on_the_site(path, tmp_path):
+    shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
+    stored = read(path.with_name("local_storage.json"))
+    build_page(tmp_path)
+    with browser() as chromium, local_game() as url:
+        with new_player(chromium, url) as local:
+            local.page.goto(url)
+            assert readings.stars(local.page) == read(path)
+        with new_player(chromium, url) as site:
+            site.page.route(url, lambda route: route.fulfill(path=tmp_path / "index.html"))
+            site.page.add_init_script(f"Object.assign(localStorage, {json.dumps(stored)})")
+            site.page.goto(url)
+            assert readings.stars(site.page) == read(path)
+
+
+@pytest.mark.slow
+@kept("practice/results.json")
+def test_practice_continues_where_it_stopped(path):
+    shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
+    assert readings.practice() == read(path)
+
+
+@pytest.mark.long
+@kept("exam/problems.json")
+def test_a_seed_gives_the_same_problems_and_answers(path):
+    assert readings.exam(path.with_name("seed.txt")) == read(path)
+
+
+@pytest.mark.long
+@kept("exam/seed.txt")
+def test_the_stored_command_writes_the_same_exam(path, command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    command(*readings.exam_command(path), "--variants=1")
+    code = read(path.with_name("problems.json"))["codes"][0]
+    for page in ("students/exam-1.html", "teachers/key-1.html"):
+        assert code in (tmp_path / "NEW-FOLDER" / page).read_text("utf-8")
