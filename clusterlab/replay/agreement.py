@@ -77,7 +77,7 @@ def equal_as_recorded(a: Any, b: Any) -> bool:
     A class that a notebook cell has redefined, or a placeholder for an unknown class, matches any
     class with the same name.
     """
-    return equal(a, b) or json.dumps(_normalize(encode(a))) == json.dumps(_normalize(encode(b)))
+    return equal(a, b) or _as_text(a) == _as_text(b)
 
 
 def status_matches(status: Mapping[str, Any], recorded: Mapping[str, Any] | None) -> bool:
@@ -89,12 +89,23 @@ def status_matches(status: Mapping[str, Any], recorded: Mapping[str, Any] | None
     )
 
 
-def _normalize(data: Any) -> Any:
-    """Normalize encoded data by sorting dict items, so that it can be compared as a string."""
+def _as_text(value: Any) -> str:
+    return json.dumps(_normalize(encode(value), {}))
+
+
+def _normalize(data: Any, shared: dict[int, Any]) -> Any:
+    """Normalize encoded data by sorting dict items, so that it can be compared as a string.
+
+    A shared object is repeated, as it is in old traces, unless it contains itself.
+    """
     if isinstance(data, list):
-        return [_normalize(item) for item in data]
+        return [_normalize(item, shared) for item in data]
+    if isinstance(data, dict) and "$ref" in data:
+        return shared.get(data["$ref"], {"$": "ref"})
     if isinstance(data, dict):
-        plain = {key: _normalize(value) for key, value in data.items()}
+        plain = {key: _normalize(value, shared) for key, value in data.items() if key != "$id"}
+        if "$id" in data:
+            shared[data["$id"]] = plain
         if plain.get("$") in ("dict", "list", "set"):
             plain.pop("frozen", None)
         if plain.get("$") in NEW_CLASS_NAMES:  # the trace may be older than a rename

@@ -7,7 +7,9 @@ from dataclasses import fields, is_dataclass
 from typing import Any
 
 from clusterlab.core.display.sentences import join_with_and
-from clusterlab.core.values import equal, sort_key
+from clusterlab.core.values import equal, is_immutable, sort_key
+from clusterlab.core.values.comparing import is_unchanged
+from clusterlab.core.values.shapes import contains_itself
 
 VALUE_CHARS_MAX = 100
 """The maximum length of a value in a sentence, in characters."""
@@ -25,6 +27,12 @@ def describe_difference(name: str, old: Any, new: Any) -> list[str]:
     >>> describe_difference("kv", {"x": 1}, {"x": 1, "y": 2})
     ["sets kv['y'] to 2"]
     """
+    if not is_immutable(new) and contains_itself(new):  # there would be no end to its parts
+        return [] if is_unchanged(new, old) else [_replacement(name, old, new)]
+    return _difference(name, old, new)
+
+
+def _difference(name: str, old: Any, new: Any) -> list[str]:
     if equal(old, new):
         return []
     phrases: list[str] = []
@@ -42,10 +50,12 @@ def describe_difference(name: str, old: Any, new: Any) -> list[str]:
     ):
         before, after = fields_of(old), fields_of(new)
         for part, value in after.items():
-            phrases += describe_difference(f"{name}.{part}", before[part], value)
-    return phrases or [
-        f"changes {name} from {abbreviate(old, exact=True)} to {abbreviate(new, exact=True)}"
-    ]
+            phrases += _difference(f"{name}.{part}", before[part], value)
+    return phrases or [_replacement(name, old, new)]
+
+
+def _replacement(name: str, old: Any, new: Any) -> str:
+    return f"changes {name} from {abbreviate(old, exact=True)} to {abbreviate(new, exact=True)}"
 
 
 def fields_of(record: Any) -> dict[str, Any]:
@@ -68,7 +78,7 @@ def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -
     for key, value in new.items():
         item = f"{name}[{abbreviate(key, exact=True)}]"
         if key in old:
-            phrases += describe_difference(item, old[key], value)
+            phrases += _difference(item, old[key], value)
         else:
             phrases.append(f"sets {item} to {abbreviate(value, exact=True)}")
     return _limit_phrases(phrases, name)
@@ -85,9 +95,7 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
         if len(old) == len(new) and (equal(old[-1], new[-1]) or kept == len(old) - 1):
             pairs = enumerate(zip(old, new, strict=True))
             phrases = [
-                text
-                for index, pair in pairs
-                for text in describe_difference(f"{name}[{index}]", *pair)
+                text for index, pair in pairs for text in _difference(f"{name}[{index}]", *pair)
             ]
             return _limit_phrases(phrases, name)
     removed, added = old[kept:], new[kept:]
@@ -132,7 +140,10 @@ def abbreviate(value: Any, *, exact: bool = False, most: int = VALUE_CHARS_MAX) 
         exact: Distinguish tuples and sets from lists. By default they all use square brackets.
         most: The maximum length in characters. Longer results are truncated.
     """
-    text = _format(value, exact)
+    try:
+        text = _format(value, exact)
+    except RecursionError:  # the value contains itself
+        text = repr(value)
     return text if len(text) <= most else text[: most - 1] + "…"
 
 

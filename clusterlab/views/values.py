@@ -159,7 +159,7 @@ class FieldHistory:
         changed: dict[str, JSON] = {}
         for name, value in new.items():
             before = old.get(name, _NOTHING)
-            if before is _NOTHING or (before is not value and before != value):
+            if before is _NOTHING or not _is_same(before, value):
                 start = seen.marks.get(name, {}).get("start", 0)
                 old_log = None if before is _NOTHING else self._logs[seen.node, name]
                 log = self._logs[seen.node, name] = as_log(value, start, old_log)
@@ -176,6 +176,13 @@ class FieldHistory:
 
 
 _NOTHING = object()
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    try:
+        return one is other or bool(one == other)
+    except (RecursionError, ValueError):  # the value contains itself, or a NumPy array
+        return False
 
 
 def format_value(value: Any) -> JSON:
@@ -208,7 +215,7 @@ def as_log(value: Any, start: int = 0, old: LogValue | None = None) -> LogValue 
     """
     if type(value) is dict and value and all(type(key) is int for key in value):
         first, last = min(value), max(value)
-        if last - first < HOLES_MAX * len(value) and None not in value.values():
+        if last - first < HOLES_MAX * len(value) and all(v is not None for v in value.values()):
             return as_log(tuple(map(value.get, range(first, last + 1))), first - 1, old)
     elif type(value) in (tuple, list, deque) and any(entry is not None for entry in value):
         log = LogValue(start, tuple(value))
@@ -223,10 +230,10 @@ def _unchanged(old: LogValue | None, new: LogValue) -> int:
     if old is None or old.start != new.start:
         return 0
     shorter = min(len(old.entries), len(new.entries))
-    if old.entries[:shorter] == new.entries[:shorter]:  # the usual case, and much faster
+    if _is_same(old.entries[:shorter], new.entries[:shorter]):  # the usual case, and much faster
         return shorter
     pairs = zip(old.entries, new.entries, strict=False)
-    return next(at for at, (a, b) in enumerate(pairs) if a is not b and a != b)
+    return next(at for at, (a, b) in enumerate(pairs) if not _is_same(a, b))
 
 
 def _new_cells(old: LogValue | None, new: LogValue) -> JSON:

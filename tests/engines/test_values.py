@@ -40,7 +40,6 @@ def looped():
 MISTAKES = {
     "generator in a field": lambda node: setattr(node, "memory", (n for n in ())),
     "lock on the disk": lambda node: node.disk.append({"lock": threading.Lock()}),
-    "loop on the disk": lambda node: node.disk.append(looped()),
     "callback on the disk": lambda node: node.disk.append(lambda: node.id),
     "method in a message": lambda node: node.send("a", Parcel(node.on_start)),
     "file in a note": lambda node: node.note("file", [sys.__stderr__]),

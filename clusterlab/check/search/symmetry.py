@@ -39,6 +39,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.result import Violation
 from clusterlab.core.values import ATOMIC_TYPES, canonical_key, rebuild
+from clusterlab.core.values.copying import Copies
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
 PERMUTATIONS_MAX = 720
@@ -55,13 +56,25 @@ def rename_nodes(value: Any, names: Mapping[str, str]) -> Any:
     >>> rename_nodes({"n1": ("n2", "x")}, {"n1": "n2", "n2": "n1"})
     {'n2': ('n1', 'x')}
     """
+    try:
+        return _renamed(value, names, {})
+    except RecursionError:
+        raise ScenarioError(
+            f"`symmetry` can't rename the nodes in a {type(value).__name__} that contains itself. "
+            "Check this model without `symmetry`."
+        ) from None
+
+
+def _renamed(value: Any, names: Mapping[str, str], copies: Copies) -> Any:
     kind = type(value)
     if kind is str:
         return names.get(value, value)
     is_constant = SHAPES[kind].name == "record" and constant_name(value)
     if kind in ATOMIC_TYPES or SHAPES[kind].name in ("function", "node") or is_constant:
         return value
-    return rebuild(value, lambda part: rename_nodes(part, names))
+    if id(value) not in copies:
+        copies[id(value)] = value, rebuild(value, lambda part: _renamed(part, names, copies))
+    return copies[id(value)][1]
 
 
 @aliases(ways="non_identity", checked="checked_ghost", places="new_indexes")

@@ -4,7 +4,9 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Hashable
 from dataclasses import fields
 from enum import Enum
+from itertools import repeat
 from operator import is_
+from reprlib import recursive_repr
 from types import FunctionType, MethodType
 from typing import Any, cast
 
@@ -153,17 +155,23 @@ def equal(one: Any, other: Any) -> bool:
     """
     if one is other:
         return True
+    try:
+        return _equal(one, other)
+    except RecursionError:
+        return _graph_key(one) == _graph_key(other)
+
+
+def _equal(one: Any, other: Any) -> bool:
+    if one is other:
+        return True
     cls = type(one)
     if cls is not type(other):  # a read-only or tracked container can equal an ordinary one
         if cls in ATOMIC_TYPES or _comparable_type(one) is not _comparable_type(other):
             return False
     elif cls in _SAFE_FOR_BUILTIN_EQ or hasattr(cls, "_field_values"):
         return cast(bool, one == other)  # for a message, this calls `equal_fields`
-    try:
-        result = _compare_quickly(one, other)
-    except RecursionError:
-        return _graph_key(one) == _graph_key(other)
-    return canonical_key(one) == canonical_key(other) if result is None else result
+    result = _compare_quickly(one, other)
+    return _key(one) == _key(other) if result is None else result
 
 
 def _compare_quickly(first: Any, second: Any) -> bool | None:
@@ -184,18 +192,18 @@ def _compare_quickly(first: Any, second: Any) -> bool | None:
     elif type(second) is not type(first):
         second = list.copy(second)
     return len(first) == len(second) and (
-        all(map(is_, first, second)) or all(map(equal, first, second))
+        all(map(is_, first, second)) or all(map(_equal, first, second))
     )
 
 
 def _compare_dicts(first: Any, second: Any) -> bool | None:
     if all(map(is_, first, second)):  # a copy has the same keys in the same order
         items, other_items = dict.values(first), dict.values(second)
-        return all(map(is_, items, other_items)) or all(map(equal, items, other_items))
+        return all(map(is_, items, other_items)) or all(map(_equal, items, other_items))
     if not all_immutable(first):
         return None
-    has_items = all(k in second and equal(v, dict.get(second, k)) for k, v in dict.items(first))
-    return has_items and equal(set(first), set(second))
+    has_items = all(k in second and _equal(v, dict.get(second, k)) for k, v in dict.items(first))
+    return has_items and _equal(set(first), set(second))
 
 
 def _comparable_type(value: Any) -> type:
@@ -214,21 +222,36 @@ def equal_fields(self: Any, other: object) -> Any:
 def is_unchanged(value: Any, saved: Any) -> bool:
     """Whether a handler couldn't tell a value from an earlier copy of it.
 
-    This is stricter than `equal`. For example, it notices a new order of a dict's keys.
+    This is stricter than `equal`. For example, it notices a new order of a dict's keys, and that
+    two equal lists have become one list.
     """
     if value is saved:
         return True
-    cls, saved_cls = type(value), type(saved)
-    if cls is saved_cls is dict:  # the most common case
-        return _is_same_dict(value, saved)
-    if cls is saved_cls and (cls is list or cls is tuple):
-        return len(value) == len(saved) and (
-            all(map(is_, value, saved)) or all(map(is_unchanged, value, saved))
-        )
-    is_plain = cls is saved_cls and (cls in PLAIN_RECORDS or cls in PLAIN_FROZEN)
-    if is_plain and _is_same_dict(vars(value), vars(saved)):
+    try:
+        return _is_unchanged(value, saved, {})
+    except RecursionError:  # a set of objects that refer to each other
+        return False
+
+
+def _is_unchanged(value: Any, saved: Any, pairs: dict[int, Any]) -> bool:
+    """`pairs` maps the `id` of each mutable object that was compared to its counterpart."""
+    if value is saved:
         return True
+    cls, saved_cls = type(value), type(saved)
     shape = SHAPES[cls]
+    if shape.is_mutable:
+        if id(value) in pairs or id(saved) in pairs:
+            return pairs.get(id(value)) is saved
+        pairs[id(value)], pairs[id(saved)] = saved, value
+    if cls is saved_cls:
+        if cls is dict:  # the most common case
+            return _are_unchanged(value, saved, pairs) and _are_unchanged(
+                value.values(), saved.values(), pairs
+            )
+        if cls is list or cls is tuple:
+            return _are_unchanged(value, saved, pairs)
+        if (cls in PLAIN_RECORDS or cls in PLAIN_FROZEN) and [*vars(value)] == [*vars(saved)]:
+            return _are_unchanged(vars(value).values(), vars(saved).values(), pairs)
     if (PLAIN_TYPES.get(cls, cls) if shape.is_mutable else cls) is not saved_cls:
         return False
     if shape is ATOM:  # 0.0 equals -0.0, and Decimal("1.0") equals Decimal("1.00")
@@ -238,21 +261,15 @@ def is_unchanged(value: Any, saved: Any) -> bool:
             set(map(id, shape.parts(value))) == set(map(id, saved))
             or _items_key(value) == _items_key(saved)
         )
-    if cls is not list and _type_key(value) != _type_key(saved):
+    if _type_key(value) != _type_key(saved):
         return False
-    own_parts, other_parts = tuple(shape.parts(value)), tuple(shape.parts(saved))
-    return len(own_parts) == len(other_parts) and (
-        all(map(is_, own_parts, other_parts)) or all(map(is_unchanged, own_parts, other_parts))
+    return _are_unchanged(tuple(shape.parts(value)), tuple(shape.parts(saved)), pairs)
+
+
+def _are_unchanged(values: Any, saved: Any, pairs: dict[int, Any]) -> bool:
+    return len(values) == len(saved) and (
+        all(map(is_, values, saved)) or all(map(_is_unchanged, values, saved, repeat(pairs)))
     )
-
-
-def _is_same_dict(value: dict[Any, Any], saved: dict[Any, Any]) -> bool:
-    if len(value) != len(saved):
-        return False
-    if not all(map(is_, value, saved)) and not all(map(is_unchanged, value, saved)):
-        return False
-    items, saved_items = value.values(), saved.values()
-    return all(map(is_, items, saved_items)) or all(map(is_unchanged, items, saved_items))
 
 
 def _same_atom(value: Any, saved: Any) -> bool:
@@ -265,8 +282,13 @@ def sort_key(value: Any) -> tuple[str, Any]:
     if isinstance(value, SCALARS[:3]):
         return (cls.__name__, value)
     if cls.__repr__ is object.__repr__ and SHAPES[cls].name == "record":  # it shows an address
-        return (cls.__name__, repr([*map(sort_key, attributes(value).values())]))
+        return (cls.__name__, _repr_attributes(value))
     return (cls.__name__, repr(value))
+
+
+@recursive_repr()
+def _repr_attributes(value: Any) -> str:
+    return repr([*map(sort_key, attributes(value).values())])
 
 
 def repr_fields(value: Any) -> str:

@@ -3,6 +3,9 @@
 Scalars are unchanged, and tuples become arrays. Every other value becomes an object whose "$" is
 the name of its type. Decoding never runs code that the data contains: it only creates objects of
 the classes that the caller supplies.
+
+A mutable object that occurs twice in one value is written once, with a number as its "$id". Its
+later occurrences are `{"$": "ref", "$ref": number}`.
 """
 
 import json
@@ -14,6 +17,7 @@ from dataclasses import dataclass, fields, is_dataclass, make_dataclass
 from enum import Enum
 from functools import lru_cache, partial, reduce
 from operator import or_
+from reprlib import recursive_repr
 from types import ModuleType
 from typing import Any, TypeAlias, cast
 
@@ -21,13 +25,20 @@ from clusterlab.core.errors import TraceError, is_user_code
 from clusterlab.core.values.comparing import equal, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.frozen import THAWED_TYPES, freeze_fields, frozen, mark_if_mutable
-from clusterlab.core.values.objects import from_contents, reconstruct, reduced, set_attributes
+from clusterlab.core.values.objects import (
+    from_contents,
+    reconstruct,
+    reduced,
+    restore,
+    set_attributes,
+)
 from clusterlab.core.values.shapes import (
     PLAIN_TYPES,
     SCALARS,
     SHAPES,
     attributes,
     constant_name,
+    is_immutable,
     is_named_tuple_or_enum,
 )
 
@@ -63,68 +74,94 @@ def encode(value: Any, origins: Origins | None = None) -> JSON:
     >>> encode((1, {"x": 2}))
     [1, {'$': 'dict', 'items': [['x', 2]]}]
     """
-    cls = type(value)
-    if cls in SCALARS:
-        return cast(JSON, value)
-    if cls is tuple:
-        return [encode(item, origins) for item in value]
-    shape = SHAPES[cls]
-    if cls is frozenset or cls in PLAIN_TYPES or shape.name in ("list", "dict", "set"):
-        data = _encode_container(value, PLAIN_TYPES.get(cls, cls), origins)
-        return data | {"frozen": True} if cls in THAWED_TYPES else data
-    if cls is bytes:
-        return {"$": "bytes", "hex": value.hex()}
-    if isinstance(value, Enum):
-        return _type_tag(cls, origins) | {"member": value.name or value.value}
-    if location := global_name(value):
-        tag = _name_tag(location[1].rpartition(".")[2], ":".join(location), origins)
-        return {**tag, "$": "global", "name": tag["$"]}
-    members: Mapping[str, Any]
-    if is_named_tuple_or_enum(cls):
-        members = dict(zip(value._fields, value, strict=True))
-    elif shape.name in ("frozen", "record"):
-        members = attributes(value)
-    elif shape.name == "node":
-        members = value.configuration() | value.state()
-    elif shape.name in ("function", "cell") or cls is object:
-        members = {}
-    elif isinstance(value, str) and reduced(value)[0] is str:  # it asks to be saved as a `str`
-        return str.__str__(value)
-    else:
-        members = {"_reduced": reduced(value)}
-    data = _type_tag(cls, origins) | {name: encode(part, origins) for name, part in members.items()}
-    if origins is not None and shape.name == "frozen" and (location := constant_name(value)):
-        data["$constant"] = ":".join(location)
-    return data
+    return cast(JSON, value) if type(value) in SCALARS else _Encoder(origins).encode(value)
 
 
-def _encode_container(value: Any, cls: type, origins: Origins | None) -> dict[str, JSON]:
-    if issubclass(cls, dict):
-        pairs: JSON = [[encode(k, origins), encode(v, origins)] for k, v in dict.items(value)]
-        data: dict[str, JSON] = {"$": "dict", "items": pairs}
-        if cls is defaultdict:
-            return {
-                "$": "defaultdict",
-                **_encode_factory(value.default_factory, origins),
-                "items": data,
-            }
-        return {"$": "Counter", "items": data} if cls is Counter else data
-    items = SHAPES[type(value)].parts(value)
-    if cls is list or cls is deque:
-        data = {"$": cls.__name__, "items": [encode(item, origins) for item in items]}
-        return data | {"maxlen": value.maxlen} if cls is deque else data
-    # Sort the items so that the encoding doesn't depend on PYTHONHASHSEED.
-    data = {"$": "set", "items": [encode(item, origins) for item in sorted(items, key=sort_key)]}
-    return data | {"frozenset": True} if cls is frozenset and origins is not None else data
+class _Encoder:
+    """Encodes one value, and remembers the mutable objects that it has written."""
 
+    __slots__ = ("_count", "_origins", "_written")
 
-def _encode_factory(factory: Any, origins: Origins | None) -> dict[str, JSON]:
-    missing = factory() if factory else None
-    is_recursive = getattr(missing, "default_factory", object) is factory
-    data = {"missing": encode({} if is_recursive else missing, origins)}
-    if origins is not None and "<" not in getattr(factory, "__qualname__", "<"):
-        data["factory"] = encode(factory, origins)
-    return data
+    def __init__(self, origins: Origins | None) -> None:
+        self._origins = origins
+        self._written: dict[int, tuple[Any, dict[str, JSON]]] = {}
+        self._count = 0
+
+    def encode(self, value: Any) -> JSON:
+        cls = type(value)
+        if cls in SCALARS:
+            return cast(JSON, value)
+        if cls is tuple:
+            return [*map(self.encode, value)]
+        shape = SHAPES[cls]
+        if not shape.is_mutable or (shape.name in ("record", "other") and is_immutable(value)):
+            return self._encode_contents(value, shape.name)
+        if id(value) in self._written:
+            data = self._written[id(value)][1]
+            if "$id" not in data:
+                self._count = data["$id"] = self._count + 1
+            return {"$": "ref", "$ref": data["$id"]}
+        self._written[id(value)] = value, (data := {})
+        contents = self._encode_contents(value, shape.name)
+        if not isinstance(contents, dict) or contents["$"] == "global":
+            del self._written[id(value)]
+            return contents
+        data.update(contents)
+        return data
+
+    def _encode_contents(self, value: Any, shape: str) -> JSON:
+        cls, origins = type(value), self._origins
+        if cls is frozenset or cls in PLAIN_TYPES or shape in ("list", "dict", "set"):
+            data = self._encode_container(value, PLAIN_TYPES.get(cls, cls))
+            return data | {"frozen": True} if cls in THAWED_TYPES else data
+        if cls is bytes:
+            return {"$": "bytes", "hex": value.hex()}
+        if isinstance(value, Enum):
+            return _type_tag(cls, origins) | {"member": value.name or value.value}
+        if location := global_name(value):
+            tag = _name_tag(location[1].rpartition(".")[2], ":".join(location), origins)
+            return {**tag, "$": "global", "name": tag["$"]}
+        members: Mapping[str, Any]
+        if is_named_tuple_or_enum(cls):
+            members = dict(zip(value._fields, value, strict=True))
+        elif shape in ("frozen", "record"):
+            members = attributes(value)
+        elif shape == "node":
+            members = value.configuration() | value.state()
+        elif shape in ("function", "cell") or cls is object:
+            members = {}
+        elif isinstance(value, str) and reduced(value)[0] is str:  # it asks to be saved as a `str`
+            return str.__str__(value)
+        else:
+            members = {"_reduced": reduced(value)}
+        data = _type_tag(cls, origins) | {name: self.encode(part) for name, part in members.items()}
+        if origins is not None and shape == "frozen" and (location := constant_name(value)):
+            data["$constant"] = ":".join(location)
+        return data
+
+    def _encode_container(self, value: Any, cls: type) -> dict[str, JSON]:
+        if issubclass(cls, dict):
+            factory = self._encode_factory(value.default_factory) if cls is defaultdict else {}
+            pairs: JSON = [[self.encode(k), self.encode(v)] for k, v in dict.items(value)]
+            data: dict[str, JSON] = {"$": "dict", "items": pairs}
+            is_special = cls is defaultdict or cls is Counter
+            return {"$": cls.__name__, **factory, "items": data} if is_special else data
+        items = SHAPES[type(value)].parts(value)
+        if cls is list or cls is deque:
+            data = {"$": cls.__name__, "items": [*map(self.encode, items)]}
+            return data | {"maxlen": value.maxlen} if cls is deque else data
+        # Sort the items so that the encoding doesn't depend on PYTHONHASHSEED.
+        data = {"$": "set", "items": [*map(self.encode, sorted(items, key=sort_key))]}
+        is_marked = cls is frozenset and self._origins is not None
+        return data | {"frozenset": True} if is_marked else data
+
+    def _encode_factory(self, factory: Any) -> dict[str, JSON]:
+        missing = factory() if factory else None
+        is_recursive = getattr(missing, "default_factory", object) is factory
+        data = {"missing": self.encode({} if is_recursive else missing)}
+        if self._origins is not None and "<" not in getattr(factory, "__qualname__", "<"):
+            data["factory"] = self.encode(factory)
+        return data
 
 
 def _type_tag(cls: type, origins: Origins | None) -> dict[str, JSON]:
@@ -187,18 +224,66 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
     Raises:
         TraceError: The data is malformed or doesn't fit its class.
     """
-    if isinstance(data, list):
-        return tuple(decode(item, vocabulary, origins) for item in data)
-    if not isinstance(data, dict):
-        return data
-    try:
-        name = cast(str, data["$"])
-        members = {k: decode(v, vocabulary, origins) for k, v in data.items() if k[0] != "$"}
+    return _Decoder(vocabulary, origins).decode(data) if isinstance(data, list | dict) else data
+
+
+class _Decoder:
+    """Decodes one value, and remembers the objects that occur twice in it."""
+
+    __slots__ = ("_origins", "_shared", "_vocabulary")
+
+    def __init__(self, vocabulary: Vocabulary, origins: Origins | None) -> None:
+        self._vocabulary, self._origins = vocabulary, origins
+        self._shared: dict[Any, Any] = {}
+
+    def decode(self, data: JSON) -> Any:
+        if isinstance(data, list):
+            return tuple(map(self.decode, data))
+        if not isinstance(data, dict):
+            return data
+        try:
+            if "$id" in data:
+                return self._decode_shared(data)
+            if "$ref" in data and data["$ref"] in self._shared:
+                return self._shared[data["$ref"]]
+            return self._create(data, self._members(data))
+        except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
+            raise TraceError(
+                f"Cannot decode {str(data)[:80]} ({error}). Either the class's fields have changed "
+                "or the record is damaged. Record the run again."
+            ) from error
+
+    def _members(self, data: dict[str, JSON]) -> dict[str, Any]:
+        return {key: self.decode(part) for key, part in data.items() if key[0] != "$"}
+
+    def _decode_shared(self, data: Any) -> Any:
+        """Create an empty object and then fill it, because its contents may refer back to it."""
+        members: dict[str, Any]
+        if "items" in data and data["$"] in _EMPTY_ITEMS:
+            members = self._members(data | {"items": _EMPTY_ITEMS[data["$"]]})
+            value = self._shared[data["$id"]] = self._create(data, members)
+            items = self._create(data, members | {"items": self.decode(data["items"])})
+            (value.extend if isinstance(value, list | deque) else value.update)(items)
+            return value
+        if "_reduced" in data:
+            head = self.decode(data["_reduced"][:2])
+            value = self._create(data, {"_reduced": (*head, None, (), ())})
+            self._shared[data["$id"]] = value
+            rest = self.decode(data["_reduced"][2:])
+            if "_origin" not in vars(type(value)):
+                return restore(value, *rest)
+            return set_attributes(value, [("_reduced", (*head, *rest))])
+        members = dict.fromkeys(key for key in data if key[0] != "$")
+        value = self._shared[data["$id"]] = self._create(data, members)
+        return set_attributes(value, self._members(data).items())
+
+    def _create(self, data: dict[str, JSON], members: dict[str, Any]) -> Any:
+        name, vocabulary = cast(str, data["$"]), self._vocabulary
         value = _decode_builtin(name, members)
         if value is not None:
             return value
         key = members["name"] if name == "global" else name
-        origin = cast("str | None", data.get("$origin")) or (origins or {}).get(key)
+        origin = cast("str | None", data.get("$origin")) or (self._origins or {}).get(key)
         registered: Any = vocabulary.get(origin or key, None)
         registered = vocabulary.get(key, ()) if registered is None else registered
         candidates = (registered,) if isinstance(registered, type) else registered
@@ -207,16 +292,16 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
                 candidates[0] if candidates else placeholder_class(name, tuple(members))(**members)
             )
         matching = next((cls for cls in candidates if _matches_class(cls, members)), None)
-        value = create_instance(
-            matching or placeholder_class(name, tuple(members), origin), members
-        )
+        make_placeholder = _mutable_placeholder_class if "$id" in data else placeholder_class
+        value = create_instance(matching or make_placeholder(name, tuple(members), origin), members)
         constants: Any = vocabulary.get(str(data["$constant"]), ()) if "$constant" in data else ()
         return next((constant for constant in constants if equal(constant, value)), value)
-    except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
-        raise TraceError(
-            f"Cannot decode {str(data)[:80]} ({error}). Either the class's fields have changed or "
-            "the record is damaged. Record the run again."
-        ) from error
+
+
+_EMPTY_ITEMS: dict[str, JSON] = {
+    **{name: [] for name in ("list", "dict", "set", "deque")},
+    **{name: {"$": "dict", "items": []} for name in ("Counter", "defaultdict")},
+}
 
 
 def _decode_builtin(name: str, members: dict[str, Any]) -> Any:
@@ -307,3 +392,15 @@ def placeholder_class(name: str, field_names: tuple[str, ...], origin: str | Non
     """Create a frozen placeholder class for a recorded value whose real class is unknown."""
     namespace = {"__repr__": repr_fields, "__eq__": equal_fields, "_origin": origin}
     return make_dataclass(name, field_names, frozen=True, repr=False, namespace=namespace)
+
+
+@lru_cache(maxsize=1024)
+def _mutable_placeholder_class(name: str, field_names: tuple[str, ...], origin: str | None) -> type:
+    """Like `placeholder_class`, for an object whose identity matters because it occurs twice."""
+    namespace = {
+        "__repr__": recursive_repr()(repr_fields),
+        "__eq__": equal_fields,
+        "__hash__": lambda _: hash(name),
+        "_origin": origin,
+    }
+    return make_dataclass(name, field_names, repr=False, namespace=namespace)

@@ -130,6 +130,16 @@ def frozen(value: Any) -> Any:
     return rebuild(value, frozen) if is_wrapper and not is_immutable(value) else value
 
 
+def _frozen_content(value: Any) -> Any:
+    try:
+        return frozen(value)
+    except RecursionError:
+        raise BadValue(
+            "A list or dict that contains itself has no read-only copy, so a message can't hold "
+            "it. Use IDs or indexes in place of the references."
+        ) from None
+
+
 def value_to_assign(node: Any, name: str, value: Any) -> Any:
     """Return the value that a field holds after `value` is assigned to it.
 
@@ -154,7 +164,7 @@ def freeze_fields(message: Any) -> None:
     for name in message._container_fields:
         value = getattr(message, name)
         if type(value) in FREEZERS:
-            object.__setattr__(message, name, frozen(value))
+            object.__setattr__(message, name, _frozen_content(value))
 
 
 def sealed(message: Any) -> Any:
@@ -165,7 +175,7 @@ def sealed(message: Any) -> Any:
     """
     if has_immutable_parts(message):
         return message
-    return mark_if_mutable(frozen(copy_value(message)))
+    return mark_if_mutable(_frozen_content(copy_value(message)))
 
 
 def mark_if_mutable(message: Any) -> Any:

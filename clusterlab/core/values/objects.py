@@ -95,7 +95,11 @@ def reduced(value: Any) -> tuple[Any, ...]:
 
 def reconstruct(constructor: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
     """Create an object from the result of `reduced`."""
-    value = constructor(*arguments)
+    return restore(constructor(*arguments), state, items, pairs)
+
+
+def restore(value: Any, state: Any, items: Any, pairs: Any) -> Any:
+    """Fill a new object with the last three results of `reduced`, and return it."""
     if state is not None and hasattr(value, "__setstate__"):
         value.__setstate__(state)
     elif state is not None:

@@ -17,6 +17,7 @@ from clusterlab.core.values.shapes import (
     all_immutable,
     attributes,
     cache_immutable,
+    has_shared_parts,
     is_immutable,
 )
 
@@ -66,7 +67,10 @@ def diff(old: Any, new: Any) -> Any:
     if splice := append_only_splice(old, new):
         cache_immutable(new)  # otherwise, the next step would inspect every entry again
         return splice
-    keep = common_prefix_length(old, new)
+    if not is_immutable(old) and (has_shared_parts(old) or has_shared_parts(new)):
+        keep = len(old) if is_unchanged(new, old) else 0  # a splice would separate shared objects
+    else:
+        keep = common_prefix_length(old, new)
     return Splice(keep, copy_value(new[keep:]))
 
 

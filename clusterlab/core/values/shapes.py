@@ -24,6 +24,7 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache, cached_property
+from graphlib import CycleError, TopologicalSorter
 from itertools import chain
 from types import (
     BuiltinFunctionType,
@@ -506,3 +507,24 @@ def find_shared(
                 seen[id(part)] = part
                 pending.append(part)
     return shared, list(seen.values())
+
+
+def has_shared_parts(value: Any) -> bool:
+    """Whether a value refers to a mutable object twice, or contains itself."""
+    return bool(find_shared(value)[0])
+
+
+def contains_itself(value: Any) -> bool:
+    """Whether a value, or any of its parts, leads back to itself."""
+    found: list[Any] = [value]  # keeps temporary parts alive, so that their `id` stays unique
+    references: dict[int, list[int]] = {}
+    for item in found:
+        if id(item) not in references:
+            inner = mutable_parts(item)
+            references[id(item)] = [*map(id, inner)]
+            found += inner
+    try:
+        TopologicalSorter(references).prepare()
+    except CycleError:
+        return True
+    return False

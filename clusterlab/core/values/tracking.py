@@ -15,7 +15,8 @@ Two things can change an item without calling a method of its container:
   untouched items are checked too, with a comparison that runs in C (see `Tracked.is_intact`).
 
 A field is saved in full once it has had as many patches as it has items, which limits how many
-patches a restart has to apply.
+patches a restart has to apply. A field that refers to one mutable object twice is always saved in
+full, because a patch would give each place its own copy.
 """
 
 from collections import defaultdict
@@ -44,6 +45,7 @@ from clusterlab.core.values.shapes import (
     attributes,
     cache_immutable,
     find_shared,
+    has_shared_parts,
     is_immutable,
     mutable_parts,
     rebuild,
@@ -139,7 +141,8 @@ class Tracker:
 
     def _track_if_large(self, name: str) -> None:
         """If a field contains a large container, save its next changes as patches."""
-        if size := _largest_size(self.saved[name]):
+        size = _largest_size(self.saved[name], set())
+        if size and not has_shared_parts(self.saved[name]):
             self.saved[name] = copy_value(self.saved[name])
             self._patches_left[name] = size
             self._avoidable_cost += size * MUTABLE_ITEM_COST
@@ -149,6 +152,9 @@ class Tracker:
         edits: list[Edit] = []
         value = self.node.__dict__[name]
         self._compare(value, self.saved[name], (), edits)
+        is_flat = id(value) in self._compared and not value._touched
+        if not is_flat and find_shared(value, self._parts_to_search)[0]:
+            edits = [Edit((), "set", copy_value(value))]
         if not edits:
             return False
         self._patches_left[name] -= 1
@@ -161,7 +167,7 @@ class Tracker:
         apply_patch(self.saved[name], patch)
         for edit in edits:
             if edit.action == "set" and type(edit.value) not in ATOMIC_TYPES:
-                self._avoidable_cost += _largest_size(edit.value) * MUTABLE_ITEM_COST
+                self._avoidable_cost += _largest_size(edit.value, set()) * MUTABLE_ITEM_COST
         return False
 
     # --- comparing ---
@@ -320,12 +326,15 @@ def _is_large(value: Any) -> bool:
     ) > TRACKING_THRESHOLD
 
 
-def _largest_size(value: Any) -> int:
+def _largest_size(value: Any, searched: set[int]) -> int:
     """Return the size of the largest large container in a value, or 0 if there is none."""
     if _is_large(value):
         return len(value)
     keys = _mutable_keys(value)
-    return max(_largest_size(get_part(value, key)) for key in keys) if keys else 0
+    if not keys or id(value) in searched:
+        return 0
+    searched.add(id(value))
+    return max(_largest_size(get_part(value, key), searched) for key in keys)
 
 
 def _track(parent: Any, key: Any, saved: Any, shared: set[int]) -> bool:
