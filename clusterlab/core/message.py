@@ -13,6 +13,11 @@ from zlib import crc32
 
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.node_support.autoreload import support_autoreload
+from clusterlab.core.node_support.declarations import (
+    declared_fields,
+    drop_declarations,
+    keep_declarations,
+)
 from clusterlab.core.values import PLAIN_TYPES, canonical_key, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.frozen import freeze_fields, sealed
 
@@ -52,6 +57,8 @@ class Message:
     >>> Ping(1)
     Ping(number=1)
 
+    A subclass needs no `@dataclass`, but may have one. Its instances are frozen in either case.
+
     Games and tooltips show a message as a sentence. To choose that sentence, pass `says`: either a
     format string that names fields, or a function of the message. Subclasses don't inherit it.
 
@@ -76,14 +83,8 @@ class Message:
         super().__init_subclass__(**options)
         support_autoreload(Message)
         _freeze_containers(cls)
-        try:
-            dataclasses.dataclass(frozen=True, repr=False)(cls)
-        except (TypeError, ValueError) as error:
-            raise DeclarationError(
-                f"{cls.__name__} is not a valid message class ({error}). Declare its fields as "
-                "`name: type`, and put fields with defaults last. A default can't be a list, dict "
-                "or set, so use a tuple instead."
-            ) from error
+        if "__dataclass_fields__" not in vars(cls):  # `slots=True` creates the class a second time
+            _make_dataclass(cls)
         cls.__eq__ = equal_fields  # type: ignore[method-assign]
         cls.__hash__ = _hash_fields  # type: ignore[method-assign]
         cls._field_names = tuple(field.name for field in dataclasses.fields(cls))  # type: ignore[arg-type]
@@ -101,6 +102,39 @@ class Message:
         _message_classes.append(cls)
 
     __repr__ = repr_fields
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        raise dataclasses.FrozenInstanceError(
+            f"cannot assign to field {name!r}, because a message can't change. Annotate its fields "
+            f"in the class, and pass their values to {type(self).__name__}(...)"
+        )
+
+    def __delattr__(self, name: str) -> None:
+        raise dataclasses.FrozenInstanceError(f"cannot delete field {name!r}")
+
+
+def _make_dataclass(cls: Any) -> None:
+    """Make a class a frozen dataclass, in such a way that `@dataclass` can still decorate it."""
+    drop_declarations(cls)
+    declared = declared_fields(cls)
+    parents = (base for base in cls.__mro__[1:] if issubclass(base, Message))
+    own_options = (vars(parent).get("__dataclass_params__") for parent in parents)
+    unfrozen = [options for options in own_options if options and not options.frozen]
+    try:
+        for options in unfrozen:  # a parent with a bare `@dataclass` only claims to be mutable
+            options.frozen = True
+        dataclasses.dataclass(frozen=True, repr=False)(cls)
+    except (TypeError, ValueError) as error:
+        raise DeclarationError(
+            f"{cls.__name__} is not a valid message class ({error}). Declare its fields as "
+            "`name: type`, and put fields with defaults last. A default can't be a list, dict "
+            "or set, so use a tuple instead."
+        ) from error
+    finally:
+        for options in unfrozen:
+            options.frozen = False
+    del cls.__setattr__, cls.__delattr__
+    keep_declarations(cls, declared)
 
 
 def _declare_sentence(cls: Any, says: str | Callable[[Any], str]) -> None:
@@ -175,6 +209,19 @@ def _same_class(self: object, other: object) -> Any:
 
 class Timer(Message):
     """The base class for timers. Setting a timer resets any equal timer that is pending."""
+
+
+class _FieldsOfInstances:
+    """Hides that a class is a dataclass, while `dataclasses.fields` still accepts its instances."""
+
+    def __get__(self, instance: object, owner: type) -> dict[str, Any]:
+        if instance is None:
+            raise AttributeError("__dataclass_fields__")
+        return {}
+
+
+# A frozen dataclass would refuse a subclass with a bare `@dataclass`.
+Timer.__dataclass_fields__ = _FieldsOfInstances()  # type: ignore[assignment]
 
 
 def message_classes() -> Sequence[type[Message]]:

@@ -76,6 +76,7 @@ from clusterlab.core.node_support.components import (
     route,
     start_components,
 )
+from clusterlab.core.node_support.declarations import has_setter
 from clusterlab.core.node_support.fields import NodeBase, durable, volatile, wrong_type_hint
 from clusterlab.core.node_support.held_timers import timer_for_engine
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
@@ -424,6 +425,13 @@ class Node(NodeBase):
             )
         elif new_name := aliases_of(type(self)).get(name):
             setattr(self, new_name, value)
+        elif has_setter(type(self), name):
+            object.__setattr__(self, name, value)
+        elif isinstance(getattr(type(self), name, None), property):
+            raise UndeclaredField(
+                f"{self} assigns {name}, which is a property without a setter. Add a method with "
+                f"`@{name}.setter`, or assign the field that the property reads."
+            )
         elif isinstance(value, Node):
             type_name = type(value).__name__
             raise UndeclaredField(

@@ -105,15 +105,15 @@ def describe(cls: Any) -> ClassInfo:
         return ClassInfo(*names, kind, tuple(members), tuple(values))
     if is_named_tuple_or_enum(cls):
         return ClassInfo(*names, "tuple", cls._fields)
-    kind = "record" if SHAPES[cls].is_mutable else "frozen"
     if issubclass(cls, Message):
-        kind = "timer" if issubclass(cls, Timer) else "message"
+        return ClassInfo(*names, "timer" if issubclass(cls, Timer) else "message", cls._field_names)
+    kind = "record" if SHAPES[cls].is_mutable else "frozen"
     return ClassInfo(*names, kind, tuple(field.name for field in dataclasses.fields(cls)))
 
 
 def can_describe(cls: type) -> bool:
     """Whether a class is a NamedTuple, a dataclass or an enum."""
-    return is_named_tuple_or_enum(cls) or hasattr(cls, "__dataclass_fields__")
+    return is_named_tuple_or_enum(cls) or hasattr(cls, "__dataclass_fields__") or cls is Timer
 
 
 def _has_only_fields(value: Any) -> bool:

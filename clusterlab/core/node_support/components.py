@@ -20,6 +20,7 @@ from clusterlab.core.effects import CancelTimer, RawEffect, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
 from clusterlab.core.naming.aliases import aliases_of, class_names
+from clusterlab.core.node_support.declarations import has_setter
 from clusterlab.core.values.frozen import value_to_assign
 
 N = TypeVar("N")
@@ -178,6 +179,9 @@ class Proxy:
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name not in self._node_class._assignable:
+            if name not in aliases_of(self._node_class) and has_setter(self._node_class, name):
+                object.__setattr__(self, name, value)
+                return
             setattr(self._detached(), name, value)  # raises an error, unless the name is an alias
             name = aliases_of(self._node_class)[name]
         self._fields[self._prefix + name] = value_to_assign(self, name, value)

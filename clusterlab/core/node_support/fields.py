@@ -21,6 +21,12 @@ from clusterlab.core.naming.own_names import (
 )
 from clusterlab.core.node_support.autoreload import support_autoreload
 from clusterlab.core.node_support.components import Component, Proxy, component, declare_components
+from clusterlab.core.node_support.declarations import (
+    adopt_mixin_fields,
+    declared_fields,
+    drop_declarations,
+    keep_declarations,
+)
 from clusterlab.core.node_support.initial_values import check_default, factory_of
 
 T = TypeVar("T")
@@ -113,7 +119,15 @@ class NodeBase:
         if issubclass(cls, Proxy):
             return  # a proxy has the fields and handlers of its base class
         support_autoreload(NodeBase)
+        if "__dataclass_fields__" in vars(cls) and "__slots__" in vars(cls):
+            raise DeclarationError(
+                f"{cls.__name__} can't use `slots=True`, because the engines read a node's fields "
+                "from its `__dict__`. Remove `@dataclass`, which a node class doesn't need."
+            )
+        drop_declarations(cls)
+        adopt_mixin_fields(cls)
         separate_own_names(cls)
+        declared = declared_fields(cls)
         try:
             dataclasses.dataclass(eq=False, repr=False, kw_only=True)(cls)
         except (TypeError, ValueError) as error:
@@ -146,6 +160,7 @@ class NodeBase:
         _check_handlers(cls)
         install_own_names(cls)
         redirect_assignments(cls)
+        keep_declarations(cls, declared)
 
     def _reject_return_value(self, result: Any, handled: type, dst: str) -> None:
         """Raise BadValue if a handler returned its reply instead of sending it (rule 1).
@@ -223,11 +238,20 @@ def _check_handlers(cls: type) -> None:
         parameters = inspect.signature(function).parameters
         if is_async_or_generator(function):
             raise DeclarationError(f"{cls.__name__}.{name} {NEVER_RUNS_ERROR}")
-        if len(parameters) - 1 not in map(len, allowed):
+        if not any(_is_callable_with(function, len(names) + 1) for names in allowed):
             raise DeclarationError(
                 f"{cls.__name__}.{name} has the wrong parameters ({', '.join(parameters)}). Write "
                 f"`def {name}({', '.join(('self', *expected))}):` instead."
             )
+
+
+def _is_callable_with(function: Callable[..., Any], count: int) -> bool:
+    signature = inspect.signature(function)
+    try:
+        signature.bind(*range(count))
+    except TypeError:
+        return len(signature.parameters) == count  # a decorator may pass some by keyword
+    return True
 
 
 module_aliases(
