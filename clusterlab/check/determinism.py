@@ -65,6 +65,8 @@ CAUSES = (
     *("restart", "state", "outside"),
 )
 """The kinds of problems that the check can report."""
+_SHARING_IN_A_FIELD = "sharing in a field"
+"""A further cause, which matters only to the grader, since its sandbox sends values as trees."""
 
 
 @aliases(sentence="message")
@@ -127,15 +129,18 @@ def check_determinism(
     for cause in ignore:
         check_name(cause, CAUSES, "cause")
     problems: dict[tuple[str, str, str], DeterminismProblem] = {}
-    for problem in _find_problems(_as_nodes(nodes), events, operations, steps_max):
-        if problem.cause not in ignore:
+    for problem in find_problems(_as_nodes(nodes), events, operations, steps_max):
+        if problem.cause in CAUSES and problem.cause not in ignore:
             problems.setdefault((problem.node, problem.handler, problem.cause), problem)
     return list(problems.values())
 
 
 @skipping_breakpoints()
 def quick_determinism_check(
-    nodes: Iterable[Node], operations: Iterable[tuple[NodeId, Message]] = ()
+    nodes: Iterable[Node],
+    operations: Iterable[tuple[NodeId, Message]] = (),
+    *,
+    ignore: Collection[str] = (),
 ) -> tuple[str, ...]:
     """Run a short determinism check on the nodes' first steps, and return a message per problem.
 
@@ -144,21 +149,22 @@ def quick_determinism_check(
     """
     problems: dict[tuple[str, str, str], str] = {}
     with suppress(NodeError):
-        for problem in _find_problems(
+        for problem in find_problems(
             nodes, None, operations, QUICK_STEPS, checks_per_handler=QUICK_CHECKS_PER_HANDLER
         ):
-            problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
+            if problem.cause in CAUSES and problem.cause not in ignore:
+                problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
     return tuple(problems.values())
 
 
-def _find_problems(
+def find_problems(
     nodes: Iterable[Node],
     events: Iterable[tuple[NodeId, Event]] | None,
     operations: Iterable[tuple[NodeId, Message]],
     steps_max: int,
     checks_per_handler: int | None = None,
 ) -> Iterator[DeterminismProblem]:
-    """Yield the problems in the nodes' steps. `checks_per_handler` limits the effort."""
+    """Yield the problems of any cause in the steps. `checks_per_handler` limits the effort."""
     cluster = {node.id: node.copy() for node in nodes}
     queue = deque(itertools.islice(events or (), steps_max))
     if events is None:
@@ -250,7 +256,7 @@ class _StepChecker:
         self._check_sharing(before)
         if not self._check_field_values():
             return self._problems
-        if not self._problems and step_result_key(*self.after) != step_result_key(
+        if not self._has_problems() and step_result_key(*self.after) != step_result_key(
             *step(node, event, Env(1))
         ):
             self._add(
@@ -259,13 +265,16 @@ class _StepChecker:
                 "something outside the node, such as a shared object. Read only the node's "
                 "fields and the event",
             )
-        if not self._problems:
+        if not self._has_problems():
             for cause, description in order_dependencies(node, event):
                 self._add(cause, description)
         saved = any(isinstance(effect, Save) for effect in self.after.effects)
         if self._checks_restart and (isinstance(event, Start) or saved):
             self._check_restart()
         return self._problems
+
+    def _has_problems(self) -> bool:
+        return any(problem.cause in CAUSES for problem in self._problems)
 
     def _add(self, cause: str, description: str, event: Event | None = None) -> None:
         event = event or self._event
@@ -309,15 +318,19 @@ class _StepChecker:
         seen: dict[int, str] = {}
         for name in node._durable:
             for inner in filter(_is_container, nested_values(node.__dict__[name])):
-                if id(inner) in seen:
-                    first = seen[id(inner)]
-                    both = f"both self.{first} and self.{name}"
-                    places = f"two places in self.{name}" if first == name else both
+                first, stores = seen.get(id(inner)), f"stores the same {type(inner).__name__} in"
+                if first == name:
+                    self._add(
+                        _SHARING_IN_A_FIELD,
+                        f"{stores} two places in self.{name}, which the grader doesn't support. "
+                        "Copy the value when you assign it",
+                    )
+                elif first is not None:
                     self._add(
                         "sharing",
-                        f"stores the same {type(inner).__name__} in {places}, but they become "
-                        "separate objects when the node restarts. Copy the value when you assign "
-                        "it",
+                        f"{stores} both self.{first} and self.{name}, but they become separate "
+                        "objects when the node restarts. Copy the value when you assign it, or "
+                        "keep both references in one field",
                     )
                 seen[id(inner)] = name
 

@@ -280,8 +280,8 @@ def _explore(
         require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
     if check_determinism:
         report.determinism_problems = quick_determinism_check(
-            nodes, invoke
-        ) or check_iteration_order(step_table.computed_steps())
+            nodes, invoke, ignore=("dict order",)
+        ) or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
     if keep_graph:
         report.graph = build_state_graph(search, report.path)
     return report

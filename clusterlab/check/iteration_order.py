@@ -3,11 +3,13 @@
 The model checker treats two dicts with the same items as equal, so it would miss behavior that
 depends on insertion order. The iteration order of a set can differ between processes. To detect
 both problems, this module runs a step on equal nodes whose sets and dicts are ordered differently,
-and compares the results.
+and compares the results. A dict's order is the same in every process, so after a search it counts
+only if the search really met the same items in two orders.
 """
 
 import itertools
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.errors import NodeError
@@ -20,6 +22,8 @@ from clusterlab.core.node import (
     Fire,
     Node,
     Save,
+    Send,
+    Step,
     run_in_place,
     snake_case,
 )
@@ -31,8 +35,16 @@ from clusterlab.core.values import (
     rebuild,
     sort_key,
 )
+from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.core.values.frozen import FREEZERS, THAWED_TYPES
-from clusterlab.core.values.shapes import PLAIN_TYPES, SHAPES, find_shared, register_container
+from clusterlab.core.values.shapes import (
+    PLAIN_TYPES,
+    SHAPES,
+    find_shared,
+    has_shared_parts,
+    mutable_parts,
+    register_container,
+)
 
 STEPS_MAX = 200
 
@@ -43,41 +55,56 @@ ContainerFactory: TypeAlias = Callable[[type, Iterable[Any]], Any]
 _SCALARS = frozenset((int, str, float, bool, type(None)))
 
 
-def check_iteration_order(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...]:
+def check_iteration_order(
+    steps: Sequence[tuple[Node, Event]], reordered: Collection[str] | None = None
+) -> tuple[str, ...]:
     """Return a message for each handler that depended on set or dict order during a search.
 
     Checking only the first steps would reveal little, because most dicts start out empty. This
     function samples up to STEPS_MAX steps from the whole search instead.
+
+    Args:
+        steps: The steps of the search, each as the node before the step and the event.
+        reordered: The fields in which the search took two orders of a dict for the same state. By
+            default, that may be any field.
     """
     candidates = [
         (node, event)
         for node, event in steps
         if any(map(_may_have_an_order, node.__dict__.values()))
     ]
+    sample = candidates[:: len(candidates) // STEPS_MAX + 1]
+    if reordered and any(_passes_order_on(node, event, reordered) for node, event in sample):
+        reordered = None
     problems: dict[tuple[str, str, str], str] = {}
-    for node, event in candidates[:: len(candidates) // STEPS_MAX + 1]:
-        try:
-            for cause, description in order_dependencies(node, event):
+    for node, event in sample:
+        with suppress(NodeError):  # the search itself reports a handler that raises
+            for cause, description in order_dependencies(node, event, reordered):
                 key = (type(node).__name__, handler_name(event), cause)
                 problems.setdefault(key, f"{key[0]}.{key[1]} {description}.")
-        except NodeError:
-            continue  # the search itself reports a handler that raises
     return tuple(problems.values())
 
 
 def _may_have_an_order(value: Any) -> bool:
-    return len(value) > 1 if type(value) in MUTABLE_TYPES else SHAPES[type(value)].name == "record"
+    if type(value) not in MUTABLE_TYPES:
+        return SHAPES[type(value)].name == "record"
+    return len(value) > 1 or bool(mutable_parts(value))
 
 
-def order_dependencies(node: Node, event: Event) -> Iterator[tuple[str, str]]:
-    """Yield a (cause, description) pair for each way in which the step depends on order."""
-    description = _describe_order_dependence(node, event, (set, frozenset))
+def order_dependencies(
+    node: Node, event: Event, reordered: Collection[str] | None = None
+) -> Iterator[tuple[str, str]]:
+    """Yield a (cause, description) pair for each way in which the step depends on order.
+
+    `reordered` names the fields whose dicts may be in another order. By default, all of them may.
+    """
+    description = _describe_order_dependence(node, event, (set, frozenset), None)
     if description:
         reason = (
             f"which can differ between processes: {description}. Iterate over sorted(...) instead"
         )
         yield "set order", f"depends on the iteration order of a set, {reason}"
-    description = _describe_order_dependence(node, event, (dict,))
+    description = _describe_order_dependence(node, event, (dict,), reordered)
     if description:
         fix = "Iterate over sorted(d.items()) or a tuple of node IDs instead"
         reason = "but the checker treats dicts with the same items as equal"
@@ -87,36 +114,58 @@ def order_dependencies(node: Node, event: Event) -> Iterator[tuple[str, str]]:
         )
 
 
-def _describe_order_dependence(node: Node, event: Event, container_types: tuple[type, ...]) -> str:
+def _describe_order_dependence(
+    node: Node, event: Event, container_types: tuple[type, ...], fields: Collection[str] | None
+) -> str:
     """Describe how reordering containers of these types changes the step.
 
     Return "" if the order makes no difference.
     """
+    steps = _steps_in_each_order(node, event, container_types, fields)
+    keys = [step_result_key(*result) for result in steps]
+    other = next((result for result, key in zip(steps, keys, strict=True) if key != keys[0]), None)
+    return "" if other is None else _describe_difference(steps[0].effects, other.effects)
+
+
+def _passes_order_on(node: Node, event: Event, fields: Collection[str]) -> bool:
+    """Whether a step copies the order of the dicts in these fields to a message or other field."""
+    try:
+        steps = _steps_in_each_order(node, event, (dict,), fields)
+    except NodeError:
+        return False
+    others = [name for name in (*node._durable, *node._volatile) if name not in fields]
+    results = [
+        (*(vars(after)[name] for name in others), *(e for e in effects if isinstance(e, Send)))
+        for after, effects in steps
+    ]
+    return not all(is_unchanged(result, results[0]) for result in results)
+
+
+def _steps_in_each_order(
+    node: Node, event: Event, container_types: tuple[type, ...], fields: Collection[str] | None
+) -> list[Step]:
+    """Run a step with these containers in three orders. Return [] if order can't matter."""
     field_names = (*node._durable, *node._volatile, *node._config)
     names = [
         name
         for name in field_names
-        if any(_has_an_order(item, container_types) for item in nested_values(node.__dict__[name]))
+        if (fields is None or name in fields)
+        and any(_has_an_order(item, container_types) for item in nested_values(vars(node)[name]))
     ]
     if not names or find_shared(node)[0]:  # reordering would separate shared objects
-        return ""
-    outcomes = []
+        return []
+    steps = []
     for order in (_ascending, _descending, _rotated):
         after = node.copy()
-        for name in names:
-            after.__dict__[name] = rebuild_containers(
-                node.__dict__[name], _ordered_factory(order, container_types)
-            )
+        values, make = vars(after), _ordered_factory(order, container_types)
+        values.update({name: rebuild_containers(values[name], make) for name in names})
         before = _Ordered.iterations
         effects = run_in_place(after, event, Env(1))
         if dict not in container_types and _Ordered.iterations == before:
-            return ""  # set order is observable only through iteration
-        for name in field_names:
-            after.__dict__[name] = with_plain_sets(after.__dict__[name])
-        outcomes.append((step_result_key(after, effects), effects))
-    first, effects = outcomes[0]
-    other = next((item for item in outcomes[1:] if item[0] != first), None)
-    return "" if other is None else _describe_difference(effects, other[1])
+            return []  # set order is observable only through iteration
+        values.update({name: with_plain_sets(values[name]) for name in field_names})
+        steps.append(Step(after, tuple(effects)))
+    return steps
 
 
 def _has_an_order(value: Any, container_types: tuple[type, ...]) -> bool:
@@ -250,18 +299,24 @@ def _ordered_factory(order: Ordering, container_types: tuple[type, ...]) -> Cont
 
 
 def rebuild_containers(value: Any, make: ContainerFactory) -> Any:
-    """Return a deep copy of a value, using `make` to build its sets and dicts."""
+    """Return an equal value whose sets and dicts are built by `make`.
+
+    The result may share parts with the original. A value that refers to one object twice is
+    returned as it is.
+    """
+    return value if has_shared_parts(value) else _rebuilt(value, make)
+
+
+def _rebuilt(value: Any, make: ContainerFactory) -> Any:
     if type(value) in _SCALARS or type(value) in THAWED_TYPES:
         return value
     shape = SHAPES[type(value)].name
     if shape == "dict":
-        items = {rebuild_containers(k, make): rebuild_containers(v, make) for k, v in value.items()}
+        items = {_rebuilt(key, make): _rebuilt(item, make) for key, item in value.items()}
         return dict_like(value, make(dict, items))
     if shape in ("set", "frozenset"):
-        return make(
-            set if shape == "set" else frozenset, (rebuild_containers(item, make) for item in value)
-        )
-    return rebuild(value, lambda part: rebuild_containers(part, make)) if _parts(value) else value
+        return make(set if shape == "set" else frozenset, (_rebuilt(item, make) for item in value))
+    return rebuild(value, lambda part: _rebuilt(part, make)) if _parts(value) else value
 
 
 def with_plain_sets(value: Any) -> Any:

@@ -21,7 +21,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.core.values import MUTABLE_TYPES, copy_value, equal
+from clusterlab.core.values import MUTABLE_TYPES, copy_value, copying, equal
 
 _CLOCK_METHODS = ("now", "utcnow", "today")
 _RANDOM_FUNCTIONS = (
@@ -50,6 +50,7 @@ def record_impure_calls(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
                 impurity is not None
                 and impurity[0] not in calls
                 and not is_writing_diagnostics(frame)
+                and not _is_copying_a_value(frame)
             ):
                 calls[impurity[0]] = impurity[1] + where_running(frame)
 
@@ -60,6 +61,13 @@ def record_impure_calls(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
             yield calls
         finally:
             sys.setprofile(previous_profiler)
+
+
+def _is_copying_a_value(frame: FrameType | None) -> bool:
+    """A copy of NumPy's random generator, for example, is seeded before its state is restored."""
+    while frame is not None and frame.f_globals is not vars(copying):
+        frame = frame.f_back
+    return frame is not None
 
 
 def _impurity(function: Any, is_direct_call: bool) -> tuple[str, str] | None:

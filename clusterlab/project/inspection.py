@@ -6,7 +6,8 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from clusterlab.check.determinism import check_determinism
+from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.check.determinism import find_problems
 from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
 from clusterlab.fuzz.monitor import ViolationError
@@ -50,13 +51,11 @@ def borrowed_code(system: System) -> Borrowed:
 def nondeterminism(system: System) -> str:
     """Describe a handler that would make the tests flaky. Return "" if none was found."""
     operations = [(CLIENTS[0], operation) for operation in system.final_operations[:2]]
+    nodes = [*system.servers, *system.clients()]
     try:
-        findings = check_determinism(
-            [*system.servers, *system.clients()],
-            operations=operations,
-            steps_max=DETERMINISM_STEPS,
-            ignore=("dict order", "restart"),  # both are the same on every machine
-        )
+        with skipping_breakpoints():
+            problems = [*find_problems(nodes, None, operations, DETERMINISM_STEPS)]
     except NodeError:
         return ""  # the test itself reports this, with a counterexample
-    return str(findings[0]) if findings else ""
+    harmless = ("dict order", "restart")  # both are the same on every machine
+    return next((str(problem) for problem in problems if problem.cause not in harmless), "")

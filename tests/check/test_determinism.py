@@ -4,14 +4,15 @@ import datetime as dt
 import os
 import random
 import time
-from dataclasses import dataclass, field
+from collections import OrderedDict, deque
+from dataclasses import dataclass, field, replace
 from functools import wraps
 from random import Random
 from typing import Any, ClassVar
 
 import pytest
 
-from clusterlab import Raft, explore
+from clusterlab import Faults, Model, Raft, always, explore, fuzz_model
 from clusterlab.check.determinism import check_determinism, quick_determinism_check
 from clusterlab.core.errors import HandlerRaised, ScenarioError, UnknownName
 from clusterlab.core.node import (
@@ -112,11 +113,78 @@ class FirstVoteWins(Node):
 
 def test_a_search_reports_dependence_on_dict_order() -> None:
     """It sees one winner for each last vote, and there may be any."""
-    voters = [Voter(f"v{n}", colour=color) for n, color in enumerate(("red", "green", "blue"))]
-    report = explore([FirstVoteWins("judge"), *voters])
+    report = explore([FirstVoteWins("judge"), *three_voters()])
     assert not report.ok
     (messages,) = report.determinism_problems
     assert messages.startswith("FirstVoteWins.on_vote depends on the insertion order of a dict")
+
+
+def three_voters() -> list[Node]:
+    return [Voter(f"v{n}", colour=color) for n, color in enumerate(("red", "green", "blue"))]
+
+
+@pytest.mark.parametrize("empty", [list, set, dict, deque, bytearray, OrderedDict])
+def test_a_dict_of_empty_containers_is_not_reported(empty: Any) -> None:
+    def add(self: Any, src: NodeId, m: Poke) -> None:
+        match self.outbox["n2"]:
+            case dict() as items:
+                items[len(items)] = 1
+            case set() as items:
+                items.add(len(items))
+            case items:
+                items.append(1)
+
+    kind = pokes(add, outbox=volatile({"n2": empty(), "n3": empty()}))
+    assert check_determinism(kind, POKE) == []
+
+
+def test_a_search_accepts_a_loop_over_a_dict_whose_order_never_varies() -> None:
+    class Announcer(Node):
+        votes: dict[str, str] = volatile({})  # its order varies, but nothing depends on that
+        greeted: dict[str, int] = volatile({"x": 0, "y": 0})
+
+        def on_vote(self, src: NodeId, m: Vote) -> None:
+            self.votes[src] = m.colour
+            for name in self.greeted:
+                self.note("hello", name)
+
+    model = Model([Announcer("judge"), *three_voters()], properties=always("Any", lambda _: True))
+    explore(model).require()
+    fuzz_model(replace(model, faults=Faults(fault_phase_ms=100)), range(1)).require()
+
+
+def test_a_search_follows_the_order_of_a_dict_into_another_field() -> None:
+    class Copier(Node):
+        votes: dict[str, str] = volatile({})
+        counted: dict[str, str] = volatile({})
+        winner: str = volatile("")
+
+        def on_vote(self, src: NodeId, m: Vote) -> None:
+            self.votes[src] = m.colour
+            if len(self.votes) == 3:
+                self.counted = {name: self.votes[name] for name in self.votes if name != "v2"}
+                self.send(self.id, Poke())
+
+        def on_poke(self, src: NodeId, m: Poke) -> None:
+            self.winner = next(iter(self.counted))
+
+    (message,) = explore([Copier("judge"), *three_voters()]).determinism_problems
+    assert message.startswith("Copier.on_poke depends on the insertion order of a dict")
+
+
+class Reseeded:
+    """Like NumPy's generator, a copy of it is seeded at random before its state is restored."""
+
+    def __init__(self) -> None:
+        self.seed = os.urandom(4)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Reseeded, (), vars(self)
+
+
+def test_randomness_in_the_copying_of_a_value_is_not_reported() -> None:
+    kind = pokes(lambda self, src, m: None, generator=durable(Reseeded()))
+    assert check_determinism(kind, POKE) == []
 
 
 def test_a_node_that_sorts_and_follows_the_node_contract_is_clean() -> None:

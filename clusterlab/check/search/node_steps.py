@@ -37,6 +37,7 @@ from clusterlab.core.node import (
 )
 from clusterlab.core.result import Violation
 from clusterlab.core.values import canonical_key
+from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.replay.choices import ScriptEnv, each_choice_sequence
 
 
@@ -147,6 +148,11 @@ class StepTable:
         self.messages: list[Envelope] = []
         self.handler_calls = 0
         self.steps_outside_constraint = 0
+        self.reordered_fields: set[str] | None = set()
+        """The fields in which two orders of a dict were taken for one state.
+
+        It is None once that has happened in a message, which may end up in any field.
+        """
         self._ids: list[dict[Hashable, int]] = [{} for _ in nodes]
         self._message_ids: dict[Envelope, int] = {}
         self._steps: list[dict[Any, tuple[StepOutcome, ...]]] = [{} for _ in nodes]
@@ -162,6 +168,11 @@ class StepTable:
             self.states[i].append(local)
             ordered = sorted(local.timers, key=lambda t: (type(t).__name__, repr(t)))
             self.ordered_timers[i].append(tuple(ordered))
+        elif self.reordered_fields is not None:
+            new, known = vars(local.node), vars(self.states[i][cached].node)
+            for name in local.node._assignable - self.reordered_fields:
+                if new[name] is not known[name] and not is_unchanged(new[name], known[name]):
+                    self.reordered_fields.add(name)
         return cached
 
     def intern_message(self, envelope: Envelope) -> int:
@@ -170,6 +181,10 @@ class StepTable:
         if cached is None:
             cached = self._message_ids[envelope] = len(self.messages)
             self.messages.append(envelope)
+        elif self.reordered_fields is not None and not is_unchanged(
+            envelope.msg, self.messages[cached].msg
+        ):
+            self.reordered_fields = None
         return cached
 
     def initial_state(self, i: int) -> int:
