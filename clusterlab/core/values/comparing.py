@@ -227,6 +227,11 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     """
     if value is saved:
         return True
+    cls = type(value)
+    is_container = (cls is dict or cls is list) and cls is type(saved)
+    if is_container and len(value) == len(saved) and all(map(is_, value, saved)):  # noqa: SIM102
+        if cls is list or all(map(is_, value.values(), saved.values())):
+            return True  # the most common case: a flat container
     try:
         return _is_unchanged(value, saved, {})
     except RecursionError:  # a set of objects that refer to each other
@@ -238,20 +243,24 @@ def _is_unchanged(value: Any, saved: Any, pairs: dict[int, Any]) -> bool:
     if value is saved:
         return True
     cls, saved_cls = type(value), type(saved)
-    shape = SHAPES[cls]
-    if shape.is_mutable:
-        if id(value) in pairs or id(saved) in pairs:
-            return pairs.get(id(value)) is saved
-        pairs[id(value)], pairs[id(saved)] = saved, value
-    if cls is saved_cls:
-        if cls is dict:  # the most common case
-            return _are_unchanged(value, saved, pairs) and _are_unchanged(
-                value.values(), saved.values(), pairs
-            )
+    if (shape := SHAPES[cls]).is_mutable:
+        key, saved_key = id(value), id(saved)
+        if key in pairs or saved_key in pairs:
+            return pairs.get(key) is saved
+        pairs[key], pairs[saved_key] = saved, value
+    if cls is saved_cls:  # the common cases are written out, because every step compares them
         if cls is list or cls is tuple:
-            return _are_unchanged(value, saved, pairs)
-        if (cls in PLAIN_RECORDS or cls in PLAIN_FROZEN) and [*vars(value)] == [*vars(saved)]:
-            return _are_unchanged(vars(value).values(), vars(saved).values(), pairs)
+            return len(value) == len(saved) and (
+                all(map(is_, value, saved)) or all(map(_is_unchanged, value, saved, repeat(pairs)))
+            )
+        if cls is dict or cls in PLAIN_RECORDS or cls in PLAIN_FROZEN:
+            items, old = (value, saved) if cls is dict else (value.__dict__, saved.__dict__)
+            if len(items) != len(old) and cls is dict:
+                return False
+            if len(items) == len(old) and all(map(is_, items, old)):
+                return all(map(is_, items.values(), old.values())) or all(
+                    map(_is_unchanged, items.values(), old.values(), repeat(pairs))
+                )
     if (PLAIN_TYPES.get(cls, cls) if shape.is_mutable else cls) is not saved_cls:
         return False
     if shape is ATOM:  # 0.0 equals -0.0, and Decimal("1.0") equals Decimal("1.00")
@@ -263,12 +272,9 @@ def _is_unchanged(value: Any, saved: Any, pairs: dict[int, Any]) -> bool:
         )
     if _type_key(value) != _type_key(saved):
         return False
-    return _are_unchanged(tuple(shape.parts(value)), tuple(shape.parts(saved)), pairs)
-
-
-def _are_unchanged(values: Any, saved: Any, pairs: dict[int, Any]) -> bool:
-    return len(values) == len(saved) and (
-        all(map(is_, values, saved)) or all(map(_is_unchanged, values, saved, repeat(pairs)))
+    parts, old_parts = tuple(shape.parts(value)), tuple(shape.parts(saved))
+    return len(parts) == len(old_parts) and (
+        all(map(is_, parts, old_parts)) or all(map(_is_unchanged, parts, old_parts, repeat(pairs)))
     )
 
 

@@ -74,6 +74,7 @@ class Tracker:
         "_compared",
         "_patches_left",
         "_search_cost",
+        "_visited",
         "_was_bypassed",
         "node",
         "saved",
@@ -88,6 +89,7 @@ class Tracker:
         # The work that a search for references could have avoided, and the cost of a search.
         self._avoidable_cost = self._search_cost = 0
         self._compared: dict[int, Tracked] = {}  # the containers whose touched items are known
+        self._visited: list[Any] = []  # the mutable objects that the comparison of a field has met
         self._was_bypassed = False  # whether the node has ever bypassed a container's methods
         for name in node._durable:
             self._track_if_large(name)
@@ -151,9 +153,9 @@ class Tracker:
         """Add the change to a large field. Return True if the field was saved in full instead."""
         edits: list[Edit] = []
         value = self.node.__dict__[name]
+        self._visited = visited = []
         self._compare(value, self.saved[name], (), edits)
-        is_flat = id(value) in self._compared and not value._touched
-        if not is_flat and find_shared(value, self._parts_to_search)[0]:
+        if len(visited) > 1 and len({*map(id, visited)}) < len(visited):
             edits = [Edit((), "set", copy_value(value))]
         if not edits:
             return False
@@ -181,6 +183,7 @@ class Tracker:
             and value._saved is saved
             and self._has_complete_record(value)
         ):
+            self._visited.append(value)
             if isinstance(value, TrackedList):
                 self._compare_list(value, saved, path, edits)
             elif isinstance(value, TrackedSet):
@@ -188,12 +191,20 @@ class Tracker:
             else:
                 self._compare_dict(value, saved, path, edits)
         elif (keys := _common_keys(value, saved)) is not None:
+            self._visited.append(value)
             for key in keys:
                 self._compare(get_part(value, key), get_part(saved, key), (*path, key), edits)
-        elif not is_unchanged(value, saved):
+        elif not is_unchanged(self._visit(value), saved):
             edits.append(Edit(path, "set", copy_value(value)))
         elif _is_large(value):
             self._avoidable_cost += len(value)
+
+    def _visit(self, value: Any) -> Any:
+        """Add every reference to a mutable object in a value to `_visited`. Return the value."""
+        if type(value) not in ATOMIC_TYPES and not is_immutable(value):
+            shared, searched = find_shared(value)
+            self._visited += searched * 2 if shared else searched
+        return value
 
     def _has_complete_record(self, value: Tracked) -> bool:
         """Whether a container's record of touched items is complete."""
@@ -212,7 +223,8 @@ class Tracker:
             if key not in value:
                 continue
             if is_inserted:
-                edits.append(Edit((*path, key), "set", copy_value(get_part(value, key))))
+                item = self._visit(get_part(value, key))
+                edits.append(Edit((*path, key), "set", copy_value(item)))
             else:
                 self._compare(get_part(value, key), saved[key], (*path, key), edits)
         if _restores_last_keys(edits[first:], saved, len(path)):
@@ -225,6 +237,8 @@ class Tracker:
         for index in touched:
             self._compare(get_part(value, index), saved[index], (*path, index), edits)
         tail = list.__getitem__(value, slice(keep, None))
+        if not all_immutable(tail):
+            self._visit(tail)
         if not is_unchanged(tail, saved[keep:]):
             edits.append(Edit(path, "splice", (keep, copy_value(tail))))
         value._keep = length
