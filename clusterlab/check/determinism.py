@@ -65,8 +65,6 @@ CAUSES = (
     *("restart", "state", "outside"),
 )
 """The kinds of problems that the check can report."""
-_SHARING_IN_A_FIELD = "sharing in a field"
-"""A further cause, which matters only to the grader, since its sandbox sends values as trees."""
 
 
 @aliases(sentence="message")
@@ -130,7 +128,7 @@ def check_determinism(
         check_name(cause, CAUSES, "cause")
     problems: dict[tuple[str, str, str], DeterminismProblem] = {}
     for problem in find_problems(_as_nodes(nodes), events, operations, steps_max):
-        if problem.cause in CAUSES and problem.cause not in ignore:
+        if problem.cause not in ignore:
             problems.setdefault((problem.node, problem.handler, problem.cause), problem)
     return list(problems.values())
 
@@ -152,7 +150,7 @@ def quick_determinism_check(
         for problem in find_problems(
             nodes, None, operations, QUICK_STEPS, checks_per_handler=QUICK_CHECKS_PER_HANDLER
         ):
-            if problem.cause in CAUSES and problem.cause not in ignore:
+            if problem.cause not in ignore:
                 problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
     return tuple(problems.values())
 
@@ -163,8 +161,15 @@ def find_problems(
     operations: Iterable[tuple[NodeId, Message]],
     steps_max: int,
     checks_per_handler: int | None = None,
+    *,
+    is_graded: bool = False,
 ) -> Iterator[DeterminismProblem]:
-    """Yield the problems of any cause in the steps. `checks_per_handler` limits the effort."""
+    """Yield the problems in the nodes' steps. `checks_per_handler` limits the effort.
+
+    `is_graded` selects the rules of the term project, whose results must never change. They don't
+    look for `hash` outside the node's methods, and they refuse a durable field that refers to one
+    object twice, because the grader's sandbox would separate the references.
+    """
     cluster = {node.id: node.copy() for node in nodes}
     queue = deque(itertools.islice(events or (), steps_max))
     if events is None:
@@ -189,7 +194,11 @@ def find_problems(
             or calls[type(node), handler_name(event)] <= checks_per_handler
         ):
             checker = _StepChecker(
-                node, event, shared_state[type(node)], checks_restart=checks_per_handler is None
+                node,
+                event,
+                shared_state[type(node)],
+                checks_restart=checks_per_handler is None,
+                is_graded=is_graded,
             )
             yield from checker.find_problems()
             after = checker.after
@@ -223,8 +232,15 @@ class _StepChecker:
     """One step of a node, which is run repeatedly to look for problems."""
 
     def __init__(
-        self, node: Node, event: Event, shared_state: SharedState, *, checks_restart: bool = True
+        self,
+        node: Node,
+        event: Event,
+        shared_state: SharedState,
+        *,
+        checks_restart: bool,
+        is_graded: bool,
     ) -> None:
+        self._is_graded = is_graded
         self._shared_state = shared_state
         self._checks_restart = checks_restart
         self._node = node
@@ -238,7 +254,8 @@ class _StepChecker:
         self._shared_state.snapshot()
         before = repr(event), _frozen_configuration(dict(node.configuration()))
         try:
-            with record_impure_calls(code_objects_of(type(node))) as impure_calls:
+            codes = code_objects_of(type(node))
+            with record_impure_calls(codes, includes_helpers=not self._is_graded) as impure_calls:
                 self.after = step(node, event, Env(1))
         except BadValue as error:
             self._add("state", f"creates a value that can't be stored or sent: {error}")
@@ -256,7 +273,7 @@ class _StepChecker:
         self._check_sharing(before)
         if not self._check_field_values():
             return self._problems
-        if not self._has_problems() and step_result_key(*self.after) != step_result_key(
+        if not self._problems and step_result_key(*self.after) != step_result_key(
             *step(node, event, Env(1))
         ):
             self._add(
@@ -265,16 +282,13 @@ class _StepChecker:
                 "something outside the node, such as a shared object. Read only the node's "
                 "fields and the event",
             )
-        if not self._has_problems():
+        if not self._problems:
             for cause, description in order_dependencies(node, event):
                 self._add(cause, description)
         saved = any(isinstance(effect, Save) for effect in self.after.effects)
         if self._checks_restart and (isinstance(event, Start) or saved):
             self._check_restart()
         return self._problems
-
-    def _has_problems(self) -> bool:
-        return any(problem.cause in CAUSES for problem in self._problems)
 
     def _add(self, cause: str, description: str, event: Event | None = None) -> None:
         event = event or self._event
@@ -319,13 +333,13 @@ class _StepChecker:
         for name in node._durable:
             for inner in filter(_is_container, nested_values(node.__dict__[name])):
                 first, stores = seen.get(id(inner)), f"stores the same {type(inner).__name__} in"
-                if first == name:
+                if first == name and self._is_graded:
                     self._add(
-                        _SHARING_IN_A_FIELD,
+                        "sharing",
                         f"{stores} two places in self.{name}, which the grader doesn't support. "
                         "Copy the value when you assign it",
                     )
-                elif first is not None:
+                elif first not in (None, name):
                     self._add(
                         "sharing",
                         f"{stores} both self.{first} and self.{name}, but they become separate "

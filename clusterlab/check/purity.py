@@ -15,7 +15,7 @@ from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
-from clusterlab.core.errors import BadValue
+from clusterlab.core.errors import BadValue, is_user_code
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
@@ -31,7 +31,9 @@ _RANDOM_FUNCTIONS = (
 
 
 @contextmanager
-def record_impure_calls(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
+def record_impure_calls(
+    codes: frozenset[CodeType], *, includes_helpers: bool = False
+) -> Iterator[dict[str, str]]:
     """Record the impure calls made inside the block, by their cause.
 
     An example is `{"clock": "time.time() in on_tick, line 3: `now = time.time()`"}`. The clock that
@@ -40,12 +42,16 @@ def record_impure_calls(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
     Args:
         codes: The code objects of the node's methods. Calls to `hash` and `id` count only if they
             come directly from one of these.
+        includes_helpers: Also count `hash` in the user's other functions, except in `__hash__`.
     """
     calls: dict[str, str] = {}
 
     def profile(frame: FrameType, event: str, function: Any) -> None:
         if event == "c_call":
-            impurity = _impurity(function, frame.f_code in codes)
+            code = frame.f_code
+            is_helper = includes_helpers and function is hash and code.co_name != "__hash__"
+            is_direct = code in codes or (is_helper and is_user_code(code.co_filename))
+            impurity = _impurity(function, is_direct)
             if (
                 impurity is not None
                 and impurity[0] not in calls

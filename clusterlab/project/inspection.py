@@ -54,7 +54,7 @@ def nondeterminism(system: System) -> str:
     nodes = [*system.servers, *system.clients()]
     try:
         with skipping_breakpoints():
-            problems = [*find_problems(nodes, None, operations, DETERMINISM_STEPS)]
+            problems = [*find_problems(nodes, None, operations, DETERMINISM_STEPS, is_graded=True)]
     except NodeError:
         return ""  # the test itself reports this, with a counterexample
     harmless = ("dict order", "restart")  # both are the same on every machine

@@ -13,7 +13,7 @@ from typing import Any, ClassVar
 import pytest
 
 from clusterlab import Faults, Model, Raft, always, explore, fuzz_model
-from clusterlab.check.determinism import check_determinism, quick_determinism_check
+from clusterlab.check.determinism import check_determinism, find_problems, quick_determinism_check
 from clusterlab.core.errors import HandlerRaised, ScenarioError, UnknownName
 from clusterlab.core.node import (
     Deliver,
@@ -182,6 +182,13 @@ class Reseeded:
         return Reseeded, (), vars(self)
 
 
+def test_only_the_grader_refuses_an_object_that_one_field_refers_to_twice() -> None:
+    kind = pokes(lambda self, src, m: None, jobs=durable([[]] * 2))
+    assert check_determinism(kind, POKE) == []
+    (problem,) = find_problems([kind("n1")], POKE[:1], (), 1, is_graded=True)
+    assert "two places in self.jobs" in problem.message
+
+
 def test_randomness_in_the_copying_of_a_value_is_not_reported() -> None:
     kind = pokes(lambda self, src, m: None, generator=durable(Reseeded()))
     assert check_determinism(kind, POKE) == []
@@ -307,6 +314,10 @@ def pokes(body: Any, **fields: Any) -> type[Node]:
     return type("Poked", (Node,), members)
 
 
+def bucket_of(key):
+    return hash(key) * 0
+
+
 def decorated(method):
     return wraps(method)(lambda self, src, m: method(self, src, m=m))
 
@@ -330,6 +341,8 @@ NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
     (pokes(lambda self, src, m: self.note("rolled", len(os.urandom(4)))),
      "chance", "gets randomness from urandom()"),
     (pokes(lambda self, src, m: self.note("bucket", hash(src) * 0)),
+     "hash", "calls hash(), whose result differs"),
+    (pokes(lambda self, src, m: self.note("bucket", bucket_of(src))),
      "hash", "calls hash(), whose result differs"),
     (Global, "globals", "changes the global count, which all nodes share"),
     (pokes(lambda self, src, m: seen.append(src)),

@@ -153,7 +153,8 @@ class Tracker:
         """Add the change to a large field. Return True if the field was saved in full instead."""
         edits: list[Edit] = []
         value = self.node.__dict__[name]
-        self._visited = visited = []
+        visited: list[Any] = []
+        self._visited = visited
         self._compare(value, self.saved[name], (), edits)
         if len(visited) > 1 and len({*map(id, visited)}) < len(visited):
             edits = [Edit((), "set", copy_value(value))]
