@@ -1,5 +1,7 @@
 """Known mistakes are edits of a correct answer, listed in `answers.toml`."""
 
+import ast
+
 import pytest
 
 from clusterlab._compat.changes import changed
@@ -104,3 +106,80 @@ def test_an_edit_that_must_be_unique_is_refused_if_it_matches_twice():
         apply_edits(source, [{"old": "1", "new": "2"}], unique=True)
     scoped = apply_edits(source, [{"method": "g", "old": "1", "new": "2"}], unique=True)
     assert scoped == source[:-2] + "2\n"
+
+
+NEIGHBORS = {
+    "nothing": "",
+    "a method": "    def after(self):\n        return 1\n",
+    "a property": "\n    @property\n    def after(self):\n        return 1\n",
+    "a long decorator": "    @wraps(\n        1,\n    )\n    def after(self): return 1\n",
+    "a comment and a field": "\n    # 1 more\n    after = 1\n",
+    "a coroutine": "    async def after(self):\n        return 1\n",
+    "a nested class": "    class After:\n        def target(self):\n            return 1\n",
+    "a function": "\n\ndef target():\n    return 1\n",
+}
+TARGETS = {
+    "plain": ("def target(self):", "\n        return 1"),
+    "decorated": ("@staticmethod\n    def target():", "\n        return 1"),
+    "async": ("async def target(self):", "\n        return 1"),
+    "long signature": ("def target(\n        self,\n    ) -> int:  # why", "\n        return 1"),
+    "hanging signature": ("def target(self,\n               b=2):", "\n        return 1"),
+    "one line": ("def target(self, b='é:'):", " return 1"),
+    "docstring": ("def target(self):", '\n        """A\f\n    def b():\n"""\n        return 1'),
+    "comments": ("def target(self):", "\n        # a\n# b\n        return 1\n        # c"),
+    "inner function": ("def target(self):", "\n        @cache\n        def inner(): return 1"),
+}
+STYLES = {
+    "spaces": lambda text: text,
+    "tabs": lambda text: text.replace("    ", "\t"),
+    "two spaces": lambda text: text.replace("    ", "  "),
+    "CRLF": lambda text: text.replace("\n", "\r\n"),
+    "no final newline": str.rstrip,
+}
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_an_edit_changes_only_what_it_names(target):
+    head, body = TARGETS[target]
+    cases = [
+        ({"method": "target", "body": "if x:\n    y"}, head + "\n        if x:\n            y"),
+        ({"method": "target", "old": "1", "new": "5"}, head + body.replace("1", "5")),
+        ({"field": "x = 5"}, f"x = 5\n    {head}{body}"),
+    ]
+    for neighbor, after in NEIGHBORS.items():
+        for name, style in STYLES.items():
+            for edit, expected in cases:
+                source = f"class A:\n    first = 1\n    {head}{body}\n{after}"
+                edited = apply_edits(style(source), [edit])
+                wanted = style(source.replace(head + body, expected))
+                assert ast.dump(ast.parse(edited)) == ast.dump(ast.parse(wanted)), (neighbor, name)
+                assert ("# 1 more" in edited) == ("# 1 more" in source)
+                assert edited.count("\r") == (edited.count("\n") if name == "CRLF" else 0)
+
+
+def test_a_field_can_be_added_to_a_class_without_methods():
+    assert apply_edits("class A:\n\ta = 1", [{"field": "b = 2"}]) == "class A:\n\ta = 1\n\tb = 2\n"
+
+
+def test_the_source_may_be_invalid_between_two_edits():
+    source = (
+        "class A:\n    @cache\n    def f(\n        self,\n    ):\n        return g(1)\n\n"
+        "    @cache\n    def g(\n        self,\n    ):\n        return h(1)\n\n"
+        "    @cache\n    def h(self):\n        return 1\n"
+    )
+    opens, closes = {"old": "g(1", "new": "g([1"}, {"method": "f", "old": "1)", "new": "1])"}
+    others = [{"field": "x = 1"}, {"method": "g", "body": "pass"}]
+    interleaved = apply_edits(source, [opens, *others, closes])
+    assert interleaved == apply_edits(source, [*others, {"old": "g(1)", "new": "g([1])"}])
+
+
+def test_a_new_body_for_a_property_with_a_setter_is_refused():
+    source = (
+        "class A:\n    @property\n    def x(self):\n        return 1\n"
+        "    @x.setter\n    def x(self, value):\n        self.y = 1\n"
+    )
+    with pytest.raises(ScenarioError, match="Use `old` and `new`"):
+        apply_edits(source, [{"method": "x", "body": "pass"}])
+    assert apply_edits(source, [{"method": "x", "old": "1", "new": "2"}]) == source.replace(
+        "1", "2"
+    )
