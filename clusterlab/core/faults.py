@@ -6,7 +6,7 @@ from a button, an experiment or the fuzzer, so any fault can be recorded in a tr
 the shrinker. The model checker has its own transitions instead.
 
 A fault's class carries what the rest of the package needs to know about it: how to validate,
-describe, undo and repair it, and its effect on a node's health or disk. docs/develop.md has the
+describe, undo and repair it, and its effect on a node's health or disk. docs/extending.md has the
 checklist for a new fault.
 
 Times are in ms of cluster time, and probabilities range from 0 to 1.
@@ -20,7 +20,7 @@ import dataclasses
 import re
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal, Protocol, TypeAlias, TypedDict, cast
+from typing import Any, ClassVar, Literal, Protocol, TypeAlias, TypedDict, cast, get_args
 
 from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault
@@ -57,17 +57,26 @@ class FaultData(TypedDict):
 @aliases(about="affected_node", strikes="applies_to")
 @dataclass(frozen=True)
 class Fault(KeepsOwnNames):
-    """The base class of all faults. A fault that affects one node has a field called `node`."""
+    """The base class of all faults. A fault that affects one node has a field called `node`.
+
+    A subclass of a built-in fault such as `Kill` is recorded as that fault, without its own fields,
+    so that everything that reads the trace understands it. A subclass that changes the effect of a
+    disk fault or a `Skew` is a new kind of fault instead.
+    """
 
     kind: ClassVar[FaultKind]
     """The fault's event kind in a trace, such as `hold_message` for `HoldMessage`."""
     applies_to: ClassVar[tuple[Health, ...]] = ()
     """The fault has an effect only if the node is in one of these health states."""
+    _recorded_as: ClassVar[type[Fault]]
 
     def __init_subclass__(cls, *, is_base: bool = False) -> None:
-        cls.kind = cast("FaultKind", re.sub(r"(?<=[a-z])(?=[A-Z])", "_", cls.__name__).lower())
-        if not is_base:
-            FAULT_CLASSES[cls.kind] = cls
+        name = cast("FaultKind", re.sub(r"(?<=[a-z])(?=[A-Z])", "_", cls.__name__).lower())
+        built_in = _equivalent_built_in(cls)
+        cls.kind, cls._recorded_as = (built_in.kind, built_in) if built_in else (name, cls)
+        # Older traces have a subclass's events under its own name, so that name is registered too.
+        if not is_base and not (built_in and name in get_args(FaultKind)):
+            FAULT_CLASSES[name] = cls
 
     @property
     def affected_node(self) -> NodeId | None:
@@ -76,8 +85,8 @@ class Fault(KeepsOwnNames):
 
     def data(self) -> FaultData:
         """Return the fault's fields, for its trace event."""
-        names = (field.name for field in dataclasses.fields(self) if field.name != "node")
-        return cast("FaultData", {name: getattr(self, name) for name in names})
+        names = (field.name for field in dataclasses.fields(self._recorded_as))
+        return cast("FaultData", {name: getattr(self, name) for name in names if name != "node"})
 
     def describe(self) -> str:
         """Describe the fault in a sentence without a final period, such as "n1 crashes"."""
@@ -110,12 +119,39 @@ class Fault(KeepsOwnNames):
         return self.kind, self.affected_node
 
 
+def _equivalent_built_in(cls: type[Fault]) -> type[Fault] | None:
+    """Return the built-in fault that a class extends, unless it has a different effect.
+
+    Raises:
+        BadFault: No engine can do what the class declares.
+    """
+    built_ins = {FAULT_CLASSES.get(kind) for kind in get_args(FaultKind)}
+    extended = [base for base in cls.__mro__[1:] if base in built_ins]
+    if not extended:
+        return None
+    base, *others = extended
+    if issubclass(cls, DiskFault) and not issubclass(base, DiskFault):
+        others.append(DiskFault)
+    if others:
+        raise BadFault(
+            f"{cls.__name__} extends both {base.__name__} and {others[0].__name__}, but a fault "
+            "can have only one effect. Derive it from CompoundFault, and return both faults from "
+            "`parts`."
+        )
+    # Replaying and healing call these methods on the fault that they find in the trace.
+    has_own_effect = issubclass(base, (DiskFault, Skew)) and any(
+        getattr(cls, name, None) is not getattr(base, name, None)
+        for name in ("change_disk", "clock", "repair")
+    )
+    return None if has_own_effect else base
+
+
 @dataclass(frozen=True)
 class ProcessFault(Fault, is_base=True):
     """The base class of the four faults that change a node's health. Each engine implements them.
 
     Everything that reads a trace relies on there being no others, so a new fault that crashes or
-    pauses a node must be a `CompoundFault`.
+    pauses a node must extend one of the four, or be a `CompoundFault`.
     """
 
     health_after: ClassVar[Health]
@@ -558,7 +594,7 @@ def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeI
     if not isinstance(fault, _IMPLEMENTED):
         raise BadFault(
             f"No engine implements {type(fault).__name__}, so it would have no effect. Combine the "
-            "built-in faults instead, such as `Link`, or add it as docs/develop.md describes."
+            "built-in faults instead, such as `Link`, or add it as docs/extending.md describes."
         )
     if fault.affected_node is not None:
         check_name(fault.affected_node, servers + clients)

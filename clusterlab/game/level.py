@@ -1,4 +1,4 @@
-"""What a level consists of. docs/develop.md explains how to add one."""
+"""What a level consists of. docs/extending.md explains how to add one."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,22 +1,37 @@
 """Every fault class must be known everywhere. A failure here names the place that you missed."""
 
 import re
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, make_dataclass, replace
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import get_args
+from unittest import mock
 
 import pytest
 
-from clusterlab import Cluster, Network, NodeError, always, explore, exports
+from clusterlab import (
+    Cluster,
+    Model,
+    Network,
+    Node,
+    NodeError,
+    Trace,
+    always,
+    durable,
+    explore,
+    exports,
+)
 from clusterlab.core import faults
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.errors import UnknownName
+from clusterlab.core.errors import BadFault, UnknownName
 from clusterlab.core.trace_events import EVENT_KINDS
+from clusterlab.fuzz import play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_disk_corruption, draw_schedule
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
 from clusterlab.views.records import record
+from clusterlab.views.state import State
 from tests.engines.counting import Count, Fail, pair
 from tests.event_types import type_errors
 
@@ -114,7 +129,7 @@ def test_the_fuzzer_generates_every_fault():
     assert {fault.kind for _, fault in schedule} == expected - NOT_IN_SCHEDULES
 
 
-def inject_examples(cluster):
+def inject_examples(cluster, convert):
     """Inject every example, let the nodes run after each one, and finally make a node fail."""
     cluster.run_until(lambda: cluster.trace.of("deliver"))
     cluster.link("b", "a", delay_ms=(600_000, 600_000), reorder=1.0)  # these stay in flight
@@ -125,7 +140,7 @@ def inject_examples(cluster):
         if isinstance(example, faults.MessageFault):
             fault = replace(example, message=message)
         # On Ray, a message may take a moment to reach the process that holds it.
-        cluster.run_until(lambda fault=fault: cluster.apply(fault), 20_000, repr(fault))
+        cluster.run_until(partial(cluster.apply, convert(fault)), 20_000, repr(fault))
         cluster.run(30)
         assert fault in [event.fault for event in cluster.trace]
     cluster.invoke("b", Count(0), limit_ms=60_000)
@@ -134,9 +149,9 @@ def inject_examples(cluster):
         cluster.run(60_000)
 
 
-def check_run(engine):
+def check_run(engine, convert=lambda fault: fault):
     with Cluster(pair(), engine=engine, network=Network(delay_ms=(1, 2))) as cluster:
-        inject_examples(cluster)
+        inject_examples(cluster, convert)
         cluster.kill("a")
         disk = cluster.state("a")
     trace = cluster.trace
@@ -153,6 +168,7 @@ def check_run(engine):
         if event.fault is not None:
             assert record(event)["description"] == event.fault.describe()
             assert not event.node or event.kind in exports.mermaid(trace, arrows_max=len(trace))
+    return trace
 
 
 def test_the_simulator_applies_and_records_every_fault():
@@ -196,3 +212,86 @@ def test_a_compound_fault_is_validated_recorded_applied_and_undone(monkeypatch):
     assert cluster.state("a") == {"log": (faults.Damaged(),)}
     assert not cluster.apply(TornWrite("a", "log"))
     assert TornWrite("a", "log").undo(faults.ActiveFaults()) == (faults.Restart("a"),)
+
+
+# --- subclasses of the built-in faults ------------------------------------------------------------
+
+
+@pytest.fixture
+def own_classes():
+    """Forget the fault classes that a test defines."""
+    with mock.patch.dict(faults.FAULT_CLASSES):
+        yield
+
+
+def as_subclass(fault):
+    """The same fault as an instance of a user's subclass, which has a field of its own."""
+    name, base = f"My{type(fault).__name__}", type(fault)
+    cls = make_dataclass(name, [("reason", str, "a storm")], bases=(base,), frozen=True)
+    return cls(**vars(fault))
+
+
+def test_the_simulator_records_a_subclass_as_the_fault_that_it_extends(own_classes):
+    assert check_run("sim", as_subclass).digest() == check_run("sim").digest()
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_ray_records_a_subclass_as_the_fault_that_it_extends(own_classes):
+    check_run("live", as_subclass)
+
+
+@pytest.mark.parametrize("name", ["PowerCut", "Kill", "Pause"])
+def test_a_saved_crash_is_drawn_whatever_its_class_is_called(name, own_classes, tmp_path):
+    cluster = Cluster(pair(), engine="sim")
+    cluster.apply(type(name, (type("Outage", (faults.Kill,), {}),), {})("a"))
+    cluster.pause("b")
+    trace = Trace.load(cluster.trace.save(tmp_path / "run.jsonl"))
+    assert [event.fault for event in trace][-2:] == [faults.Kill("a"), faults.Pause("b")]
+    assert [node.health for node in State.of(trace).nodes.values()] == ["dead", "paused"]
+
+
+def test_a_scenario_includes_the_subclasses_in_its_schedule(own_classes):
+    class Counter(Node):
+        starts: int = durable(0)
+
+        def on_start(self):
+            self.starts += 1
+
+    model = Model([Counter("a")], properties=always("Once", lambda state: state["a"].starts < 2))
+    schedule = [(10, as_subclass(faults.Kill("a"))), (20, as_subclass(faults.Restart("a")))]
+    scenario = shrink_run(model, run_seed(model, seed=0, schedule=schedule), search_s=0).scenario()
+    assert scenario.endswith("kill a\nrestart a\n")
+    assert play_scenario(scenario, [Counter("a")], model.properties).violation
+
+
+def test_an_older_trace_that_names_a_subclass_still_replays(own_classes):
+    class Reboot(faults.Restart):
+        pass
+
+    cluster = Cluster(pair(), engine="sim")
+    cluster.kill("a")
+    cluster.apply(Reboot("a"))
+    cluster.run(50)
+    trace = Trace.parse(line.replace('"restart"', '"reboot"') for line in cluster.trace.lines())
+    assert [event.fault for event in trace if event.kind == "reboot"] == [Reboot("a")]
+    assert replay(trace, pair()).ok
+
+
+def test_a_subclass_with_another_effect_on_the_disk_is_a_new_fault(own_classes):
+    class Scratch(faults.CorruptDisk):
+        def change_disk(self, disk):
+            return disk.corrupt(self.field, 0) and disk.corrupt(self.field, 1)
+
+    cluster = Cluster(pair(), engine="sim")
+    cluster.run_until(lambda: len(cluster.state("a")["log"]) > 2)
+    cluster.kill("a")
+    assert cluster.apply(Scratch("a", "log"))
+    assert cluster.trace[-1].kind == "scratch"
+    assert replay(cluster.trace, pair()).disks["a"] == cluster.state("a")
+
+
+@pytest.mark.parametrize("other", [faults.Isolate, faults.DiskFault])
+def test_a_subclass_with_two_effects_is_refused_where_it_is_declared(other):
+    with pytest.raises(BadFault, match=f"both Kill and {other.__name__}.*CompoundFault"):
+        type("Mixed", (faults.Kill, other), {})
