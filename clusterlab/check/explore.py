@@ -51,7 +51,7 @@ GreetedOnce 2
 """
 
 import inspect
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, combinations
 from typing import Any
 
@@ -62,7 +62,12 @@ from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.iteration_order import check_iteration_order
 from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
-from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.faults import (
+    Faults,
+    allows_any_crash,
+    allows_clock_drift,
+    allows_clock_jumps,
+)
 from clusterlab.check.model.keywords import model_from_keywords
 from clusterlab.check.model.model import Invocation, Model, PropertyLike, check_cluster
 from clusterlab.check.properties import Property
@@ -90,7 +95,7 @@ from clusterlab.check.vacuity import (
     require_any_applicable,
 )
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Restart
+from clusterlab.core.faults import CorruptDisk, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
@@ -267,6 +272,8 @@ def _explore(
     limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
     search = Search(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
     report = search.run(_client_requests(step_table, invoke), bounds.after)
+    if report.verdict not in ("violated", "reached"):
+        report.not_covered += tuple(_unexplored_faults(model, nodes))
     report.not_covered += tuple(
         f"the liveness property {prop.name}, which only the fuzzer checks"
         for prop in model.properties
@@ -304,6 +311,22 @@ def explore_from(start: PreparedState, model: Model, invoke: Iterable[Invocation
     reductions = build_reductions(tables, evaluator, partial_order=False)
     search = PreparedSearch(nodes, tables, evaluator, limits, ProgressReporter(False), reductions)
     return search.run(_client_requests(steps, invoke), ())
+
+
+def _unexplored_faults(model: Model, nodes: Sequence[Node]) -> Iterator[str]:
+    """Describe the allowed faults that have no moves, and therefore exhaust no budget."""
+    faults, bounds = model.faults, model.bounds
+    named = faults.crashable if isinstance(faults.crashable, Collection) else ()
+    left_out = sorted(set(named) - {node.id for node in nodes})
+    if allows_any_crash(faults) and not bounds.crashes:
+        yield "runs with crashes"
+    elif allows_any_crash(faults) and left_out:
+        yield f"crashes of {', '.join(left_out)}, because of clients={bounds.clients}"
+    if faults.corrupted_disks and faults.allows(CorruptDisk):
+        yield "disk corruption, which only the fuzzer injects"
+    may_skew = allows_clock_jumps(faults) or allows_clock_drift(faults)
+    if bounds.ticks is not None and may_skew:  # without `ticks`, no node reads its clock
+        yield "clock skew, which only the fuzzer injects"
 
 
 def _unmet_preconditions(properties: Iterable[Property], steps: StepTable) -> set[str]:

@@ -7,7 +7,7 @@ from typing import Any, get_args
 from clusterlab.check.properties import call_user_code
 from clusterlab.check.search.tables import Restarts
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Fault, Kill, Link, LinkFault, Restart
+from clusterlab.core.faults import Fault, Kill, Link, LinkFault, Restart, Skew
 from clusterlab.core.node import Node, NodeId
 
 FAULT_PHASE_MS = 3_000.0
@@ -140,6 +140,18 @@ def allows_any_crash(faults: Faults) -> bool:
     """Whether these assumptions leave room for at least one crash."""
     has_candidates = faults.crashable is None or bool(faults.crashable)
     return faults.allows(Kill) and has_candidates and faults.down_max != 0
+
+
+def allows_clock_jumps(faults: Faults) -> bool:
+    """Whether a clock may be set to a wrong time."""
+    is_unbounded = faults.clock_ratio is None and faults.clock_error_ms is None
+    return faults.allows(Skew) and (is_unbounded or bool(faults.clock_error_ms))
+
+
+def allows_clock_drift(faults: Faults) -> bool:
+    """Whether a clock may run at a wrong rate."""
+    is_unbounded = faults.clock_ratio is None and faults.clock_error_ms is None
+    return faults.allows(Skew) and (is_unbounded or (faults.clock_ratio or 1) > 1)
 
 
 def check_crashable_count(faults: Faults, servers: Sequence[NodeId]) -> None:
