@@ -309,7 +309,8 @@ def test_json_keys_are_those_of_earlier_releases():
     fuzzed = result_of("fuzz", VIOLATED).as_json()
     assert " ".join(fuzzed) == (
         "ok broken seeds of reached never fired operations undecided failed events seconds names "
-        "unrun hygiene work_s places interrupted unchecked effort models counterexample met"
+        "unrun hygiene work_s places interrupted unchecked effort models counterexample met "
+        "not_covered"
     )
     assert [*fuzzed["broken"][0]] == ["property", "seeds", "first", "explanation"]
     outcome = experiment(MET).as_json()

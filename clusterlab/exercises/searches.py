@@ -14,6 +14,7 @@ from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
+from clusterlab.fuzz.fault_plan import sparing_lone_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
@@ -101,6 +102,9 @@ def with_state_limit(check: ModelCheck, states_max: int) -> ModelCheck:
 class FuzzCheck:
     """A check that fuzzes an answer with random faults and minimizes the first failing run.
 
+    Unlike `fuzz_model`, it gives a cluster's only server no faults but those of its messages, so
+    that grades stay the same between releases. To crash that server, add a `ModelCheck`.
+
     Args:
         description: A noun phrase that describes the runs.
         model_for: A function that builds the `Model` from the learner's class.
@@ -117,15 +121,16 @@ class FuzzCheck:
     def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Run the seeds, stopping at the first failure, and return the result."""
         model = as_model(self.model_for(answer))
-        report = fuzz_model(
-            model,
-            self.seeds,
-            until_violation=True,
-            progress=lambda now: on_progress(
-                f"{self.description}, run {now.seeds:,} of {now.seeds_max:,}"
-            ),
-            check_determinism=False,
-        )
+        with sparing_lone_servers():
+            report = fuzz_model(
+                model,
+                self.seeds,
+                until_violation=True,
+                progress=lambda now: on_progress(
+                    f"{self.description}, run {now.seeds:,} of {now.seeds_max:,}"
+                ),
+                check_determinism=False,
+            )
         run = report.run
         if run is None and (report.interrupted or report.violation):
             raise KeyboardInterrupt  # before all seeds ran, or while a failing one was rerun

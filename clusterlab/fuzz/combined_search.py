@@ -1,7 +1,8 @@
 """`deep_search`, which looks for a bug with guided fuzzing and then with the model checker."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
@@ -9,7 +10,13 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.fuzz.fuzzer import run_seeds
-from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds, situation_seeds
+from clusterlab.fuzz.guided.search import (
+    FEEDBACK_LAG,
+    GuidedSeeds,
+    broadcast_seeds,
+    may_stall_broadcasts,
+    situation_seeds,
+)
 from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
 from clusterlab.fuzz.parallel import TASKS_PER_WORKER
 from clusterlab.fuzz.programs import runs_programs
@@ -23,9 +30,13 @@ STATES_PER_RUN = 300
 STATES_MAX = 1_000_000
 FUZZING_SHARE, SITUATIONS_SHARE = 0.6, 0.25
 """The shares of a time limit for guided runs and for runs with one precise fault."""
+BROADCASTS_SHARE = 0.1
+"""The share for runs with partial broadcasts, which is taken from that of the guided runs."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
+
+_SeedChooser: TypeAlias = Callable[[Sequence[Model], int | None, float, int], Iterator[int]]
 
 
 @skipping_breakpoints()
@@ -45,8 +56,9 @@ def deep_search(
 
     The fuzzer mixes runs with random faults and runs whose faults are triggered by protocol events,
     and it continues the runs that reach rare states. If it finds nothing, half as many runs follow
-    that each aim one fault at a server that is catching up. Last, the model checker explores the
+    that each aim one fault at a server that is catching up. The model checker then explores the
     same nodes within small bounds, from the initial state and from the rarest states of the runs.
+    Last come another half as many runs, in which broadcasts reach only a minority for a while.
 
     Args:
         models: A model, or several models to run in rotation.
@@ -85,7 +97,9 @@ def deep_search(
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
     model_check = model_check and not any(map(runs_programs, converted))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
-    fuzzing_s = (seconds or 0.0) * (FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE)
+    broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, converted)) else 0.0
+    fuzzing_share = (FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE) - broadcasts_share
+    fuzzing_s = (seconds or 0.0) * fuzzing_share
     seeds, rare = GuidedSeeds(converted, runs, fuzzing_s, first_seed), RareStates()
     builder = ReportBuilder(runs, fuzzing_s, given, progress)
 
@@ -95,28 +109,45 @@ def deep_search(
 
     run = partial(run_seeds, converted, until_violation=True, workers=min(workers, WORKERS_MAX))
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
-    if not (report.violations or report.interrupted):
+    passed: list[SeedResult] = []
+
+    def run_more(choose_seeds: _SeedChooser, share: float) -> list[SeedResult]:
+        """Run half as many seeds of another kind. Return their results if they all pass."""
+        nonlocal report
         results: list[SeedResult] = []
-        count, limit_s = runs and runs // 2, (seconds or 0.0) * SITUATIONS_SHARE
-        second = run(
-            situation_seeds(converted, count, limit_s, first_seed),
+        count, limit_s = runs and runs // 2, (seconds or 0.0) * share
+        more = run(
+            choose_seeds(converted, count, limit_s, first_seed),
             ReportBuilder(count, limit_s, given, progress),
             record_result=results.append,
             check_determinism=False,
         )
-        for result in results:
-            rare.record(result)
-        report.interrupted, report.situation_runs = second.interrupted, len(results)
-        if second.violations:
+        if more.violations:
             for result in results:
                 builder.add(result)
-            report = builder.report(report.seconds + second.seconds, report.determinism_problems)
-            report.run = second.run
-    if model_check and not (report.violations or report.interrupted):
+            report = builder.report(report.seconds + more.seconds, report.determinism_problems)
+            report.run = more.run
+            return []
+        passed.extend(results)
+        report.interrupted, report._not_covered = more.interrupted, builder._not_covered(passed)
+        return results
+
+    def is_over() -> bool:
+        return report.violation is not None or report.interrupted
+
+    if not is_over():
+        situations = run_more(situation_seeds, SITUATIONS_SHARE)
+        report.situation_runs = len(situations)
+        for result in situations:
+            rare.record(result)
+    if model_check and not is_over():
         try:
             _check_models(report, converted, rare)
         except KeyboardInterrupt:
             report.interrupted = True
+    if broadcasts_share and not is_over():
+        broadcasts = run_more(broadcast_seeds, broadcasts_share)
+        report._broadcast_runs = len(broadcasts)
     return report
 
 
@@ -128,6 +159,8 @@ def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates)
         moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
         lines, report.counterexample = check_prepared_states(models, moments, states // 2)
         report.models += lines
+    if report.counterexample is not None:
+        report._not_covered = ()
 
 
 module_aliases(__name__, check_trial="deep_search")

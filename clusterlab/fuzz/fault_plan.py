@@ -1,6 +1,8 @@
 """Plans the random faults of a fuzz run, within the limits of a model's `Faults`."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import replace
 from random import Random
 from typing import Any
@@ -8,6 +10,7 @@ from typing import Any
 from clusterlab.check.model.faults import Faults
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import (
+    CorruptDisk,
     DuplicateMessage,
     Fault,
     Heal,
@@ -19,9 +22,10 @@ from clusterlab.core.faults import (
     Schedule,
     Skew,
 )
-from clusterlab.core.node import NodeId
+from clusterlab.core.node import Node, NodeId
 from clusterlab.fuzz.nemesis import (
     SwarmConfig,
+    draw_client_partitions,
     draw_clock_drift,
     draw_clock_errors,
     draw_disk_corruption,
@@ -34,6 +38,22 @@ DELAY_FAULTS = (HoldMessage, ReleaseMessage, DuplicateMessage)
 LEADER_FAULTS = (Kill, Restart, Link, Heal, *DELAY_FAULTS)
 """The faults that `LeaderIsolation` injects."""
 
+_SPARES_LONE_SERVER = ContextVar("spares_lone_server", default=False)
+
+
+@contextmanager
+def sparing_lone_servers() -> Iterator[None]:
+    """In this block, a cluster's only server doesn't crash or pause, and is never partitioned.
+
+    A program still crashes and pauses. Graded checks run this way, because a submission must get
+    the same grade in every release. They can't say so in `Faults`, since teachers write the models.
+    """
+    token = _SPARES_LONE_SERVER.set(True)
+    try:
+        yield
+    finally:
+        _SPARES_LONE_SERVER.reset(token)
+
 
 def plan_faults(
     faults: Faults,
@@ -43,7 +63,7 @@ def plan_faults(
     clients: Sequence[NodeId],
     crashable: Sequence[NodeId],
     *,
-    fails_alone: bool = False,
+    is_program: bool = False,
 ) -> tuple[SwarmConfig, Schedule]:
     """Generate a seed's fault schedule, and decide which faults will react to the run itself.
 
@@ -52,8 +72,14 @@ def plan_faults(
     until_ms, lost_disks = faults.fault_phase_ms, _lost_disks(faults, crashable)
     random = Random(f"storm {seed}")
     swarm = SwarmConfig.draw(random)
-    schedule = swarm.schedule(random, servers, clients, until_ms=until_ms, fails_alone=fails_alone)
-    schedule = _with_bounded_clocks(schedule, faults, seed, servers)
+    fails_alone = len(servers) == 1 and not _SPARES_LONE_SERVER.get()
+    schedule = swarm.schedule(
+        random, servers, clients, until_ms=until_ms, fails_alone=fails_alone or is_program
+    )
+    schedule = _with_bounded_clocks(schedule, faults, seed, servers, fails_alone=fails_alone)
+    if fails_alone and clients and "partition" in swarm.fault_types:
+        random = Random(f"client partitions {seed}")
+        schedule += draw_client_partitions(random, servers[0], clients, until_ms=until_ms)
     if faults.corrupted_disks:
         random = Random(f"damage {seed}")
         victims = random.sample(crashable, faults.corrupted_disks)
@@ -82,6 +108,18 @@ def plan_faults(
     return swarm, sorted(schedule, key=lambda entry: entry[0])
 
 
+def with_existing_fields(schedule: Schedule, servers: Sequence[Node], seed: int) -> Schedule:
+    """Corrupt a server's own durable fields if it doesn't have the usual `log` or `snapshot`."""
+    random, fields = Random(f"fields {seed}"), {node.id: node._durable for node in servers}
+    fitted: Schedule = []
+    for at_ms, fault in schedule:
+        if not isinstance(fault, CorruptDisk) or fault.field in fields[fault.node]:
+            fitted.append((at_ms, fault))
+        elif fields[fault.node]:
+            fitted.append((at_ms, replace(fault, field=random.choice(fields[fault.node]))))
+    return fitted
+
+
 def _lost_disks(faults: Faults, crashable: Sequence[NodeId]) -> int:
     """Return how many servers lose their disk. Refuse more disk faults than crashes."""
     lost = len(crashable) if faults.restarts in ("lose", "either") else 0
@@ -96,13 +134,17 @@ def _lost_disks(faults: Faults, crashable: Sequence[NodeId]) -> int:
 
 
 def _with_bounded_clocks(
-    schedule: Schedule, faults: Faults, seed: int, servers: Sequence[NodeId]
+    schedule: Schedule, faults: Faults, seed: int, servers: Sequence[NodeId], *, fails_alone: bool
 ) -> Schedule:
     """Replace arbitrary clock skew with skew that respects the model's assumptions."""
     until_ms = faults.fault_phase_ms
     if faults.clock_ratio is not None:
         schedule = [(at_ms, fault) for at_ms, fault in schedule if not isinstance(fault, Skew)]
-        schedule += draw_clock_drift(Random(f"clocks {seed}"), servers, faults.clock_ratio)
+        random = Random(f"clocks {seed}")
+        drift = draw_clock_drift(random, servers, faults.clock_ratio)
+        if drift and fails_alone:  # it can drift only against its clients' accurate clocks
+            drift = [(0.0, Skew(servers[0], 0, faults.clock_ratio ** random.choice((1, -1))))]
+        schedule += drift
         if faults.clock_ratio > 1:
             schedule += draw_partial_partitions(
                 Random(f"half cuts {seed}"), servers, until_ms=until_ms

@@ -249,7 +249,8 @@ class SwarmConfig:
     ) -> Schedule:
         """Generate a run's faults. The degraded links are reapplied after each `Heal`.
 
-        A cluster's only server gets faults of its own only if `fails_alone` is set.
+        A cluster's only server gets faults of its own only if `fails_alone` is set. They don't
+        include partitions, which `draw_client_partitions` generates.
         """
         faults: Schedule = []
         fault_types = self.fault_types
@@ -342,6 +343,21 @@ def draw_partial_partitions(
             at_ms += random.uniform(50, 400)
             schedule.append((at_ms, Partition((tuple(servers),))))
         schedule += [(at_ms, Link(src, dst)) for src, dst in directions]
+    return schedule
+
+
+def draw_client_partitions(
+    random: Random, server: NodeId, clients: Sequence[NodeId], *, until_ms: float
+) -> Schedule:
+    """Generate partitions that cut some or all of the clients off from a cluster's only server."""
+    schedule: Schedule = []
+    at_ms = 0.0
+    while (at_ms := at_ms + random.uniform(0, until_ms * 0.7)) < until_ms:
+        cut_off = tuple(random.sample(clients, random.randint(1, len(clients))))
+        schedule.append((at_ms, Partition(((server,), cut_off))))
+        at_ms += random.uniform(100, 1500)
+        if at_ms < until_ms:
+            schedule.append((at_ms, Partition(((server,),))))
     return schedule
 
 

@@ -23,6 +23,7 @@ from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
+from clusterlab.fuzz.gaps import describe_gaps, describe_tracebacks
 from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
@@ -147,6 +148,8 @@ class FuzzReport(Result):
     """In a deep search, how many further runs with one precise fault passed."""
     counterexample: Report | None = field(default=None, repr=False, kw_only=True)
     """The model checker's report, if it found a violation that the fuzzer missed."""
+    _broadcast_runs: int = field(default=0, repr=False, kw_only=True)
+    _not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
 
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
@@ -262,6 +265,8 @@ class FuzzReport(Result):
             lines.append(
                 f"Seeds whose histories were too complex to check: {_first_items(self.undecided)}."
             )
+        # A gap that ends with a traceback gets no period.
+        lines += [f"Not covered: {gap}" + "." * ("\n" not in gap) for gap in self._not_covered]
         lines.append(f"Faults injected: {_format_counts(self.fault_counts) or 'none'}.")
         lines.append(f"Operations: {_format_counts(self.operations) or 'none'}.")
         lines += self.totals.lines()
@@ -285,6 +290,9 @@ class FuzzReport(Result):
         if self.situation_runs:
             runs = pluralize(self.situation_runs, "more run")
             lines.append(f"Prepared situations: {runs} with one precise fault found no violation.")
+        if self._broadcast_runs:
+            runs = pluralize(self._broadcast_runs, "more run")
+            lines.append(f"Partial broadcasts: {runs} with stalled messages found no violation.")
         if self.models:
             lines += ["Model checking:", *(f"  {model}" for model in self.models)]
         if self.counterexample is not None:
@@ -394,6 +402,7 @@ class FuzzReport(Result):
             "models": self.models,
             "counterexample": None if self.counterexample is None else str(self.counterexample),
             "met": [[*pair, seeds] for pair, seeds in self.pair_counts.items()],
+            "not_covered": self._not_covered,
         }
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
@@ -503,7 +512,20 @@ class ReportBuilder:
             vacuous_checks=()
             if violations or self.interrupted
             else tuple(dict.fromkeys(self._vacuous_checks())),
+            _not_covered=self._not_covered(),
         )
+
+    def _not_covered(self, more: Sequence[SeedResult] = ()) -> tuple[str, ...]:
+        """Describe the gaps that remain after all results so far, and after some `more`."""
+        results, count = [*self._results, *more], len(self._models)
+        tracebacks = describe_tracebacks([(result.seed, result._coverage) for result in results])
+        if any(result.violations for result in results):  # such a run ends early, and is no pass
+            return tuple(tracebacks)
+        runs_by_model = [
+            [result._coverage for result in results if result.seed % count == position]
+            for position in range(count)
+        ]
+        return (*describe_gaps(runs_by_model), *tracebacks)
 
     def _by_model(self) -> Iterator[tuple[Model, list[SeedResult]]]:
         """Each model that has run, with the verdicts of its seeds."""

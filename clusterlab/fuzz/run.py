@@ -29,7 +29,8 @@ from clusterlab.core.program_host import first_program_host
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
-from clusterlab.fuzz.fault_plan import plan_faults
+from clusterlab.fuzz.fault_plan import plan_faults, with_existing_fields
+from clusterlab.fuzz.gaps import RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
 from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import root_of
@@ -90,6 +91,7 @@ class SeedResult(Result):
     """How many times a server became the leader, according to the roles that the servers report."""
     abstract_states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
     """The abstract states that a guided run reached, with their positions in the fault phase."""
+    _coverage: RunCoverage = field(default=RunCoverage(), repr=False, kw_only=True)
 
     @property
     def ok(self) -> bool:
@@ -196,12 +198,14 @@ class SeedRunner:
     ) -> tuple[SwarmConfig, Schedule]:
         """Generate a seed's fault schedule, except for the faults that react to the run itself."""
         crashable = self.crashable_nodes(seed, servers)
-        # Only for programs, because other models' seeds must keep the runs of earlier releases.
-        fails_alone = len(servers) == 1 and first_program_host(self.cluster(seed)[0]) is not None
+        is_program = len(servers) == 1 and first_program_host(self.cluster(seed)[0]) is not None
         faults = self.model.faults
-        return plan_faults(
-            faults, self.allows, seed, servers, clients, crashable, fails_alone=fails_alone
+        swarm, schedule = plan_faults(
+            faults, self.allows, seed, servers, clients, crashable, is_program=is_program
         )
+        if faults.corrupted_disks:
+            schedule = with_existing_fields(schedule, self.cluster(seed)[0], seed)
+        return swarm, schedule
 
 
 class CustomRunModel(Model, ABC):
@@ -418,11 +422,12 @@ class _Run:
     def _result(self, violations: list[Violation], undecided: bool) -> SeedRun:
         trace = self.sim.trace if self.sim is not None else Trace()
         operations = Counter(op.outcome for op in self._history)
+        fault_counts = trace.fault_counts()
         return SeedRun(
             seed=self.seed,
             violations=violations,
             reached=dict(self.monitor.reached) if self.monitor is not None else {},
-            fault_counts=trace.fault_counts(),
+            fault_counts=fault_counts,
             operations={name: operations[name] for name in ("ok", "fail", "info")},
             faults_and_features=self._faults_and_features(trace),
             events=len(trace),
@@ -433,9 +438,19 @@ class _Run:
             else frozenset(),
             elections=_elections(trace),
             abstract_states=self.guided.reached if self.guided is not None else {},
+            _coverage=self._coverage(fault_counts),
             schedule=self.injected,
             trace=trace,
         )
+
+    def _coverage(self, fault_counts: dict[str, int]) -> RunCoverage:
+        if (sim := self.sim) is None:
+            return RunCoverage()
+        crashable = self.runner.crashable_nodes(self.seed, sim.servers)
+        allowed = allowed_faults(
+            self.faults, self.runner.allows, crashable, sim.servers, sim.clients
+        )
+        return measure_coverage(allowed, sim.trace, self._history, fault_counts)
 
     def _faults_and_features(self, trace: Trace) -> tuple[str, ...]:
         faults = {fault_name(e.kind, e.data) for e in trace._select(FAULT_KINDS)}

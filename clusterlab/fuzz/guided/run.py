@@ -16,7 +16,14 @@ from clusterlab.core.replica import epoch_number, split_entry
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
 from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
 from clusterlab.fuzz.guided.observer import ObservedStep
-from clusterlab.fuzz.guided.seeds import POSITIONS, branches_of, root_of, situation_case
+from clusterlab.fuzz.guided.partial_broadcasts import PartialBroadcasts
+from clusterlab.fuzz.guided.seeds import (
+    POSITIONS,
+    branches_of,
+    is_broadcast_seed,
+    root_of,
+    situation_case,
+)
 from clusterlab.fuzz.guided.situations import Situations
 from clusterlab.fuzz.guided.step_triggers import StepTriggers
 
@@ -38,6 +45,9 @@ class GuidedRun:
         if (case := situation_case(seed)) is not None:
             self.situations = Situations(adversary, self._random, case)
             adversary.start(self.situations.plan())
+            return
+        if is_broadcast_seed(seed):
+            adversary.start(PartialBroadcasts(adversary, self._random).plan())
             return
         self._attacks = LeaderAttacks(adversary, self._random)
         self._triggers = StepTriggers(adversary, self._random)

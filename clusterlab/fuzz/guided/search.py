@@ -13,6 +13,7 @@ from itertools import count
 from random import Random
 
 from clusterlab.check.model.model import Model
+from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage
 from clusterlab.fuzz.guided.seeds import (
     BRANCH_BASE,
     POSITIONS,
@@ -20,9 +21,10 @@ from clusterlab.fuzz.guided.seeds import (
     Branch,
     branched,
     branches_of,
+    broadcast_seed,
     situation_seed,
 )
-from clusterlab.fuzz.run import SeedResult
+from clusterlab.fuzz.run import SeedResult, runner_for
 
 FEEDBACK_LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
@@ -98,10 +100,32 @@ def situation_seeds(
     """Yield the seeds of runs with one precise fault. The limits are those of `GuidedSeeds`."""
     if all(model.faults.reliable for model in models):
         return
+    for number in _run_numbers(runs, seconds):
+        # With a random root, each case meets each model, since `seed % models` selects the model.
+        root = Random(f"situation {first_seed} {number}").randrange(BRANCH_BASE)
+        yield situation_seed(root, number)
+
+
+def may_stall_broadcasts(model: Model) -> bool:
+    """Whether a model has several servers, and allows holding back the messages to them."""
+    runner = runner_for(model)
+    return len(runner.cluster(0)[0]) > 1 and runner.allows(Link, HoldMessage, ReleaseMessage)
+
+
+def broadcast_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield the seeds of runs with partial broadcasts. The limits are those of `GuidedSeeds`."""
+    is_suitable = [may_stall_broadcasts(model) for model in models]
+    first_root = Random(f"broadcasts {first_seed}").randrange(BRANCH_BASE)
+    seeds = map(broadcast_seed, count(first_root))
+    for _ in _run_numbers(runs, seconds) if any(is_suitable) else ():
+        yield next(seed for seed in seeds if is_suitable[seed % len(models)])
+
+
+def _run_numbers(runs: int | None, seconds: float) -> Iterator[int]:
     deadline_s = time.monotonic() + seconds
     for number in count() if runs is None else range(runs):
         if runs is None and time.monotonic() > deadline_s:
             return
-        # With a random root, each case meets each model, since `seed % models` selects the model.
-        root = Random(f"situation {first_seed} {number}").randrange(BRANCH_BASE)
-        yield situation_seed(root, number)
+        yield number

@@ -5,8 +5,9 @@ root run and all branches, so the seed alone reproduces the run, as any other se
 the right, the first six digits are the root. Each further group of six digits is a branch: three
 digits for its position in the fault phase, in thousandths, and three for its variant.
 
-No branch starts at the last position. That position marks a **situation seed** instead, whose run
-follows `situations.py`, and whose variant selects the fault.
+No branch starts at the last two positions. The last one marks a **situation seed** instead, whose
+run follows `situations.py`, and whose variant selects the fault. The other marks a **broadcast
+seed**, whose run follows `partial_broadcasts.py`.
 
 >>> seed = branched(-17, Branch(position=400, variant=2))
 >>> seed, root_of(seed), branches_of(seed)
@@ -51,6 +52,16 @@ def situation_case(seed: int) -> int | None:
         case [Branch(position, variant)] if position == POSITIONS - 1:
             return variant
     return None
+
+
+def broadcast_seed(root: int) -> int:
+    """Return the seed of a run in which broadcasts reach only some of their receivers in time."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 0))
+
+
+def is_broadcast_seed(seed: int) -> bool:
+    """Whether `broadcast_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 0)]
 
 
 def branched(seed: int, branch: Branch) -> int:
