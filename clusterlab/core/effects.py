@@ -98,6 +98,11 @@ def local_time(at_ms: float, clock: tuple[float, float, float] = ACCURATE_CLOCK)
     return int(at_ms + offset_ms + (rate - 1.0) * (at_ms - since_ms))
 
 
+def jump_ms(before: Clock, after: Clock) -> int:
+    """Return how far a node's clock jumps forward when it changes from one skew to another."""
+    return local_time(after.since_ms, after) - local_time(after.since_ms, before)
+
+
 class Env:
     """The services that an engine provides during a step: the node's clock and random choices."""
 
@@ -110,6 +115,10 @@ class Env:
     def now_ms(self) -> int:
         """The time on the node's own clock, in ms."""
         return self._now_ms
+
+    def _jumped_ms(self) -> int:
+        """Return the sum of the clock's jumps. The rest of `now_ms` is time that has passed."""
+        return 0
 
     def choose(self, options: Sequence[T]) -> T:
         """Return the first option. Engines override this to pick randomly or try every option."""

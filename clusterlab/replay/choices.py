@@ -23,12 +23,16 @@ class ScriptEnv(Env):
     It records the number of options in each call to `choose`.
     """
 
-    __slots__ = ("options", "script")
+    __slots__ = ("_jumps_ms", "options", "script")
 
-    def __init__(self, now_ms: int, script: Sequence[int]) -> None:
+    def __init__(self, now_ms: int, script: Sequence[int], jumped_ms: int = 0) -> None:
         super().__init__(now_ms)
+        self._jumps_ms = jumped_ms
         self.script = script
         self.options: list[int] = []
+
+    def _jumped_ms(self) -> int:
+        return self._jumps_ms
 
     def choose(self, options: Sequence[T]) -> T:
         """Return the scripted option, or the first option once the script has run out."""

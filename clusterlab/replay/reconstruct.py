@@ -167,7 +167,7 @@ class Reconstruction:
         if after and after[0].kind == "error" and after[0].cause == event.seq:
             return True  # The step failed. It may have been aborted in an infinite loop.
         now_ms, script = clock_at(event, tracker.clock), self._choices.get(event.seq, ())
-        env = ScriptEnv(now_ms, script)
+        env = ScriptEnv(now_ms, script, tracker._jumped_ms)
         result = _run(tracker.node, event, env)
         if env.options and not script:
             result = self._infer_choices(event, tracker.node, env, result)
@@ -188,7 +188,8 @@ class Reconstruction:
         recorded = [e for e in recorded if e.kind not in ("state", "error", "cancel_timer")]
         if _first_mismatch(first, recorded) is None:
             return first
-        make, run = partial(ScriptEnv, env.now_ms), partial(_run, node, event)
+        make = partial(ScriptEnv, env.now_ms, jumped_ms=env._jumped_ms())
+        run = partial(_run, node, event)
         if len(env.options) > 1 and (found := _settle_in_turn(run, env, first, recorded)):
             return found
         tried = (result for _, result in islice(each_choice_sequence(make, run), SCRIPTS_MAX))
@@ -209,7 +210,7 @@ def _settle_in_turn(
         chosen = 0
         for option in range(1, min(env.options[len(script)], SCRIPTS_MAX)):
             tries += 1
-            attempt = ScriptEnv(env.now_ms, (*script, option))
+            attempt = ScriptEnv(env.now_ms, (*script, option), env._jumped_ms())
             result = run(attempt)
             moved_to = _first_mismatch(result, recorded)
             if moved_to is None:

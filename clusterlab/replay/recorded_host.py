@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from clusterlab.core.effects import ACCURATE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock, jump_ms
 from clusterlab.core.faults import DiskFault, Restart, Skew, corrupt_field
 from clusterlab.core.trace_events import AnyEvent
 
@@ -17,6 +17,7 @@ class RecordedHost:
     """The data that would survive a crash, or None if every write has been flushed."""
     clock: Clock = ACCURATE_CLOCK
     is_crashed: bool = False
+    _jumped_ms: int = field(default=0, init=False)
 
     def apply(self, event: AnyEvent) -> None:
         """Apply a fault or an error of this node. Other events are ignored."""
@@ -31,7 +32,8 @@ class RecordedHost:
                 if disk == "lose":
                     self.disk = {}
             case Skew() as skew:
-                self.clock = skew.clock(event.at_ms)
+                before, self.clock = self.clock, skew.clock(event.at_ms)
+                self._jumped_ms += jump_ms(before, self.clock)
             case DiskFault() as fault:
                 fault.change_disk(self)
 

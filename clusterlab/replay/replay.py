@@ -36,6 +36,7 @@ from clusterlab.core.node import (
     Fire,
     Node,
     NodeId,
+    Note,
     Save,
     Send,
     Start,
@@ -44,6 +45,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
+from clusterlab.core.program_host import ProgramHost
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace, status_reader
 from clusterlab.core.trace_events import AnyEvent, fault_of
@@ -389,12 +391,11 @@ class _NodeReplay:
                 return self._compare(node, (), recorded, error)
             return self._compare(after, effects, recorded, None)
 
-        if known is not None and (attempt := run(ScriptEnv(now_ms, known))).matches:
+        make = partial(ScriptEnv, now_ms, jumped_ms=self.host._jumped_ms)
+        if known is not None and (attempt := run(make(known))).matches:
             yield attempt._replace(choices=known)
             return
-        for choices, attempt in islice(
-            each_choice_sequence(partial(ScriptEnv, now_ms), run), SCRIPTS_MAX
-        ):
+        for choices, attempt in islice(each_choice_sequence(make, run), SCRIPTS_MAX):
             self.choice_count += bool(choices)
             yield attempt._replace(choices=choices)
 
@@ -410,9 +411,14 @@ class _NodeReplay:
         if end is not None and end.kind == "kill":
             effects = effects[: fault_of(end, Kill).effects]
         outputs = [e for e in recorded if e.kind not in ("kill", "error", "state")]
+        # What a program prints doesn't affect its run, and a traceback names this machine's files.
+        is_program = isinstance(node, ProgramHost)
+        outputs = [e for e in outputs if e.kind != "note"] if is_program else outputs
         matched = 0
         for index, effect in enumerate(effects):
             if not track_timers(effect, pending) or self._is_unrecorded_save(effect, outputs):
+                continue
+            if is_program and isinstance(effect, Note):
                 continue
             if matched == len(outputs):
                 if end is not None and end.kind == "error" and self._has_unknown_receiver(effect):

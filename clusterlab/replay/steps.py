@@ -48,6 +48,7 @@ class RecordedStep:
     """For a message, the step that sent it. For a restart, the node's previous step."""
     now_ms: int = field(default=0, repr=False)
     choices: tuple[int, ...] = field(default=(), repr=False)
+    _jumped_ms: int = field(default=0, init=False, repr=False)
 
     @property
     def node(self) -> NodeId:
@@ -116,7 +117,8 @@ class RecordedStep:
                 f"No handler runs in step {self.number}, because that step is a fault at "
                 f"{self.node}. Choose a step with a message, a timer or a restart."
             )
-        return step(node or self.before, event, _WrappingScriptEnv(self.now_ms, self.choices))
+        env = _WrappingScriptEnv(self.now_ms, self.choices, self._jumped_ms)
+        return step(node or self.before, event, env)
 
     def debug(self) -> None:
         """Rerun the step under pdb, which stops as the handler is called."""
@@ -192,6 +194,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
             steps.append(current)
         current.outputs = outputs[event.seq]
         current.now_ms, current.choices = clock_at(event, tracker.clock), choices.get(event.seq, ())
+        current._jumped_ms = tracker._jumped_ms
         latest[name] = current.after = tracker.node
         by_seq[event.seq] = previous[name] = current
     return steps

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any, TypeAlias, TypeVar
 
-from clusterlab.core.effects import ACCURATE_CLOCK, local_time
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock, jump_ms, local_time
 from clusterlab.core.faults import Range, corrupt_field
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
@@ -36,6 +36,9 @@ class HostEnv(Env):
         clock = self._host.clock
         return int(self._now()) if clock is ACCURATE_CLOCK else local_time(self._now(), clock)
 
+    def _jumped_ms(self) -> int:
+        return self._host._jumped_ms
+
     def choose(self, options: Sequence[T]) -> T:
         """Pick an option using the simulation's random number generator."""
         return options[int(self._draw() * len(options))]
@@ -59,6 +62,7 @@ class Host:
     """A simulated node with its disk, clock, timers and links."""
 
     __slots__ = (
+        "_jumped_ms",
         "alive",
         "calls",
         "channels",
@@ -93,6 +97,7 @@ class Host:
         # The data that has actually been flushed to disk. Used only while DiskLies is active.
         self.flushed: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
         self.clock = ACCURATE_CLOCK
+        self._jumped_ms = 0
         self.env: Env = HostEnv(now, self, random)
         self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
         self.calls: list[Call] = []  # submitted operations that are awaiting a result
@@ -101,6 +106,10 @@ class Host:
         self.crash_after: int | None = None
         self.read_status = status_reader(type(node), record=record)
         self.last_status: StateData | None = None
+
+    def _set_clock(self, clock: Clock) -> None:
+        self._jumped_ms += jump_ms(self.clock, clock)
+        self.clock = clock
 
     def cache_writes(self, enabled: bool) -> bool:
         """See `FaultyDisk`."""

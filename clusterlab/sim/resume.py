@@ -1,8 +1,10 @@
 """Create a simulation from a snapshot (`ClusterSnapshot`) of a cluster on any engine."""
 
+from clusterlab.core.faults import Skew
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.snapshot import ClusterSnapshot
+from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import copy_value
 from clusterlab.sim.simulation import Simulation
 
@@ -25,6 +27,9 @@ def resume_simulation(
     sim._now = snapshot.now_ms
     for fault in snapshot.faults:
         sim._change_links(fault)
+    for event in snapshot.events:  # a program's monotonic clock leaves out the earlier jumps
+        if event.kind == "skew" and event.node in sim._hosts:
+            sim._hosts[event.node]._set_clock(fault_of(event, Skew).clock(event.at_ms))
     for name, host in sim._hosts.items():
         host.alive = name not in snapshot.dead
         host.paused = name in snapshot.paused

@@ -621,7 +621,7 @@ class Simulation(BaseCluster):
                 host.held.clear()
             case faults.Skew():
                 self._rescale_timers(host, host.clock.rate / fault.rate)
-                host.clock = fault.clock(self._now)
+                host._set_clock(fault.clock(self._now))
 
     def _rescale_timers(self, host: Host, factor: float) -> None:
         """Scale the remaining time of a node's timers by `factor` after a clock rate change."""
