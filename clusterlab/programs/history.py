@@ -34,12 +34,17 @@ _CAUSES = (
 class Inputs(str):  # noqa: SLOT000 - it has attributes, and weak references
     """The hash of a node's inputs so far, which keeps the steps behind it in memory."""
 
+    key: str
+    """A hash that also covers the clock's jumps, which the hash in a trace leaves out."""
     previous: "Inputs | None"
     given: Input
     output: Output
 
     def __reduce__(self) -> tuple[Any, ...]:
         return str, (str.__str__(self),)
+
+    def __deepcopy__(self, _: object) -> Self:
+        return self
 
     def steps(self) -> list["Inputs"]:
         """Return every step up to this one, starting with the first."""
@@ -79,18 +84,21 @@ class LoadedProgram:
 
     def step(self, node: str, inputs: str, given: Input) -> Inputs:
         """Run one step after `inputs`, which is empty if the node has never started."""
-        digest = blake2b(repr((node, inputs, given)).encode(), digest_size=12).hexdigest()
-        result = self._known.get(digest)
+        earlier = inputs.key if isinstance(inputs, Inputs) else inputs
+        key = digest = _hash(node, inputs, given)
+        if given.jumped_ms or earlier != inputs:
+            key = _hash(digest, earlier, given.jumped_ms)
+        result = self._known.get(key)
         if result is None:
-            previous = self._find(node, inputs)
+            previous = self._find(node, earlier)
             with self._running():
-                machine = self._machines.pop(inputs, None) or self._rebuild(node, previous)
-                self._keep(digest, machine)
+                machine = self._machines.pop(earlier, None) or self._rebuild(node, previous)
+                self._keep(key, machine)
                 self._has_new_steps = True
                 result = Inputs(digest)
-                result.previous, result.given = previous, given
+                result.key, result.previous, result.given = key, previous, given
                 result.output = self._run(node, machine, given)
-            self._known[digest] = result
+            self._known[key] = result
         self.latest[node] = result
         return result
 
@@ -142,7 +150,7 @@ class LoadedProgram:
     def _keep(self, key: str, machine: Machine) -> None:
         if key in self._machines:
             self._machines.pop(key).close()
-        self._machines[str.__str__(key)] = machine
+        self._machines[key] = machine
         # Each process costs a descriptor, and macOS allows only 256 by default.
         while len(self._machines) > 2 * len(self.latest) + SPARE_MACHINES:
             self._machines.popitem(last=False)[1].close()
@@ -183,6 +191,10 @@ class LoadedProgram:
                 self._machines.popitem()[1].close()
             if server is not None:
                 server.close()
+
+
+def _hash(*values: object) -> str:
+    return blake2b(repr(values).encode(), digest_size=12).hexdigest()
 
 
 def _describe(given: Input) -> str:

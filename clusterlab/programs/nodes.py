@@ -123,7 +123,8 @@ class ProgramNode(ProgramHost):
         """Run the program until it waits again, and perform its outputs."""
         if not self.is_running:
             return
-        step = self.program.step(self.id, self.inputs, Input(self.now_ms, event))
+        given = Input(self.now_ms, event, jumped_ms=self._current_env()._jumped_ms())
+        step = self.program.step(self.id, self.inputs, given)
         self.inputs, output = step, step.output
         if output.crash:
             raise HandlerRaised(f"{self.id} ({self.program}) crashed with {output.crash}.")

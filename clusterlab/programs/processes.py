@@ -1,12 +1,14 @@
 """Starts and ends the processes in which a program runs. `inside/` is the other side."""
 
+import ctypes
 import os
 import select
 import shutil
 import socket
 import subprocess
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
@@ -24,6 +26,26 @@ _ENVIRONMENT = {
     "no_proxy": "*",  # on macOS, asking the system for its proxies also crashes a forked process
 }
 _DIED = "a fatal error in native code, or a call of `os._exit`"
+_ADDR_NO_RANDOMIZE, _QUERY = 0x0040000, 0xFFFFFFFF
+
+
+@contextmanager
+def _fixed_addresses() -> Iterator[None]:
+    """Turn off address space randomization for the processes that this thread starts.
+
+    Classes and functions are hashed by address. Only Linux offers this, and a container may refuse.
+    """
+    if sys.platform != "linux":
+        yield
+        return
+    personality = ctypes.CDLL(None).personality
+    personality.argtypes = [ctypes.c_ulong]
+    before = personality(_QUERY)
+    personality(before | _ADDR_NO_RANDOMIZE)
+    try:
+        yield
+    finally:
+        personality(before)
 
 
 def _exchange(line: socket.socket, value: Settings | Input, limit_s: float) -> Output:
@@ -52,11 +74,11 @@ class ForkServer:
         self._control, theirs = socket.socketpair()
         self._log = self._folder.path / "errors.txt"
         paths = os.pathsep.join([str(Path(PACKAGE_DIR).parent), os.environ.get("PYTHONPATH", "")])
-        with theirs, self._log.open("wb") as log:
+        with theirs, self._log.open("wb") as log, _fixed_addresses():
             self._process = subprocess.Popen(
-                [sys.executable, "-P", "-m", "clusterlab.programs.inside"],
+                [sys.executable, "-P", "-u", "-m", "clusterlab.programs.inside"],
                 stdin=theirs.fileno(),
-                stdout=log,
+                stdout=subprocess.DEVNULL,
                 stderr=log,
                 cwd=self._folder.path,
                 env={**os.environ, **_ENVIRONMENT, "PYTHONPATH": paths},
@@ -77,11 +99,12 @@ class ForkServer:
         folder.mkdir()
         return folder
 
-    def fork(self, folder: Path) -> socket.socket:
+    def fork(self, folder: Path, disk_seed: int) -> socket.socket:
         """Start a process that works in `folder`, and return the line to it."""
         ours, theirs = socket.socketpair()
         with theirs:
-            socket.send_fds(self._control, [folder.name.encode()], [theirs.fileno()])
+            request = f"{folder.name} {disk_seed}".encode()
+            socket.send_fds(self._control, [request], [theirs.fileno()])
             # macOS can lose a descriptor that is closed while in transit, so wait for its arrival.
             self._control.recv(1)
         return ours
@@ -101,12 +124,15 @@ class Machine:
         self._server = server
         self._folder = server.new_folder()
         self._line: socket.socket | None = None
+        self._disk_seed = 0
+        """The seed of the first start, which decides the order of directory listings."""
 
     def run(self, given: Input) -> Output:
         """Run one step. A `Boot` kills the previous process first."""
         if isinstance(given.event, Boot):
             self._kill()
-            self._line = self._server.fork(self._folder)
+            self._disk_seed = self._disk_seed or given.event.seed
+            self._line = self._server.fork(self._folder, self._disk_seed)
         assert self._line is not None
         return _exchange(self._line, given, 3 * self._server.settings.step_limit_s)
 

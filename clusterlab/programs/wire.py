@@ -74,6 +74,12 @@ class Input(NamedTuple):
     event: Boot | Packet | Call | None
     is_watched: bool = False
     """Whether to report which lines change the exposed state."""
+    jumped_ms: int = 0
+    """The part of `now_ms` that is due to setting the clock, rather than to passing time."""
+
+    def __repr__(self) -> str:
+        """Return the text whose hash is in stored traces."""
+        return f"Input(now_ms={self.now_ms}, event={self.event!r}, is_watched={self.is_watched})"
 
 
 class Answer(NamedTuple):

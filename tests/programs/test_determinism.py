@@ -5,6 +5,7 @@ import os
 import random
 import secrets
 import select
+import shutil
 import socket
 import subprocess
 import sys
@@ -20,7 +21,6 @@ from tests.programs.harness import Nodes, workers
 from tests.programs.stores import SHORT, Store
 
 MADE_AT_IMPORT, SEEDED_AT_IMPORT = random.Random(), random.Random(1)
-START = dt.datetime(2026, 1, 1, tzinfo=dt.UTC)
 
 
 def draw():
@@ -61,25 +61,49 @@ def sleep_for_a_day():
     return [round(b - a) for a, b in zip(before, after, strict=True)], texts
 
 
-def read_clocks():
-    return time.time() - START.timestamp(), time.monotonic(), dt.datetime.now(dt.UTC)
-
-
 def test_clocks_are_virtual():
     nodes = Nodes(__name__)
     nodes.start("n1", sleep_for_a_day)
     assert nodes.wait_for("n1", limit_ms=1e8) == ([86_400] * 3, ["2026-01-02"] * 5)
 
 
-def test_a_clock_that_jumps_back_leaves_the_monotonic_clock_alone():
-    nodes = Nodes(__name__)
-    nodes.cluster.run(10_000)
-    wall_s, monotonic_s, now = nodes.call("n1", read_clocks)
-    assert (round(wall_s), (now - START).seconds) == (10, 10)
-    nodes.cluster.skew("n1", offset_ms=-5_000)
-    later = nodes.call("n1", read_clocks)
-    assert round(later[0]) == 5
-    assert later[1] > monotonic_s
+def order_of_pairs():
+    shared = (None, Store, draw, int, ...)
+    return [[number for number, _ in {(n, value) for n in range(9)}] for value in shared]
+
+
+@pytest.mark.long
+def test_sets_have_the_same_order_in_every_process_although_hashes_are_addresses():
+    command = ["setarch", "--addr-no-randomize", "true"]
+    is_allowed = shutil.which("setarch") and not subprocess.run(command, check=False).returncode
+    orders = []
+    for _ in range(2):
+        workers.cache_clear()
+        orders.append(Nodes(__name__).call("n1", order_of_pairs)[: None if is_allowed else 1])
+    assert orders[0] == orders[1]
+
+
+NONE_HASH_SCRIPT = """
+import sys
+from collections import OrderedDict
+from clusterlab.programs.inside import none_hash
+
+def is_constant(value):
+    return value in {None, ("a", None)}
+
+keys = [None, ("a", None)]
+containers = [dict.fromkeys(keys), OrderedDict.fromkeys(keys), set(keys), frozenset(keys)]
+if sys.version_info < (3, 12):
+    none_hash.install()
+assert hash(None) == none_hash.NONE_HASH
+assert all(is_constant(key) and key in each for key in keys for each in containers)
+assert list(containers[0]) == list(containers[1]) == keys
+"""
+
+
+@pytest.mark.slow
+def test_none_gets_the_hash_of_newer_pythons_and_stays_in_existing_containers():
+    subprocess.run([sys.executable, "-c", NONE_HASH_SCRIPT], check=True)
 
 
 def test_nothing_is_replaced_in_the_users_process():

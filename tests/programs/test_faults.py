@@ -88,22 +88,20 @@ def connect():
         return timed(s.connect, ADDRESS)
 
 
-def wait_for_a_reply(*, sends, keepalive):
+def wait_in_mode(mode):
     with socket.create_connection(ADDRESS) as s:
-        if keepalive:
+        if mode == "impatient" and hasattr(socket, "TCP_USER_TIMEOUT"):
+            s.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 5_000)
+        if mode == "keepalive":
             s.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             idle = getattr(socket, "TCP_KEEPIDLE", None) or vars(socket)["TCP_KEEPALIVE"]
             for option, value in (idle, 10), (socket.TCP_KEEPINTVL, 2), (socket.TCP_KEEPCNT, 3):
                 s.setsockopt(socket.IPPROTO_TCP, option, value)
         expose(is_connected=True)
         time.sleep(1)
-        if sends:
+        if mode in ("sends", "impatient"):
             s.send(b"x")
         return timed(s.recv, 1)
-
-
-def wait_in_mode(mode):
-    return wait_for_a_reply(sends=mode == "sends", keepalive=mode == "keepalive")
 
 
 def connected(mode):
@@ -142,6 +140,13 @@ def test_an_idle_connection_never_notices_a_crash():
     assert "result" not in nodes.exposed("n2")
 
 
+def test_the_user_timeout_limits_how_long_data_stays_unacknowledged():
+    nodes = connected("impatient")
+    nodes.cluster.partition(["n1"], ["n2"])
+    expected = 5 if hasattr(socket, "TCP_USER_TIMEOUT") else 925
+    assert nodes.wait_for("n2", limit_ms=HOUR_MS) == ("ETIMEDOUT", expected)
+
+
 def test_keepalive_leaves_a_healthy_connection_open():
     nodes = connected("keepalive")
     nodes.cluster.run(100_000)
@@ -177,6 +182,8 @@ def count_datagrams():
 
 def broadcast():
     with udp() as s:
+        assert outcome(s.sendto, b"x", ("<broadcast>", 7000)) == "EACCES"
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         s.sendto(b"x", ("<broadcast>", 7000))
 
 

@@ -6,9 +6,11 @@ The simulator's own process never imports this package, so nothing is ever repla
 |---|---|
 | `__main__` | loading the program once, and forking a process for each start of a node |
 | `kernel` | waiting, which hands control back to the simulator |
+| `threads`, `pools`, `locks` | thread pools, whose threads take turns, and waiting for locks |
 | `clock`, `network`, `tcp` | virtual time, ports and addresses, and TCP connections |
-| `sockets`, `names`, `polling`, `replacements` | the standard library, on top of those |
-| `hashes`, `ids` | a repeatable order for sets of objects, and a repeatable `id` |
+| `endpoints`, `sockets`, `descriptors`, `names`, `polling` | sockets, on top of those |
+| `replacements`, `listings`, `output` | the rest of the standard library, and printing |
+| `hashes`, `none_hash`, `ids` | a repeatable order for sets of objects, and a repeatable `id` |
 | `adapter`, `watchpoints` | calling the user's adapter, and finding the lines that change state |
-| `limits` | refusing what can't be simulated |
+| `limits`, `refusals` | refusing what can't be simulated |
 """

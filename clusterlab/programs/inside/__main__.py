@@ -1,7 +1,8 @@
 """The fork server: loads a program once, and forks a process whenever one of its nodes starts.
 
 Its standard input is a Unix socket. The simulator first sends the `Settings`, and then one message
-for each new process, which consists of the node's folder and the line to the simulator.
+for each new process, which consists of the node's folder, its disk's seed and the line to the
+simulator.
 """
 
 import _socket
@@ -17,7 +18,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from clusterlab.programs import wire
-from clusterlab.programs.inside import hashes, replacements
+from clusterlab.programs.inside import hashes, listings, none_hash, output, replacements
 from clusterlab.programs.inside.kernel import Kernel
 from clusterlab.programs.inside.limits import Limits
 from clusterlab.programs.wire import Boot, Output, Settings
@@ -25,22 +26,26 @@ from clusterlab.programs.wire import Boot, Output, Settings
 
 def main() -> None:
     """Serve until the simulator closes the socket."""
+    if none_hash.is_needed():
+        none_hash.install()
     control = _socket.socket(fileno=os.dup(0))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     settings: Settings = wire.receive(control.fileno())
     sys.path[:] = settings.import_path
     kernel = Kernel(settings, control.fileno())
     replacements.install(kernel)
-    from clusterlab.programs.inside import adapter  # noqa: PLC0415 - it must see the replacements
+    from clusterlab.programs.inside import adapter, pools  # noqa: PLC0415 - after the replacements
 
+    pools.install(kernel)
     limits = Limits(kernel)
-    sys.stdout = sys.stderr = kernel.printed
+    output.use_utf8()
     kernel.before_waiting = lambda: kernel.end(Output(refusal=_WAITS_AT_IMPORT))
     limits.folder = Path.cwd()
     try:
         adapter_class = hashes.unpickle(settings.adapter)
     except BaseException as error:  # noqa: BLE001 - importing a script may call `sys.exit`
         kernel.end(Output(refusal=f"can't be loaded: {adapter.describe_exception(error)}."))
+    pools.end_threads(kernel)
     limits.folder = None
     classes = hashes.all_classes()
     _publish_copied_classes(classes)
@@ -48,10 +53,11 @@ def main() -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # so children don't become zombies
     gc.freeze()
     kernel.send(Output())
-    for folder, channel in _requests(control):
+    for folder, disk_seed, channel in _requests(control):
         if os.fork() == 0:
             os.dup2(channel, kernel.channel)  # descriptors have the same numbers in every process
             close(channel)
+            listings.seed(disk_seed)
             boot = _boot(kernel, limits, folder)
             adapter.RunningAdapter(kernel, limits, adapter_class, boot).run()
         close(channel)
@@ -63,15 +69,16 @@ _WAITS_AT_IMPORT = (
 )
 
 
-def _requests(control: _socket.socket) -> Iterator[tuple[Path, int]]:
+def _requests(control: _socket.socket) -> Iterator[tuple[Path, int, int]]:
     descriptors = array.array("i")
     while True:
-        name, ancillary, _, _ = control.recvmsg(64, _socket.CMSG_LEN(descriptors.itemsize))
-        if not name:
+        request, ancillary, _, _ = control.recvmsg(64, _socket.CMSG_LEN(descriptors.itemsize))
+        if not request:
             _exit()
         descriptors.frombytes(ancillary[0][2])
         control.send(b"!")
-        yield Path(name.decode()).resolve(), descriptors.pop()
+        name, disk_seed = request.decode().split()
+        yield Path(name).resolve(), int(disk_seed), descriptors.pop()
 
 
 def _exit() -> NoReturn:
@@ -79,13 +86,14 @@ def _exit() -> NoReturn:
 
 
 def _boot(kernel: Kernel, limits: Limits, folder: Path) -> Boot:
-    now_ms, boot, _ = kernel.receive()
+    now_ms, boot, _, jumped_ms = kernel.receive()
     assert isinstance(boot, Boot)
+    kernel.capture.start(folder.with_suffix(".output"))
     os.chdir(folder)
     tempfile.tempdir = str(folder)
     limits.folder = folder
     kernel.before_waiting = lambda: None
-    kernel.clock.set(now_ms)
+    kernel.clock.set(now_ms, jumped_ms)
     kernel.network.boot(boot.name, boot.seed)
     replacements.seed(boot.seed)
     gc.collect()  # later collections then happen at the same points in every run

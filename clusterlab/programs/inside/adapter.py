@@ -13,7 +13,8 @@ from clusterlab.core.errors import OperationFailed, OperationUnknown
 from clusterlab.core.history import Outcome
 from clusterlab.programs.inside.hashes import unpickle
 from clusterlab.programs.inside.kernel import Kernel
-from clusterlab.programs.inside.limits import Limits, describe_line, is_program_code, refuse
+from clusterlab.programs.inside.limits import Limits
+from clusterlab.programs.inside.refusals import describe_line, is_program_code, refusal_in, refuse
 from clusterlab.programs.inside.watchpoints import Watchpoints
 from clusterlab.programs.wire import Answer, Boot, Call, Output
 
@@ -59,11 +60,13 @@ class RunningAdapter:
             if inspect.iscoroutine(started) or inspect.iscoroutinefunction(method):
                 asyncio.run(_then_keep_running(started))
             while True:
-                kernel.sleep(None)
+                kernel.wait(bool, None)
         except BaseException as error:  # noqa: BLE001 - `sys.exit` ends a server too
             self._crash(error)
 
     def _crash(self, error: BaseException) -> NoReturn:
+        if refusal := refusal_in(error):
+            self._kernel.end(Output(refusal=refusal))
         changes = self._watchpoints.finish() if self._watchpoints else ()
         self._kernel.end(Output(crash=describe_exception(error), changes=changes))
 

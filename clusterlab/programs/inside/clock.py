@@ -12,7 +12,10 @@ READING_NS = 1_000
 
 
 class Clock:
-    """The wall clock, which follows the node's clock, and a monotonic clock, which never goes back.
+    """The wall clock, which follows the node's clock, and a monotonic clock.
+
+    As on Linux, the monotonic clock drifts with the wall clock and keeps running while the process
+    is paused, but doesn't jump when the wall clock is set.
 
     Args:
         speed: How many milliseconds pass for the program in one simulated millisecond.
@@ -20,15 +23,16 @@ class Clock:
 
     def __init__(self, speed: float) -> None:
         self._ns_per_node_ms = speed * NS_PER_MS
-        self._node_ms = 0
+        self._node_ms = self._passed_ms = 0
         self.now_ns = MONOTONIC_START_NS
         """The monotonic time of the current input."""
-        self._last_reading_ns = 0
+        self._last_reading_ns = self._cpu_ns = 0
 
-    def set(self, node_ms: int) -> None:
-        """Follow the node's clock."""
-        self.now_ns += math.ceil(max(0, node_ms - self._node_ms) * self._ns_per_node_ms)
-        self._node_ms = node_ms
+    def set(self, node_ms: int, jumped_ms: int) -> None:
+        """Follow the node's clock, which has jumped by a total of `jumped_ms`."""
+        passed_ms = node_ms - jumped_ms
+        self.now_ns += math.ceil(max(0, passed_ms - self._passed_ms) * self._ns_per_node_ms)
+        self._node_ms, self._passed_ms = node_ms, passed_ms
 
     def monotonic_ns(self) -> int:
         """Read the monotonic clock."""
@@ -39,6 +43,12 @@ class Clock:
         """Read the wall clock."""
         since_input_ns = self.monotonic_ns() - self.now_ns
         return WALL_START_NS + round(self._node_ms * self._ns_per_node_ms) + since_input_ns
+
+    def cpu_ns(self) -> int:
+        """Read the process's CPU time. Waiting adds nothing, and neither does computing."""
+        self.monotonic_ns()
+        self._cpu_ns += READING_NS
+        return self._cpu_ns
 
     def after(self, seconds: float) -> int:
         """Return the monotonic time that is `seconds` from now."""

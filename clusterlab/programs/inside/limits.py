@@ -4,41 +4,45 @@ These checks catch accidents. They are not a security boundary.
 """
 
 import _posixsubprocess
-import _thread
+import errno
 import os
+import select
 import signal
 import stat
 import sys
-import threading
-import traceback
+import time
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
+from os import fstat  # imported by name, because the program's copy is replaced
 from pathlib import Path
 from types import FrameType
 from typing import Any, NoReturn
 
-from clusterlab.core.errors import PACKAGE_DIR, STDLIB_DIR
+from clusterlab.programs.inside.endpoints import ENDPOINTS
 from clusterlab.programs.inside.kernel import Kernel
+from clusterlab.programs.inside.network import os_error
+from clusterlab.programs.inside.refusals import NATIVE_ADVICE, PROCESS, refuse, refuse_if_uncaught
 from clusterlab.programs.wire import Output
 
-_THREAD = ("starts a thread", "Configure the program to run in a single thread.")
-_PROCESS = ("starts a process", "Configure the program to run in a single process.")
-_NATIVE_ADVICE = "Use a version of the program that does its I/O through Python's `socket` module."
-_REAL_SOCKET = ("opens a real socket", _NATIVE_ADVICE)
+_REAL_SOCKET = ("opens a real socket", NATIVE_ADVICE)
+_SLEEP_ADVICE = "Use a timeout or `time.sleep`."
+_FUNCTIONS: list[tuple[Any, str, tuple[str, str]]] = [
+    (_posixsubprocess, "fork_exec", PROCESS),
+    (
+        signal,
+        "alarm setitimer pause sigwait sigwaitinfo",
+        ("waits for a real signal", _SLEEP_ADVICE),
+    ),
+    (os, "timerfd_create", ("waits for a real timer", _SLEEP_ADVICE)),
+]
 _EVENTS = {
-    **dict.fromkeys(("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn"), _PROCESS),
-    **dict.fromkeys(("os.fork", "os.forkpty"), _PROCESS),
+    **dict.fromkeys(("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn"), PROCESS),
+    **dict.fromkeys(("os.fork", "os.forkpty"), PROCESS),
     **dict.fromkeys(("socket.__new__", "socket.getaddrinfo", "syslog.syslog"), _REAL_SOCKET),
     **dict.fromkeys(
         ("os.kill", "os.killpg"), ("sends a signal", "Only the simulator can crash a node.")
     ),
 }
-_THREAD_STARTERS = (
-    *((_thread, name) for name in ("start_new", "start_new_thread", "start_joinable_thread")),
-    *((threading, name) for name in ("_start_new_thread", "_start_joinable_thread")),
-)
 _C_FUNCTIONS = frozenset((
     "socket", "socketpair", "connect", "getaddrinfo", "fork", "system", "posix_spawn", "syscall",
     "pthread_create", "time", "gettimeofday", "clock_gettime", "mach_absolute_time", "nanosleep",
@@ -55,32 +59,6 @@ _WRITE_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT
 _DESCRIPTORS_CHECKED = 64
 
 
-def is_program_code(file: str) -> bool:
-    """Whether a file belongs to the program or its adapter, rather than to Python or clusterlab."""
-    if file.startswith((str(Path(PACKAGE_DIR, "programs")), "<frozen", "<string>")):
-        return False
-    return "site-packages" in file or not file.startswith(STDLIB_DIR)
-
-
-def describe_line(frame: traceback.FrameSummary) -> str:
-    """Return the file, the function and the text of a line."""
-    text = f": `{frame.line}`" if frame.line else ""
-    return f"{Path(frame.filename).name}, line {frame.lineno}, in {frame.name}{text}"
-
-
-def refuse(kernel: Kernel, action: str, advice: str, call: str = "") -> NoReturn:
-    """End the run with an error about what the program is doing right now."""
-    frame: FrameType | None = sys._getframe()
-    while frame is not None and not is_program_code(frame.f_code.co_filename):
-        module = frame.f_globals.get("__name__", "")
-        if not module.startswith(("clusterlab.", "importlib", "__main__", "runpy")):
-            call = f"{module}.{frame.f_code.co_qualname.removesuffix('.__init__')}"
-        frame = frame.f_back
-    how = f" by calling {call}" if call else ""
-    where = f" ({describe_line(traceback.extract_stack(frame, 1)[0])})" if frame else ""
-    kernel.end(Output(refusal=f"{action}{how}{where}, which can't be simulated. {advice}"))
-
-
 class Limits:
     """Watches the program with an audit hook (PEP 578), and replaces calls without an event."""
 
@@ -90,52 +68,33 @@ class Limits:
         """The only folder in which the program may change files. None suspends all checks."""
         sys.addaudithook(self._audit)
         signal.signal(signal.SIGALRM, self._on_step_limit)
-        refused: list[tuple[Any, str, tuple[str, str]]] = [
-            (_posixsubprocess, "fork_exec", _PROCESS),
-            # Python 3.11 documents an audit event for a new thread, but doesn't raise it.
-            *((owner, name, _THREAD) for owner, name in _THREAD_STARTERS if hasattr(owner, name)),
-            *(
-                (signal, name, ("waits for a real signal", "Use a timeout or `time.sleep`."))
-                for name in ("alarm", "setitimer", "pause")
-            ),
+        refused = [
+            (owner, name, reason)
+            for owner, names, reason in _FUNCTIONS
+            for name in names.split()
+            if hasattr(owner, name)
         ]
         if ssl := sys.modules.get("ssl"):
             tls = ("uses TLS", "Turn it off, because OpenSSL's randomness can't be seeded.")
             refused += [(ssl.SSLContext, "wrap_socket", tls), (ssl.SSLContext, "wrap_bio", tls)]
         for owner, name, reason in refused:
             setattr(owner, name, self._refusing(f"{owner.__name__}.{name}", *reason))
-        condition: Any = threading.Condition
-        condition.wait = lambda own, timeout=None: self._wait_for_notify(own, timeout)
-        pool: Any = ThreadPoolExecutor
-        pool.submit = lambda _, job, /, *args, **kwargs: self._run_job(
-            partial(job, *args, **kwargs)
+        vars(time).update(clock_settime=self._set_clock, clock_settime_ns=self._set_clock)
+        if vars(select).pop("kqueue", None):  # so that libraries fall back to `poll` on macOS
+            vars(select)["__getattr__"] = self._missing_from_select
+
+    def _set_clock(self, *_: Any) -> NoReturn:
+        """Fail as for an ordinary user. For root, the call would set the real machine's clock."""
+        error, advice = os_error(errno.EPERM), "Inject a `Skew` fault instead."
+        raise refuse_if_uncaught(
+            self._kernel, error, "sets the clock", advice, "time.clock_settime"
         )
 
-    def _wait_for_notify(self, condition: Any, timeout_s: float | None) -> bool:
-        """Wait in virtual time, as a main loop does with `queue.get(timeout=1)`."""
-        if timeout_s is None:
-            refuse(self._kernel, "waits for another thread", _THREAD[1], "Condition.wait")
-        waiter = threading.Lock()
-        waiter.acquire()
-        condition._waiters.append(waiter)
-        held = condition._release_save()
-        is_notified = self._kernel.wait(lambda: not waiter.locked(), timeout_s)
-        condition._acquire_restore(held)
-        if not is_notified:
-            condition._waiters.remove(waiter)
-        return is_notified
-
-    def _run_job(self, job: Callable[[], Any]) -> Future[Any]:
-        """Run a thread pool's job at once, as a fast thread would, unless the job waits."""
-        kernel, outer = self._kernel, self._kernel.before_waiting
-        kernel.before_waiting = partial(refuse, kernel, "waits in a thread pool's job", _THREAD[1])
-        result: Future[Any] = Future()
-        try:
-            result.set_result(job())
-        except BaseException as error:  # noqa: BLE001 - as in a real pool
-            result.set_exception(error)
-        kernel.before_waiting = outer
-        return result
+    def _missing_from_select(self, name: str) -> NoReturn:
+        error = AttributeError(f"module 'select' has no attribute {name!r}")
+        if name == "kqueue":
+            refuse_if_uncaught(self._kernel, error, "uses select.kqueue", "Use `selectors`.")
+        raise error
 
     def _refusing(self, call: str, action: str, advice: str) -> Callable[..., NoReturn]:
         return lambda *_, **__: refuse(self._kernel, action, advice, call)
@@ -145,6 +104,9 @@ class Limits:
             return
         if event in _EVENTS:
             refuse(self._kernel, *_EVENTS[event], event)
+        elif event == "open" and isinstance(arguments[0], int) and arguments[0] in ENDPOINTS:
+            advice = "Use `open` or the socket's `makefile`."
+            refuse(self._kernel, "opens a socket as a raw file", advice, "io.FileIO")
         elif event == "open" and arguments[2] & _WRITE_FLAGS:
             self._check_paths("open", arguments[:1])
         elif event == "os.symlink":
@@ -152,10 +114,12 @@ class Limits:
         elif event in _FILE_EVENTS:
             self._check_paths(event, arguments[: _FILE_EVENTS[event]])
         elif event == "ctypes.dlsym" and arguments[1] in _C_FUNCTIONS:
-            refuse(self._kernel, f"loads the C function `{arguments[1]}`", _NATIVE_ADVICE)
+            refuse(self._kernel, f"loads the C function `{arguments[1]}`", NATIVE_ADVICE)
         elif event == "import" and arguments[0] in _NATIVE_IO_MODULES:
             # Many libraries catch this error, and fall back to pure Python.
-            raise ImportError(f"{arguments[0]} does native I/O, which can't be simulated")
+            error = ImportError(f"{arguments[0]} does native I/O, which can't be simulated")
+            action = f"imports {arguments[0]} for native I/O"
+            raise refuse_if_uncaught(self._kernel, error, action, NATIVE_ADVICE)
 
     def _check_paths(self, call: str, paths: tuple[Any, ...]) -> None:
         assert self.folder is not None
@@ -168,13 +132,13 @@ class Limits:
 
     def _on_step_limit(self, _signal: int, _frame: FrameType | None) -> None:
         seconds = self._kernel.settings.step_limit_s
-        advice = "Look for an endless loop, or for a lock or a pipe that waits for another thread."
+        advice = "Look for an endless loop, or for a call that blocks on a pipe or a file lock."
         refuse(self._kernel, f"has run for {seconds:g} s without waiting for anything", advice)
 
     def check_descriptors(self) -> None:
         """Look for a socket that an extension module has opened behind Python's back."""
         for fd in range(3, _DESCRIPTORS_CHECKED):
             with suppress(OSError):
-                if fd != self._kernel.channel and stat.S_ISSOCK(os.fstat(fd).st_mode):
+                if fd != self._kernel.channel and stat.S_ISSOCK(fstat(fd).st_mode):
                     refusal = "has opened a real socket in native code, which can't be simulated."
-                    self._kernel.end(Output(refusal=f"{refusal} {_NATIVE_ADVICE}"))
+                    self._kernel.end(Output(refusal=f"{refusal} {NATIVE_ADVICE}"))

@@ -30,10 +30,10 @@ def _parse_ipv6(host: str | bytes | None) -> IPv6Address | None:
         return None
 
 
-def in_family(family: int, address: Address) -> tuple[Any, ...]:
+def in_family(family: int, address: Address) -> Any:
     """Return an address as a socket reports it. IPv6 uses IPv4-mapped addresses (RFC 3493, 3.7)."""
     if family != _socket.AF_INET6:
-        return address
+        return "" if family == _socket.AF_UNIX else address  # a socket pair has no names
     ip, port = address
     return ANY_IPV6 if ip in (ANY, ANY_IPV6) else f"::ffff:{ip}", port, 0, 0
 

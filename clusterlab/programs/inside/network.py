@@ -41,7 +41,12 @@ class Port:
     address: Address
     is_shared: bool = False
     """Whether other sockets may bind to the same address, if they allow it too."""
+    is_reusable: bool = False
+    """Whether the same holds as long as none of them listens (`SO_REUSEADDR`)."""
     is_listening: bool = False
+    error: int = 0
+    """The error that the program hasn't been told yet."""
+    arrivals: int = 0
     peer: Address | None = None
     """For UDP, the only address from which datagrams are accepted."""
     connections: deque[Connection] = field(default_factory=deque)
@@ -58,7 +63,8 @@ class Port:
         """Whether two ports with the same number can't both be bound."""
         ips = {self.address[0], other.address[0]}
         overlaps = len(ips) == 1 or (ANY in ips and ANY_IPV6 not in ips)
-        return overlaps and not (self.is_shared and other.is_shared)
+        is_reused = self.is_reusable and other.is_reusable and not other.is_listening
+        return overlaps and not is_reused and not (self.is_shared and other.is_shared)
 
 
 class Network:
@@ -73,6 +79,7 @@ class Network:
         self.tcp_ports: dict[int, list[Port]] = {}
         self.udp_ports: dict[int, list[Port]] = {}
         self._connections: dict[tuple[int, Address, int], Connection] = {}
+        self._time_wait: dict[int, Connection] = {}
         self._outbox: list[Packet] = []
         self._local: deque[tuple[str, Segment | Datagram]] = deque()
 
@@ -88,7 +95,9 @@ class Network:
         """Return the address from which packets for `ip` are sent."""
         return LOOPBACK if ip.startswith("127.") else self.ip
 
-    def bind(self, ports: dict[int, list[Port]], address: Address, *, is_shared: bool) -> Port:
+    def bind(
+        self, ports: dict[int, list[Port]], address: Address, *, is_shared: bool, is_reusable: bool
+    ) -> Port:
         """Reserve a port, or any free one if its number is 0."""
         ip, number = address
         if not (self.is_local(ip) or is_group(ip) or ip == ANY_IPV6):
@@ -96,11 +105,29 @@ class Network:
         if not number:
             while ports.get(number := self._random.choice(EPHEMERAL_PORTS)):
                 pass
-        port = Port((ip, number), is_shared)
-        if any(map(port.conflicts_with, ports.get(number, ()))):
+        port, others = Port((ip, number), is_shared, is_reusable), ports.get(number, [])
+        if address[1] and ports is self.tcp_ports:
+            others = others + self._held_by_connections(number)
+        if any(map(port.conflicts_with, others)):
             raise os_error(errno.EADDRINUSE)
         ports.setdefault(number, []).append(port)
         return port
+
+    def _held_by_connections(self, number: int) -> list[Port]:
+        """Return a port for each connection that uses a number, even after its listener's end."""
+        return [
+            Port(each.local, is_reusable=each.is_reusable)
+            for each in (*self._connections.values(), *self._time_wait.values())
+            if each.local[1] == number
+            and (each.state != "closed" or each.time_wait_end_ns > self._clock.now_ns)
+        ]
+
+    def listen(self, port: Port) -> None:
+        """Start to accept connections."""
+        others = self.tcp_ports[port.address[1]]
+        if any(port.conflicts_with(other) for other in others if other is not port):
+            raise os_error(errno.EADDRINUSE)
+        port.is_listening = True
 
     def connect(self, port: int, remote: Address) -> Connection:
         """Start a TCP handshake."""
@@ -143,9 +170,18 @@ class Network:
             ports = [port for port in ports if port.address[0] in (ANY, content.group)]
         else:
             ports = [best] if (best := self._best_match(ports, ip)) else []
+            if not ports and self.is_local(ip):
+                self._report_closed_port(content)
         for port in ports:
             if len(port.datagrams) < DATAGRAMS_MAX:
                 port.datagrams.append((content, source))
+                port.arrivals += 1
+
+    def _report_closed_port(self, datagram: Datagram) -> None:
+        """Tell a connected sender on this node. ICMP doesn't pass between nodes."""
+        for port in self.udp_ports.get(datagram.src_port, ()):
+            if port.peer and port.peer[1] == datagram.dst_port and self.is_local(port.peer[0]):
+                port.error = errno.ECONNREFUSED
 
     def _best_match(self, ports: list[Port], ip: str) -> Port | None:
         """Return the most specific port for a packet from `ip`, and the newest among equals."""
@@ -167,6 +203,7 @@ class Network:
                     connection.reset()
                 else:
                     port.connections.append(connection)
+                    port.arrivals += 1
         elif segment.flag == "SYN" and port is not None:
             self._open(segment.dst_port, source, (segment.connection[0], self._new_number()))
         elif segment.flag != "RST":
@@ -190,6 +227,8 @@ class Network:
             connection.transmit()
             if connection.state == "closed":
                 del self._connections[key]
+                if connection.time_wait_end_ns:
+                    self._time_wait[connection.local[1]] = connection
         packets, self._outbox = tuple(self._outbox), []
         return packets
 

@@ -6,18 +6,18 @@ import datetime as dt
 import os
 import platform
 import random
+import resource
 import select
 import signal
 import sys
-import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from importlib import import_module
 from types import BuiltinFunctionType
 from typing import Any
 
-from clusterlab.programs.inside import ids, names, polling, sockets
+from clusterlab.programs.inside import descriptors, ids, listings, locks, names, polling, sockets
 from clusterlab.programs.inside.clock import NS_PER_S, Clock
 from clusterlab.programs.inside.kernel import Kernel
 
@@ -25,8 +25,11 @@ _entropy = random.Random(0)
 _PID_DURING_IMPORT = _pid = 999
 _unseeded_at_import: list[random.Random] = []
 """The program is imported only once, so these generators would be the same on all nodes."""
-_REIMPORTED = ("socket", "selectors", "ssl", "asyncio", "shutil")
+_REIMPORTED = ("socket", "selectors", "ssl", "asyncio", "shutil", "concurrent")
 """The modules that build on the replaced ones at the time of their import."""
+_WALL_CLOCKS = (0, 5, 8, 11) if sys.platform == "linux" else (time.CLOCK_REALTIME,)
+"""Linux's CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_REALTIME_ALARM and CLOCK_TAI."""
+_CPU_CLOCKS = (time.CLOCK_PROCESS_CPUTIME_ID, time.CLOCK_THREAD_CPUTIME_ID)
 
 
 def install(kernel: Kernel) -> None:
@@ -35,26 +38,24 @@ def install(kernel: Kernel) -> None:
         time: _time_functions(kernel),
         dt: {"datetime": _datetime_class()},
         _socket: _socket_functions(kernel),
-        select: {
-            "select": partial(polling.select, kernel),
-            "poll": partial(polling.Poll, kernel),
-        },
+        select: polling.replacements(kernel),
         os: _os_functions(kernel),
-        signal: {"set_wakeup_fd": lambda *_, **__: -1},
+        resource: {"getrusage": partial(_usage, kernel.clock, resource.getrusage)},
+        signal: _signal_functions(kernel),
     }
+    for module, functions in descriptors.replacements().items():
+        replacements.setdefault(module, {}).update(functions)
     _replace_everywhere(replacements)
-    for name in ("epoll", "kqueue", "devpoll"):  # so every platform uses `poll`
-        vars(select).pop(name, None)
-    vars(os).pop("sendfile", None)
+    locks.install(kernel)
+    listings.adapt_glob()
     for name in [name for name in sys.modules if name.partition(".")[0] in _REIMPORTED]:
         del sys.modules[name]
     _seed_generators_from_entropy()
+    selectors: Any = import_module("selectors")
+    selectors.DefaultSelector = selectors.PollSelector  # the same on every platform
     _adapt_asyncio()
     _adapt_platform()
     ids.install()
-    # Programs often sleep by waiting for an event.
-    event: Any = threading.Event
-    event.wait = lambda self, timeout=None: kernel.wait(self.is_set, timeout)
     vars(import_module("uuid")).update(_generate_time_safe=None, _node=1)
     random.seed()
 
@@ -86,6 +87,8 @@ def _replace_everywhere(replacements: dict[Any, dict[str, Any]]) -> None:
             for key, value in list(namespace.items()):
                 if id(value) in by_original:
                     namespace[key] = by_original[id(value)]
+    for supported in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
+        supported |= {by_original[id(each)] for each in supported if id(each) in by_original}
 
 
 def _time_functions(kernel: Kernel) -> dict[str, Callable[..., Any]]:
@@ -94,9 +97,8 @@ def _time_functions(kernel: Kernel) -> dict[str, Callable[..., Any]]:
     readers: dict[str, Callable[..., int]] = {
         "time": clock.time_ns,
         "clock_gettime": partial(_read_clock, clock),
-        **dict.fromkeys(
-            ("monotonic", "perf_counter", "process_time", "thread_time"), clock.monotonic_ns
-        ),
+        **dict.fromkeys(("monotonic", "perf_counter"), clock.monotonic_ns),
+        **dict.fromkeys(("process_time", "thread_time"), clock.cpu_ns),
     }
     for name, read in readers.items():
         functions |= {name: partial(_in_seconds, read), f"{name}_ns": read}
@@ -124,7 +126,19 @@ class _Function:
 
 
 def _read_clock(clock: Clock, which: int) -> int:
-    return clock.time_ns() if which == time.CLOCK_REALTIME else clock.monotonic_ns()
+    time.clock_getres(which)  # fails if there is no such clock
+    if which in _CPU_CLOCKS or which < 0:  # a negative number stands for a thread's CPU time
+        return clock.cpu_ns()
+    return clock.time_ns() if which in _WALL_CLOCKS else clock.monotonic_ns()
+
+
+def _times(clock: Clock) -> os.times_result:
+    cpu_s, elapsed_s = clock.cpu_ns() / NS_PER_S, clock.monotonic_ns() / NS_PER_S
+    return os.times_result((cpu_s, 0.0, 0.0, 0.0, elapsed_s))
+
+
+def _usage(clock: Clock, real: Callable[[int], Any], who: int) -> resource.struct_rusage:
+    return resource.struct_rusage((clock.cpu_ns() / NS_PER_S, 0.0, *real(who)[2:]))
 
 
 def _in_seconds(read_ns: Callable[..., int], *arguments: int) -> float:
@@ -167,21 +181,32 @@ def _socket_functions(kernel: Kernel) -> dict[str, Any]:
 
 
 def _os_functions(kernel: Kernel) -> dict[str, Any]:
-    listdir, system = os.listdir, os.uname()
+    system = os.uname()
     functions: dict[str, Callable[..., Any]] = {
         "urandom": _entropy.randbytes,
         "getrandom": lambda size, *_, **__: _entropy.randbytes(size),
         "uname": lambda: os.uname_result((system[0], kernel.network.name, *system[2:])),
-        "dup": sockets.duplicate,
         "getpid": lambda: _pid,
-        "listdir": lambda path=".": sorted(listdir(path)),
-        "read": sockets.for_descriptors(sockets.Socket.recv, os.read),
-        "write": sockets.for_descriptors(sockets.Socket.send, os.write),
-        "close": sockets.close_descriptor,
+        "times": partial(_times, kernel.clock),
+        "listdir": listings.listdir,
+        "scandir": listings.Scandir,
         # A crash kills only the process, so syncing would change nothing and is slow.
         "fsync": lambda _: None,
         "fdatasync": lambda _: None,
     }
+    return functions
+
+
+def _signal_functions(kernel: Kernel) -> dict[str, Any]:
+    functions: dict[str, Callable[..., Any]] = {"set_wakeup_fd": lambda *_, **__: -1}
+    if take := getattr(signal, "sigtimedwait", None):  # macOS doesn't have it
+
+        def timed_wait(signals: Iterable[int], timeout_s: float) -> Any:
+            wanted = set(signals)
+            kernel.wait(lambda: wanted & signal.sigpending(), timeout_s)
+            return take(wanted, min(0, timeout_s))
+
+        functions["sigtimedwait"] = timed_wait
     return functions
 
 
@@ -222,8 +247,4 @@ def _adapt_asyncio() -> None:
     async def getnameinfo(_: Any, address: Any, flags: int = 0) -> Any:
         return socket.getnameinfo(address, flags)
 
-    async def shutdown_default_executor(*_: Any, **__: Any) -> None:
-        """Do nothing, because `limits` runs a pool's jobs without threads."""
-
     loop.getaddrinfo, loop.getnameinfo = getaddrinfo, getnameinfo
-    loop.shutdown_default_executor = shutdown_default_executor

@@ -3,7 +3,7 @@
 This follows RFC 9293 as far as a program can observe it: a three-way handshake, an ordered stream
 without duplicates, flow control, half-closed connections, resets, keepalive, and retransmission
 with exponential backoff until a timeout. The timeouts are Linux's defaults. Congestion control is
-reduced to slow start, and there is no TIME-WAIT state.
+reduced to slow start, and the TIME-WAIT state only keeps a port from being bound again.
 """
 
 import errno
@@ -18,6 +18,7 @@ BUFFER_BYTES = 128 * 1024
 INITIAL_FLIGHT_BYTES = 10 * SEGMENT_BYTES_MAX
 HANDSHAKE_TIMEOUT_S, RETRANSMISSION_TIMEOUT_S, BACKOFF_MAX_S = 1.0, 0.2, 120.0
 HANDSHAKE_RETRIES, DATA_RETRIES = 6, 15
+TIME_WAIT_S = 60
 
 Address = tuple[str, int]
 
@@ -51,10 +52,15 @@ class Connection:
         self.is_abandoned = False
         """Whether the program has closed its socket."""
         self.keepalive: Keepalive | None = None
+        self.user_timeout_s = 0.0
+        """How long data may stay unacknowledged (`TCP_USER_TIMEOUT`), or 0 for the default."""
+        self.is_reusable = False
+        """Whether a socket with `SO_REUSEADDR` may bind to this connection's port."""
+        self.time_wait_end_ns = 0
 
         self.outgoing = bytearray()
         """The bytes that the other end hasn't acknowledged."""
-        self.is_shut_down = self._is_fin_acked = False
+        self.is_shut_down = self._is_fin_acked = self._has_closed_first = False
         self._acked = self._sent = self._window_end = 0
         self._flight_max = INITIAL_FLIGHT_BYTES
 
@@ -67,7 +73,7 @@ class Connection:
 
         self._retry_ns: int | None = None
         self._backoffs = self._unanswered = 0
-        self._heard_ns = clock.now_ns
+        self._heard_ns = self._waiting_since_ns = clock.now_ns
 
     # --- Sending ---
 
@@ -81,7 +87,10 @@ class Connection:
             self._emit("SYN" if self.state == "connecting" else "SYN-ACK")
         if self.has_ended and self._is_fin_acked:
             self.state = "closed"
+            self.time_wait_end_ns = self._clock.after(TIME_WAIT_S) if self._has_closed_first else 0
         elif self._retry_ns is None and self._awaits_ack():
+            if not self._backoffs:
+                self._waiting_since_ns = self._clock.now_ns
             first_s = RETRANSMISSION_TIMEOUT_S if self.was_open else HANDSHAKE_TIMEOUT_S
             self._retry_ns = self._clock.after(min(BACKOFF_MAX_S, first_s * 2**self._backoffs))
 
@@ -96,6 +105,7 @@ class Connection:
         self._transmit_data()
         end = self._acked + len(self.outgoing)
         if self.is_shut_down and self._sent == end and not self._is_fin_acked:
+            self._has_closed_first |= not self.has_ended
             self._emit("FIN")
             self._sent += 1
         has_new_room = self._own_window_end() - self._offered_window_end >= BUFFER_BYTES // 2
@@ -128,6 +138,11 @@ class Connection:
         self.outgoing.clear()
 
     # --- Receiving ---
+
+    @property
+    def arrivals(self) -> int:
+        """A count that grows whenever something new can be read."""
+        return self._received
 
     def accepts(self, segment: Segment) -> bool:
         """Whether a segment belongs to this connection, and not to an earlier attempt."""
@@ -189,16 +204,27 @@ class Connection:
         """Return the time at which `on_timer` is due."""
         if self.state == "closed":
             return None
-        if self._retry_ns is not None or self.keepalive is None:
-            return self._retry_ns
+        if self._retry_ns is not None:
+            return min(self._retry_ns, self._give_up_ns() or self._retry_ns)
+        if self.keepalive is None:
+            return None
         idle_s = self.keepalive.idle_s + self._unanswered * self.keepalive.interval_s
         return self._heard_ns + round(idle_s * 1e9)
+
+    def _give_up_ns(self) -> int | None:
+        since_ns = self._heard_ns if self._retry_ns is None else self._waiting_since_ns
+        return since_ns + round(self.user_timeout_s * 1e9) if self.user_timeout_s else None
 
     def on_timer(self) -> None:
         """Retransmit or probe, or give up if the other end has been silent for too long."""
         retries = DATA_RETRIES if self.was_open else HANDSHAKE_RETRIES
         is_idle = self._retry_ns is None
-        if self._unanswered >= (self.keepalive.probes if is_idle and self.keepalive else retries):
+        tries = self.keepalive.probes if is_idle and self.keepalive else retries
+        if (give_up_ns := self._give_up_ns()) is None:
+            is_over = self._unanswered >= tries
+        else:
+            is_over = self._clock.now_ns >= give_up_ns and (self._unanswered > 0 or not is_idle)
+        if is_over:
             self._fail(errno.ETIMEDOUT)
             return
         self._unanswered += 1

@@ -11,7 +11,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
-from clusterlab.programs.inside.limits import is_program_code
+from clusterlab.programs.inside.refusals import is_program_code
 
 CHANGES_MAX = 12
 LINES_BEFORE = 2

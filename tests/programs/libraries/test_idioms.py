@@ -9,7 +9,6 @@ from dataclasses import dataclass
 import pytest
 
 from clusterlab import Cluster
-from clusterlab.core.errors import UnsupportedProgram
 from clusterlab.programs import Program
 
 
@@ -53,7 +52,9 @@ class Idioms(Program):
             return await asyncio.to_thread(int, "11", base=2), type(error).__name__
 
     async def waiting_job(self):
-        await asyncio.to_thread(time.sleep, 1)
+        start = time.monotonic()
+        await asyncio.gather(*(asyncio.to_thread(time.sleep, 0.1) for _ in range(9)))
+        return round(time.monotonic() - start, 1)
 
 
 KEYS = {Peer(1), Peer(2)}
@@ -89,11 +90,10 @@ def test_other_hashes_and_pickles_are_unchanged(servers):
 
 
 @pytest.mark.slow
-def test_a_thread_pool_runs_jobs_that_only_compute(servers):
+def test_a_thread_pool_runs_eight_jobs_at_a_time_in_virtual_time(servers):
     cluster = Cluster(servers)
     assert cluster.get("jobs") == (3, "ValueError")
-    with pytest.raises(UnsupportedProgram, match=r"waits in a thread pool's job.*to_thread"):
-        cluster.get("waiting_job")
+    assert cluster.get("waiting_job") == 0.2
 
 
 @pytest.mark.slow
