@@ -68,7 +68,7 @@ def test_clocks_are_virtual():
 
 
 def order_of_pairs():
-    shared = (None, Store, draw, int, ...)
+    shared = (None, int, ..., KeyError)
     return [[number for number, _ in {(n, value) for n in range(9)}] for value in shared]
 
 

@@ -4,6 +4,7 @@ import faulthandler
 import os
 import sys
 import traceback
+from pathlib import Path
 
 import pytest
 
@@ -26,7 +27,8 @@ def print_in_every_way():
     print("één")
     os.write(1, b"two\n")
     print("three", file=sys.__stderr__)
-    sys.stdout.buffer.write(b"four\n")
+    sys.stdout.buffer.write(b"fo")
+    Path("/dev/stderr").write_text("ur\n")
     faulthandler.dump_traceback(all_threads=False)
 
 

@@ -13,6 +13,7 @@ import termios
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from os import close, dup2, fstat, get_blocking, pread, set_blocking
+from select import select
 from typing import Any
 
 from clusterlab.programs.inside.endpoints import ENDPOINTS
@@ -22,6 +23,7 @@ from clusterlab.programs.inside.refusals import refuse, refuse_if_uncaught
 from clusterlab.programs.inside.sockets import Socket, close_descriptor, duplicate, release
 
 _ON_SOCKETS_ADVICE = "Use the socket's own methods."
+_STREAMS = {"/dev/stdout": 1, "/dev/stderr": 2}
 _real_open: Any = io.open
 _real_fcntl: Any = fcntl.fcntl
 _real_ioctl: Any = fcntl.ioctl
@@ -57,6 +59,25 @@ def _for_sockets(real: Callable[..., Any], method: Callable[..., Any]) -> Callab
         return real(*arguments, **options)
 
     return call
+
+
+def _waiting_for_pipes(read: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that lets the other threads run while a pipe is empty."""
+
+    def call(fd: int, /, *arguments: Any) -> Any:
+        kernel = Socket.kernel
+        if kernel.threads.workers and stat.S_ISFIFO(fstat(fd).st_mode) and get_blocking(fd):
+            kernel.block(lambda: select([fd], [], [], 0)[0], None)
+        return read(fd, *arguments)
+
+    return call
+
+
+def _sync(file: Any) -> None:
+    """A crash kills only the process, so syncing would change nothing and is slow."""
+    fstat(fd := _number(file))
+    if _is_socket(fd):
+        raise os_error(errno.EINVAL)
 
 
 def _failing(code: int) -> Callable[..., Any]:
@@ -188,6 +209,8 @@ def _open(
     closefd: bool = True,
     opener: Any = None,
 ) -> Any:
+    if isinstance(file, str | os.PathLike) and (stream := _STREAMS.get(os.fspath(file))):
+        file = duplicate(stream)  # opening it again would truncate the output
     if not _is_socket(file):
         return _real_open(file, mode, buffering, encoding, errors, newline, closefd, opener)
     _real_open(os.devnull, mode.replace("x", "w"), buffering, encoding, errors, newline).close()
@@ -220,6 +243,7 @@ def replacements() -> dict[Any, dict[str, Callable[..., Any]]]:
         if hasattr(os, name)
     }
     functions |= {"splice": _splice} if _real_splice else {}
+    functions |= {"read": _waiting_for_pipes(functions["read"]), "fsync": _sync, "fdatasync": _sync}
     functions |= {"dup": duplicate, "dup2": _dup2, "sendfile": _sendfile}
     functions |= {"close": close_descriptor, "closerange": _closerange}
     return {os: functions, io: {"open": _open}, fcntl: {"fcntl": _fcntl, "ioctl": _ioctl}}

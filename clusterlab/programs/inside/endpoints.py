@@ -26,7 +26,9 @@ def _options(level: int, names: str) -> list[Option]:
 
 _KEEPIDLE = getattr(_socket, "TCP_KEEPIDLE", None) or vars(_socket)["TCP_KEEPALIVE"]  # macOS
 _KEEPALIVE = [(IPPROTO_TCP, _KEEPIDLE), *_options(IPPROTO_TCP, "TCP_KEEPINTVL TCP_KEEPCNT")]
-_USER_TIMEOUT, _MAXSEG = _options(IPPROTO_TCP, "TCP_USER_TIMEOUT TCP_MAXSEG")
+_USER_TIMEOUT, _MAXSEG, _INFO = _options(IPPROTO_TCP, "TCP_USER_TIMEOUT TCP_MAXSEG TCP_INFO")
+_INFO_BYTES = 232
+_ESTABLISHED, _SYN_SENT, _CLOSE, _CLOSE_WAIT, _LISTEN = 1, 2, 7, 8, 10
 _BUFFERS = _options(SOL_SOCKET, "SO_SNDBUF SO_RCVBUF")
 _READ_ONLY = _options(SOL_SOCKET, "SO_ERROR SO_TYPE SO_ACCEPTCONN SO_DOMAIN SO_PROTOCOL")
 _FLAGS = {
@@ -119,8 +121,17 @@ class Endpoint:
             error = self.take_error() if option == _socket.SO_ERROR else 0
             values = error, self.kind, self.is_listening, self.family, self.protocol
             return struct.pack("i", values[_READ_ONLY.index(key)])
+        if key == _INFO:  # its statistics are all 0
+            return bytes([self._tcp_state()]).ljust(_INFO_BYTES, b"\0")
         value = self.options.get(key, _DEFAULTS.get(key, 0))
         return value if isinstance(value, bytes) else struct.pack("i", value)
+
+    def _tcp_state(self) -> int:
+        if (connection := self.connection) is None or connection.state == "closed":
+            return _LISTEN if self.is_listening else _CLOSE
+        if connection.state != "open":
+            return _SYN_SENT
+        return _CLOSE_WAIT if connection.has_ended else _ESTABLISHED
 
     def apply_options(self) -> None:
         """Pass on the options that change the behavior of a connection."""

@@ -4,6 +4,7 @@ The standard library builds its reentrant locks, conditions, semaphores, barrier
 queues on these.
 """
 
+import _queue
 import _thread
 import queue
 import threading
@@ -121,6 +122,7 @@ def install(kernel: Kernel) -> None:
     Lock.kernel = kernel
     vars(_thread).update(allocate_lock=Lock, LockType=Lock)
     vars(threading).update(Lock=Lock, _allocate_lock=Lock, _CRLock=None)
-    vars(queue).update(SimpleQueue=SimpleQueue)
+    for module in (queue, _queue):
+        vars(module).update(SimpleQueue=SimpleQueue)
     event: Any = threading.Event
     event.wait = _wait_for_event

@@ -73,6 +73,8 @@ def _getaddrinfo(
     if family not in (_socket.AF_UNSPEC, _socket.AF_INET, _socket.AF_INET6):
         raise _socket.gaierror(_socket.EAI_FAMILY, "ai_family not supported")
     name = host.decode() if isinstance(host, bytes) else host
+    if host is None and port is None:
+        raise _socket.gaierror(_socket.EAI_NONAME, "Name or service not known")
     address: tuple[Any, ...]
     if family != _socket.AF_INET and _parse_ipv6(name) is not None:
         family, address = _socket.AF_INET6, (name, _port_number(port), 0, 0)

@@ -44,6 +44,7 @@ class Port:
     is_reusable: bool = False
     """Whether the same holds as long as none of them listens (`SO_REUSEADDR`)."""
     is_listening: bool = False
+    is_shut_down: bool = False
     error: int = 0
     """The error that the program hasn't been told yet."""
     arrivals: int = 0

@@ -109,6 +109,8 @@ def _describe(kernel: Kernel, action: str, advice: str, call: str) -> str:
             if package := str(frame.f_globals.get("__package__") or "").partition(".")[0]:
                 library = f" The call is in the package {package}."
             break
+        if _module(frame) == "concurrent.futures.thread" and frame.f_code.co_name == "run":
+            break  # the rest only started the job
         if not _module(frame).startswith(("clusterlab.", "importlib", "__main__", "runpy")):
             call = f"{_module(frame)}.{frame.f_code.co_qualname.removesuffix('.__init__')}"
     if (action, advice) in (THREAD, PROCESS):

@@ -157,9 +157,13 @@ def _datetime_class() -> type:
         def __instancecheck__(cls, value: object) -> bool:
             return type.__instancecheck__(real if cls is virtual else cls, value)
 
+        def __subclasscheck__(cls, other: type) -> bool:
+            return type.__subclasscheck__(real if cls is virtual else cls, other)
+
     members = {
         "now": classmethod(lambda cls, tz=None: cls.fromtimestamp(time.time(), tz)),
         "utcnow": classmethod(lambda cls: cls.now(dt.UTC).replace(tzinfo=None)),
+        "__repr__": lambda self: ("datetime." * (type(self) is virtual)) + real.__repr__(self),
         "__module__": "datetime",
         "__slots__": (),
     }
@@ -190,15 +194,24 @@ def _os_functions(kernel: Kernel) -> dict[str, Any]:
         "times": partial(_times, kernel.clock),
         "listdir": listings.listdir,
         "scandir": listings.Scandir,
-        # A crash kills only the process, so syncing would change nothing and is slow.
-        "fsync": lambda _: None,
-        "fdatasync": lambda _: None,
     }
     return functions
 
 
 def _signal_functions(kernel: Kernel) -> dict[str, Any]:
-    functions: dict[str, Callable[..., Any]] = {"set_wakeup_fd": lambda *_, **__: -1}
+    real_raise, wakeup_fd = signal.raise_signal, -1
+
+    def set_wakeup_fd(fd: int, **_: Any) -> int:
+        nonlocal wakeup_fd
+        previous, wakeup_fd = wakeup_fd, fd
+        return previous
+
+    def raise_signal(number: int) -> None:
+        if wakeup_fd >= 0 and callable(signal.getsignal(number)):
+            os.write(wakeup_fd, bytes([number]))
+        real_raise(number)
+
+    functions: dict[str, Any] = {"set_wakeup_fd": set_wakeup_fd, "raise_signal": raise_signal}
     if take := getattr(signal, "sigtimedwait", None):  # macOS doesn't have it
 
         def timed_wait(signals: Iterable[int], timeout_s: float) -> Any:

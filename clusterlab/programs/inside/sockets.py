@@ -9,6 +9,7 @@ Private names have two underscores, so that a subclass can have a `_port` of its
 
 import _socket
 import errno
+import operator
 import os
 import struct
 from collections.abc import Iterable
@@ -65,8 +66,9 @@ def release(endpoint: Endpoint | None) -> None:
     _unbind(endpoint)
     if (connection := endpoint.connection) is not None:
         connection.is_abandoned = connection.is_shut_down = True
-        linger = endpoint.options.get((_socket.SOL_SOCKET, _socket.SO_LINGER))
-        if connection.incoming or not connection.was_open or linger == struct.pack("ii", 1, 0):
+        linger = endpoint.get_option(_socket.SOL_SOCKET, _socket.SO_LINGER)
+        lingers, seconds = struct.unpack_from("ii", linger)
+        if connection.incoming or not connection.was_open or (lingers and not seconds):
             connection.reset()
     Socket.kernel.network.deliver_locally()
 
@@ -281,7 +283,9 @@ class Socket:
                 raise os_error(errno.EINPROGRESS)
             self.__wait_for(POLLOUT)
         endpoint.is_connecting = False
-        _raise_pending_error(endpoint)
+        if error := endpoint.take_error():
+            endpoint.connection = endpoint.connection if is_connected else None
+            raise os_error(error)
 
     def connect_ex(self, address: Any) -> int:
         try:
@@ -302,6 +306,7 @@ class Socket:
                 self.kernel.network.deliver_locally()
             return
         if port is not None and port.peer is not None:  # UDP has nothing to tell its peer
+            port.is_shut_down |= how != _socket.SHUT_RD
             return
         if connection is None or connection.state != "open":
             raise os_error(errno.ENOTCONN)
@@ -380,6 +385,8 @@ class Socket:
         if not port:
             raise os_error(errno.EINVAL)
         _raise_pending_error(self.__endpoint)
+        if self.__port().is_shut_down:
+            raise os_error(errno.EPIPE)
         self.kernel.network.send_datagram(ip, Datagram(self.__port().address[1], port, payload))
         return len(payload)
 
@@ -398,7 +405,7 @@ class Socket:
     # --- Receiving ---
 
     def recvfrom(self, size: int, flags: int = 0) -> tuple[bytes, tuple[Any, ...] | None]:
-        if size < 0:
+        if operator.index(size) < 0:
             raise ValueError("negative buffersize in recv")
         connection, is_peek = self.__endpoint.connection, flags & _socket.MSG_PEEK
         if self.__endpoint.kind == _socket.SOCK_DGRAM:
@@ -463,8 +470,10 @@ class Socket:
             raise TypeError("the buffer must be a read-write bytes-like object")
         if nbytes > len(view):
             raise ValueError("buffer too small for requested bytes")
-        data, source = Socket.recvfrom(self, nbytes or len(view), flags)
-        view[: len(data)] = data
+        size = nbytes or len(view)
+        wants_length = flags & _socket.MSG_TRUNC and self.__endpoint.kind == _socket.SOCK_DGRAM
+        data, source = Socket.recvfrom(self, DATAGRAM_BYTES_MAX if wants_length else size, flags)
+        view[: min(size, len(data))] = data[:size]
         return len(data), source
 
     def recvmsg_into(

@@ -176,3 +176,32 @@ def case_the_default_timeout():
     finally:
         socket.setdefaulttimeout(None)
     return listener.gettimeout(), timed(listener.accept)
+
+
+def case_after_a_refused_connection():
+    with socket.create_server(LOOPBACK) as closed:
+        address = closed.getsockname()
+    s = socket.socket()
+    return [outcome(s.connect, address), outcome(s.recv, 1), outcome(s.connect, address)]
+
+
+def case_tcp_states():
+    def state(s):
+        return struct.unpack("B31x", s.getsockopt(IPPROTO_TCP, socket.TCP_INFO, 32))
+
+    a, b = pair()
+    seen = [state(each) for each in (socket.socket(), socket.create_server(LOOPBACK), a)]
+    return [*seen, b.close(), wait_until(a), state(a)]
+
+
+def case_any_linger_flag_resets():
+    a, b = pair()
+    a.setsockopt(SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 5, 0))
+    return a.close(), outcome(b.recv, 1.0), outcome(b.recv, 1)
+
+
+def case_truncating_and_shutting_down_udp():
+    u, buffer = udp(), bytearray(3)
+    u.connect(u.getsockname())
+    seen = [u.send(b"abcdef"), u.recv_into(buffer, 2, socket.MSG_TRUNC), buffer]
+    return [*seen, u.shutdown(socket.SHUT_WR), outcome(u.send, b"x")]

@@ -1,17 +1,19 @@
 """Clocks, the standard streams and directory listings."""
 
 import asyncio
+import datetime as dt
 import faulthandler
 import glob
 import io
 import os
 import resource
 import shutil
+import signal
 import sys
 import time
 from pathlib import Path
 
-from tests.programs.calls.support import SHORT_S, outcome, timed
+from tests.programs.calls.support import SHORT_S, outcome, pair, timed
 
 CLOCKS = ("REALTIME", "MONOTONIC", "MONOTONIC_RAW", "BOOTTIME", "TAI")
 
@@ -96,3 +98,20 @@ def case_listings():
         shutil.rmtree("tree"),
         Path("tree").exists(),
     ]
+
+
+def case_dates():
+    now = dt.datetime.now(dt.UTC)
+    return repr(dt.datetime.fromisoformat("2020-01-02")), issubclass(type(now.min), dt.datetime)
+
+
+def case_syncing():
+    with Path("file").open("w") as file:
+        return [outcome(os.fsync, each) for each in (file, file.fileno(), 150, "x", pair()[0])]
+
+
+async def case_a_signal_that_the_program_raises():
+    handled = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR2, handled.set)
+    signal.raise_signal(signal.SIGUSR2)
+    return await handled.wait()

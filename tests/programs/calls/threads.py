@@ -5,6 +5,7 @@ import asyncio
 import contextvars
 import copy
 import decimal
+import os
 import queue
 import signal
 import socket
@@ -219,3 +220,10 @@ def case_a_loop_waits_for_its_jobs_when_it_ends():
 
 def case_a_pool_that_was_used_at_import():
     return AT_IMPORT, USED_AT_IMPORT.submit(int, "8").result()
+
+
+def case_a_job_waits_for_a_pipe():
+    reader, writer = os.pipe()
+    with ThreadPoolExecutor() as pool:
+        job = pool.submit(os.read, reader, 1)
+        return os.write(writer, b"x"), job.result(), os.close(reader), os.close(writer)
