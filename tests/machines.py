@@ -244,7 +244,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="make machines", description=__doc__)
     parser.add_argument("--times", type=int, default=1, metavar="N", help="repeat the crashes")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="save the run with 50 nodes")
-    parser.add_argument("--only", choices=("commits", "crashes", "faults"))
+    parser.add_argument("--only", choices=("commits", "crashes", "faults", "modules"))
     options = parser.parse_args()
     if os.geteuid():
         parser.error("this makes network namespaces, which takes root")
@@ -258,6 +258,8 @@ def main() -> None:
                 shutil.copy(first.path("/tmp/replay.html"), options.replay)
         if options.only in (None, "commits"):
             machines.run("commits")
+        if options.only in (None, "modules"):
+            machines.run("modules")
         for number in range(options.times if options.only in (None, "crashes") else 0):
             sys.stdout.write(f"pass {number + 1}\n")
             for what in ("kill", "cut"):

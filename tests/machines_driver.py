@@ -3,14 +3,18 @@
 An output line that begins with `>` is a request to `machines.py`, which replies with one line.
 """
 
+import os
 import statistics
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterable
+from contextlib import chdir
+from importlib import import_module
 from pathlib import Path
 from random import Random
 
-from clusterlab import Cluster, Raft
+from clusterlab import Cluster, Faults, Model, Raft, always, fuzz_model
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
@@ -23,6 +27,7 @@ from clusterlab.experiments.raft.failover import (
 from clusterlab.fuzz.nemesis import FAULT_TYPES, draw_schedule, heal_all
 from clusterlab.protocols.client import Client, mixed_workload
 from clusterlab.views import show
+from tests.live.notebook_state import probe
 
 NO_DELAY = Network(delay_ms=(0, 0))
 """A network that adds no delays."""
@@ -190,6 +195,23 @@ def inject_random_faults(address: str) -> None:
         show(cluster.trace, layout=cluster.regions).save_html(REPLAY)
 
 
+def send_modules(address: str) -> None:
+    """Run a module that only this machine has, which must get just the variables that it names."""
+    os.environ |= {"LAB_MODE": "strict", "LAB_SECRET": "for this machine"}
+    with tempfile.TemporaryDirectory() as folder, chdir(folder):
+        seen = "os.getenv('LAB_MODE'), 'LAB_' + 'secret'.upper() in os.environ"
+        Path("probe.py").write_text(probe(seen))
+        sys.path.insert(0, folder)
+        nodes = [import_module("probe").Probe(name) for name in ("n1", "n2", "n3")]
+        with Cluster(nodes, engine="live", address=address) as cluster:
+            found = [cluster.state(name)["seen"] for name in cluster.servers]
+        assert found == [("strict", True), ("strict", False), ("strict", False)], found
+        same = always("Same", lambda state: state["n1"].seen in (None, ("strict", False)))
+        model = Model(nodes, properties=same, faults=Faults(fault_phase_ms=10))
+        assert fuzz_model(model, range(48), address=address).ok
+    report("a module that only one machine has ran on all, without that machine's secrets")
+
+
 MACHINE_FAULTS = {"cut": disconnect_until_dead, "kill": kill}
 
 if __name__ == "__main__":
@@ -197,4 +219,9 @@ if __name__ == "__main__":
     if part in MACHINE_FAULTS:
         fail_machine(ray_address, MACHINE_FAULTS[part])
     else:
-        {"commits": measure_commits, "faults": inject_random_faults}[part](ray_address)
+        parts = {
+            "commits": measure_commits,
+            "faults": inject_random_faults,
+            "modules": send_modules,
+        }
+        parts[part](ray_address)

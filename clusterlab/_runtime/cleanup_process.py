@@ -18,8 +18,19 @@ import psutil
 TIMEOUT_S = 10.0
 
 
+def claim(folder: str) -> None:
+    """Have this process killed when the folder is removed, whatever its working directory is."""
+    os.open(Path(folder, f"{os.getpid()}.claim"), os.O_CREAT | os.O_RDONLY, 0o600)
+
+
+def _has_claimed(process: psutil.Process, folder: str) -> bool:
+    # Process IDs are reused, but only the process that made the claim has the file open.
+    file = Path(folder, f"{process.pid}.claim")
+    return file.exists() and any(Path(opened.path) == file for opened in process.open_files())
+
+
 def working_in(folder: str) -> Iterator[psutil.Process]:
-    """Yield the running processes that work in this folder, and the processes of Ray that use it.
+    """Yield the running processes that work in this folder or claim it, and Ray's that use it.
 
     Servers may leave orphaned child processes, which can be identified only by their working
     directory. Ray's processes name the folder in an option such as `--log_dir=...`.
@@ -32,7 +43,7 @@ def working_in(folder: str) -> Iterator[psutil.Process]:
                 continue
             if any(map(option.match, process.cmdline())):
                 yield from (*process.children(recursive=True), process)
-            elif Path(process.cwd()).is_relative_to(folder):
+            elif _has_claimed(process, folder) or Path(process.cwd()).is_relative_to(folder):
                 yield process
         except (psutil.Error, OSError):
             continue

@@ -7,10 +7,12 @@ the things that cloudpickle loses or refuses, such as cached functions and senti
 import dataclasses
 import io
 import marshal
+import os
 import sys
 import threading
 import typing
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from enum import Enum
 from functools import lru_cache, reduce
 from importlib import import_module
@@ -37,14 +39,21 @@ _CACHED_FUNCTION = type(lru_cache(len))
 _LOCKS: dict[type, Any] = {type(make()): make for make in (threading.Lock, threading.RLock)}
 # dataclasses compares these by identity.
 _SENTINELS = {id(getattr(dataclasses, n)): n for n in ("MISSING", "_HAS_DEFAULT_FACTORY")}
+_pickling = threading.RLock()  # cloudpickle has one list of copied modules for all threads
 
 
-def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambda _: None) -> bytes:
+def dumps_by_value(
+    value: Any,
+    override: Callable[[Any], Reduced | None] = lambda _: None,
+    *,
+    copied: Iterable[str] = (),
+) -> bytes:
     """Pickle a value together with the code that it needs.
 
     Args:
         value: The value.
         override: Sees every object that isn't of a built-in type, and may return how to pickle it.
+        copied: The names of modules whose code is copied, although they can be imported.
 
     Raises:
         BadValue: The code uses an object that can't be pickled.
@@ -65,7 +74,8 @@ def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambd
     buffer = io.BytesIO()
     pickler: Any = Pickler
     try:
-        pickler(buffer).dump(_Both(value, enums))
+        with _pickling, _copying(copied):
+            pickler(buffer).dump(_Both(value, enums))
     except Exception as error:
         raise BadValue(
             f"The nodes can't be sent to another process ({error}). A setting, or a global "
@@ -73,6 +83,23 @@ def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambd
             "Pass the data that the node needs as a setting instead."
         ) from error
     return buffer.getvalue()
+
+
+@contextmanager
+def _copying(names: Iterable[str]) -> Iterator[None]:
+    modules = [sys.modules[name] for name in names if is_importable(name)]
+    for module in modules:
+        cloudpickle.register_pickle_by_value(module)
+    try:
+        yield
+    finally:
+        for module in modules:
+            cloudpickle.unregister_pickle_by_value(module)
+
+
+def forget_copied_classes() -> None:
+    """Make the next pickle of a class create a new class. cloudpickle would update its old copy."""
+    cloudpickle.cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID.clear()
 
 
 def dumps_class(cls: type) -> bytes:
@@ -83,11 +110,7 @@ def dumps_class(cls: type) -> bytes:
     package = cls.__module__.partition(".")[0]
     if not is_importable(cls.__module__) or any(f.find_spec(package, None) for f in sys.meta_path):
         return dumps_by_value(cls)
-    cloudpickle.register_pickle_by_value(sys.modules[cls.__module__])
-    try:
-        return dumps_by_value(cls)
-    finally:
-        cloudpickle.unregister_pickle_by_value(sys.modules[cls.__module__])
+    return dumps_by_value(cls, copied=[cls.__module__])
 
 
 def is_importable(module: str) -> bool:
@@ -111,6 +134,8 @@ def _reduce(obj: Any) -> Reduced | None:
     kind = type(obj)
     if id(obj) in _SENTINELS:
         return getattr, (dataclasses, _SENTINELS[id(obj)])
+    if obj is os.environ:  # each process has its own, and a copy could carry secrets elsewhere
+        return _import_global, ("os", "environ")
     if kind is CodeType:  # cloudpickle drops the file name, which tracebacks and feedback need
         return marshal.loads, (marshal.dumps(obj),)
     if kind in _LOCKS:
@@ -126,7 +151,7 @@ def _reduce(obj: Any) -> Reduced | None:
             return _import_global, name
         named = {} if kind is object else attributes(obj)
         return _new_constant, (kind, *name), named, None, None, _restore_attributes
-    if has_slots(kind) and not is_importable(kind.__module__):
+    if has_slots(kind) and (not is_importable(kind.__module__) or _has_lost_slots(kind)):
         return by_attributes(obj)
     # `pickle` saves the following by name, which another process couldn't look up.
     is_by_name = kind in (_CACHED_FUNCTION, typing.NewType) or kind.__name__ == "TypeAliasType"
@@ -145,6 +170,11 @@ def has_slots(kind: type) -> bool:
     """Whether a record class has slots, in place of which a copy of the class has a `__dict__`."""
     is_special = hasattr(kind, "__slots__") or hasattr(kind, "__setstate__")
     return is_special and SHAPES[kind].name in ("frozen", "record")
+
+
+def _has_lost_slots(kind: type) -> bool:
+    """Whether a class is the copy of one with slots, in a module that was copied as a whole."""
+    return "__slots__" in vars(kind) and "__dict__" in vars(kind)
 
 
 def by_attributes(obj: Any) -> Reduced:

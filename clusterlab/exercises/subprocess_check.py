@@ -11,6 +11,7 @@ is still typing. Each subprocess checks a single answer, so no state carries ove
 import linecache
 import logging
 import os
+import pickle
 import signal
 import sys
 import time
@@ -19,10 +20,11 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
+from clusterlab._runtime.context import Context
 from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import exercises, find_exercise
-from clusterlab.exercises.courses import added
+from clusterlab.exercises.courses import added, is_course_module
 from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
@@ -78,7 +80,7 @@ def check_in_subprocess(exercise: Exercise, answer: Answer) -> dict[str, Any]:
         "answer": b64encode(_pickled(answer, None if is_listed else exercise)).decode(),
         "exercise": exercise.name if is_listed else None,
         "courses": [str(course.location) for course in added()],
-        "path": _path(),
+        "context": b64encode(_context(answer, None if is_listed else exercise)).decode(),
         "sources": _sources(answer),
         "log_levels": _log_levels(),
     }
@@ -122,6 +124,12 @@ def _describe_end(error: ProcessEndedError) -> str:
 
 def _path() -> list[str]:
     return [str(Path(entry).resolve()) for entry in sys.path]
+
+
+def _context(answer: Answer, exercise: Exercise | None) -> bytes:
+    """Pickle what the answer sees in this process. The worker imports the courses by itself."""
+    in_courses = [*filter(is_course_module, [*sys.modules])]
+    return pickle.dumps(Context.capture((answer, exercise), in_courses).without_directory())
 
 
 def _pickled(answer: Answer, exercise: Exercise | None) -> bytes:

@@ -11,6 +11,7 @@ from base64 import b64decode
 from collections.abc import Callable
 from typing import Any
 
+from clusterlab._runtime.context import Context
 from clusterlab.exercises.catalog import exercises, find_exercise, mistakes
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.evaluation import describe_error, evaluate, failed
@@ -36,7 +37,8 @@ def main() -> None:
     if hasattr(signal, "alarm"):
         signal.alarm(0)
     request = connection.request
-    sys.path[:] = request["path"]
+    context: Context = pickle.loads(b64decode(request["context"]))  # noqa: S301 - see `_check`
+    context.enter()
     for file, text in request["sources"].items():
         register_source(file, text)
     for location in request["courses"]:
@@ -52,15 +54,16 @@ def main() -> None:
     logging.basicConfig(force=True)  # the records appear among the printed lines
     for name, level in request["log_levels"].items():
         logging.getLogger(name).setLevel(level)
-    verdict = _check(exercise, b64decode(request["answer"]), connection.report)
+    verdict = _check(exercise, context, b64decode(request["answer"]), connection.report)
     connection.finish({**verdict, "printed": printed.shown()})
 
 
 def _check(
-    exercise: Exercise | None, pickled: bytes, report: Callable[[str], None]
+    exercise: Exercise | None, context: Context, pickled: bytes, report: Callable[[str], None]
 ) -> dict[str, Any]:
     """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
     try:
+        context.modules.load()
         answer, unlisted = pickle.loads(pickled)  # noqa: S301 - from the learner's own notebook
     except BaseException as error:  # noqa: BLE001 - every error becomes feedback
         return failed(describe_error(error, ""))

@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import islice
 from multiprocessing import get_context, parent_process
 from typing import TypeVar
@@ -80,9 +80,7 @@ def serialize(models: Sequence[Model]) -> bytes:
         pass  # a lambda, or a class defined inside a function
     # Classes defined in a notebook exist only in its kernel, so their code must be sent too.
     from clusterlab._runtime.shipping import dumps_by_value  # noqa: PLC0415
-    from clusterlab.live.ray_start import load_ray  # noqa: PLC0415 - only for these
 
-    load_ray()
     try:
         return dumps_by_value(tuple(models))
     except BadValue as error:
@@ -100,9 +98,21 @@ def deserialize(serialized: bytes) -> tuple[Model, ...]:
     return models
 
 
-def _run_batch(serialized: bytes, seeds: Sequence[int], machine: str = "") -> list[SeedResult]:
+@lru_cache(maxsize=1)
+def _load(context: bytes, serialized: bytes) -> tuple[Model, ...]:
+    """In a worker, load the models with the modules that the user's process has."""
+    from clusterlab._runtime.context import adopt_once  # noqa: PLC0415 - only workers need it
+
+    adopt_once(context)
+    deserialize.cache_clear()  # the same names may now refer to other classes
+    return deserialize(serialized)
+
+
+def _run_batch(
+    context: bytes, serialized: bytes, seeds: Sequence[int], machine: str = ""
+) -> list[SeedResult]:
     worker = machine or f"worker {os.getpid()}"
-    return [run_and_measure(deserialize(serialized), seed, worker) for seed in seeds]
+    return [run_and_measure(_load(context, serialized), seed, worker) for seed in seeds]
 
 
 @aliases(trials="models")
@@ -110,20 +120,21 @@ def run_in_workers(
     models: Sequence[Model], seeds: Iterable[int], workers: int
 ) -> Generator[SeedResult]:
     """Run the seeds in worker processes, which exit when this generator is closed."""
+    from clusterlab._runtime.context import Context, dumps_for_tasks  # noqa: PLC0415 - see `_load`
+
     serialized, remaining = serialize(models), iter(seeds)
+    context = dumps_for_tasks(Context.capture(tuple(models)))
     spawn = get_context("spawn")  # a fork would copy Ray's threads
     pool = ProcessPoolExecutor(workers, spawn, _exit_with_parent)
+    submit = partial(pool.submit, _run_batch, context, serialized)
     try:
         with _ignoring_ctrl_c():  # the first seeds start the processes
             pending = deque(
-                pool.submit(_run_batch, serialized, [seed])
-                for seed in islice(remaining, TASKS_PER_WORKER * workers)
+                submit([seed]) for seed in islice(remaining, TASKS_PER_WORKER * workers)
             )
         while pending:
             results = pending.popleft().result()
-            pending.extend(
-                pool.submit(_run_batch, serialized, [seed]) for seed in islice(remaining, 1)
-            )
+            pending.extend(submit([seed]) for seed in islice(remaining, 1))
             yield from results
     except ClusterlabError as error:
         raise error from None
@@ -179,10 +190,11 @@ def run_on_ray(
 
     with session.used(None if address == "local" else address, on_progress) as ray:
         serialized, remaining = ray.put(serialize(models)), iter(seeds)
+        context = session.put_context(tuple(models))
         task = ray.remote(num_cpus=1)(_run_on_machine)
         tasks_max = TASKS_PER_WORKER * max(1, int(ray.cluster_resources().get("CPU", 1)))
         tasks = (
-            task.remote(serialized, batch)
+            task.remote(context, serialized, batch)
             for batch in iter(lambda: [*islice(remaining, SEEDS_PER_TASK)], [])
         )
         pending = deque(islice(tasks, tasks_max))
@@ -197,7 +209,7 @@ def run_on_ray(
                 raise error.cause from None
             raise ScenarioError(
                 f"A Ray worker could not run its seeds ({error.cause}). Install the same version "
-                "of clusterlab, and the module that defines your class, on every machine in the "
+                "of clusterlab, and the libraries that your code uses, on every machine in the "
                 "cluster."
             ) from error
         finally:
@@ -206,9 +218,10 @@ def run_on_ray(
                     ray.cancel(ref, force=True)
 
 
-def _run_on_machine(serialized: bytes, seeds: list[int]) -> list[SeedResult]:
+def _run_on_machine(context: bytes, serialized: bytes, seeds: list[int]) -> list[SeedResult]:
     ray = importlib.import_module("ray")
-    return _run_batch(serialized, seeds, f"machine {ray.get_runtime_context().get_node_id()}")
+    machine = f"machine {ray.get_runtime_context().get_node_id()}"
+    return _run_batch(context, serialized, seeds, machine)
 
 
 module_aliases(

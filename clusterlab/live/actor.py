@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import os
 import pickle
-import sys
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
 import ray
 
+from clusterlab._runtime.cleanup_process import claim
+from clusterlab._runtime.context import Context
 from clusterlab._runtime.debugging import skip_breakpoints
 from clusterlab.core.node import NodeId
 from clusterlab.live import log_records
@@ -41,18 +42,19 @@ class NodeProcess:
         return os.getpid()
 
     def set_up(
-        self, search_path: list[str], config: ProcessConfig, shipped: bytes
+        self, context: Context, config: ProcessConfig, shipped: bytes
     ) -> tuple[int, Address]:
         """Set up this process's files, message socket and host for a cluster.
 
         Returns:
             The process ID and the address on which the process listens for messages.
         """
-        sys.path.extend(path for path in search_path if path not in sys.path)
         if config.home:
-            os.chdir(config.home)
+            claim(config.home)
+            os.chdir(config.home)  # in case the user's directory doesn't exist here
         skip_breakpoints()
         logs = log_records.forwarder()
+        context.adopt()
         self._wire = Wire(pickle.loads(shipped))  # noqa: S301 - the driver of this cluster wrote it
         secret = b"" if isinstance(config.socket, str) else shared_secret(ray, config.key)
         self._transport = Transport(config.socket, secret)

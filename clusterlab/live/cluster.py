@@ -32,6 +32,7 @@ from pathlib import Path
 from typing import Any, ClassVar, cast
 
 from clusterlab._runtime import temporary
+from clusterlab._runtime.context import Context
 from clusterlab._runtime.starting import shown_as_starting
 from clusterlab._runtime.waiting import Wait, bind, ipython_shell, waiting_for
 from clusterlab.core import errors
@@ -167,7 +168,7 @@ class LiveCluster(BaseCluster):
     # --- start and stop ---
 
     def _start(self, nodes: list[Node], address: str | None, directory: str | Path | None) -> None:
-        self._wire = Wire(vocabulary(nodes))  # it imports Ray, so the session must come first
+        self._wire = Wire(vocabulary(nodes))
         if session.directory is None:  # an external Ray cluster won't clean up our files
             self._temporary_folder = temporary.TemporaryFolder(PREFIX)
         root = session.directory or self._temporary_folder.path
@@ -199,7 +200,7 @@ class LiveCluster(BaseCluster):
         for old in directory.glob(f"{file_stem(name)}.*.journal"):
             old.unlink()
 
-    def _create(self, name: HostName) -> Process:
+    def _create(self, name: HostName, context: Context | None = None) -> Process:
         """Launch a server's process, or the clients' process, without waiting for it."""
         incarnation, machine, alone = (
             next(self._incarnations),
@@ -219,14 +220,15 @@ class LiveCluster(BaseCluster):
             str(machine.home or ""),
             self._processes.key,
         )
-        return self._processes.make(config, (name,) if alone else (), machine)
+        context = context or self._processes.capture()
+        return self._processes.make(config, (name,) if alone else (), machine, context)
 
     def _start_servers(self, nodes: list[Node]) -> None:
         subject = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
         self._progress(f"starting {subject} in its own process ...")
-        start_s = time.monotonic()
+        start_s, context = time.monotonic(), self._processes.capture()
         for node in nodes:
-            self._create(node.id)
+            self._create(node.id, context)
         self._processes.wait_until_ready(self.servers)
         self._clock = self._processes.clock = ClusterClock(time.monotonic(), self.speed)
         self._processes.where.update({node.id: node.id for node in nodes})
@@ -542,8 +544,10 @@ class LiveCluster(BaseCluster):
         are_all_responsive = all(
             p.machine.is_responsive and not p.paused for p in self._processes.all()
         )
-        if are_all_responsive and (new := self._wire.missing(vocabulary([node]))):
-            shipped = self._wire.ship_vocabulary(new)
+        if new := self._wire.missing(vocabulary([node])):
+            self._processes.send_modules(new)
+        if new and are_all_responsive:
+            shipped = self._wire.ship_vocabulary(new, self._wire.reloaded_modules(new))
             self._wire.learn(new)
             self._processes.control_all("learn_classes", shipped)
         self._initial_nodes[node.id] = node

@@ -19,6 +19,7 @@ import contextlib
 import gc
 import heapq
 import os
+import pickle
 import signal
 import threading
 import time
@@ -171,6 +172,11 @@ class Host:
         self._perform()
         for start in starts:
             self._run_step(self._nodes[start.node.id], None, None, (r.STARTED,))
+
+    def _control_load_modules(self, pickled: bytes) -> None:
+        context = pickle.loads(pickled)  # noqa: S301 - the driver of this cluster wrote it
+        context.enter()
+        context.modules.load()
 
     def _control_learn_classes(self, shipped: bytes) -> None:
         self._wire.learn(self._wire.loads(shipped))

@@ -61,10 +61,7 @@ class ProcessConfig:
     record: bool = True
     """If False, messages, timers and saves are left out of the trace, which is faster."""
     home: str = ""
-    """The working directory on an external Ray cluster.
-
-    As a last resort, the cleanup code uses this directory to find and kill the process.
-    """
+    """On an external Ray cluster, a temporary directory whose removal also kills the process."""
     key: bytes = field(default=b"", repr=False)
     """A per-run key, combined with Ray's token to authenticate messages between machines."""
 

@@ -5,14 +5,18 @@ the task up to three times. These retries are a feature of Ray, not of clusterla
 """
 
 import os
+import pickle
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from importlib import import_module
 from typing import Any, NamedTuple
 
+import cloudpickle
+
+from clusterlab._runtime.context import adopt_once
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import NoteData
@@ -87,7 +91,7 @@ class Pool:
         """Apply `work` to each item of `pieces` in parallel, and return the results in order."""
         self._join(self)  # Ray may have been shut down since the last call
         remote = self._ray.remote(**self._options)(_run_task)
-        return self._wait(partial(remote.remote, work, piece) for piece in pieces)
+        return self._wait(partial(remote.remote, *task) for task in _tasks(work, pieces))
 
     def _wait(
         self,
@@ -143,7 +147,8 @@ class Pool:
         remote = self._ray.remote(**self._options)(_run_logged_task)
         read = partial(_read_task_log, log, trace, watch, {})
         try:
-            tasks = (partial(remote.remote, log, work, *task) for task in enumerate(pieces, 1))
+            numbered = enumerate(_tasks(work, pieces), 1)
+            tasks = (partial(remote.remote, log, number, *task) for number, task in numbered)
             return self._wait(tasks, read, POLL_INTERVAL_S)
         finally:
             self._ray.kill(log)
@@ -172,14 +177,32 @@ class _TaskLog:
         return self.entries[place:], time.monotonic() - self.start_s
 
 
-def _run_task(work: Callable[[Any], Any], piece: Any) -> Any:
+def _tasks(work: Callable[[Any], Any], pieces: Iterable[Any]) -> Iterator[tuple[Any, ...]]:
+    """Yield the arguments of `_load_task` for each piece.
+
+    Ray would unpickle a task before the process has the user's modules, so we pickle it ourselves.
+    """
+    context = session.put_context(work)
+    for piece in pieces:
+        if isinstance(piece, load_ray().ObjectRef):  # Ray passes the object that it refers to
+            yield context, cloudpickle.dumps(partial(work)), piece
+        else:
+            yield context, cloudpickle.dumps(partial(work, piece))
+
+
+def _load_task(context: bytes, pickled: bytes, *arguments: Any) -> Callable[[], Any]:
+    adopt_once(context)
+    return partial(pickle.loads(pickled), *arguments)  # noqa: S301 - the user's own
+
+
+def _run_task(*task: Any) -> Any:
     """Run a task in a Ray process."""
-    return work(piece)
+    return _load_task(*task)()
 
 
-def _run_logged_task(log: Any, work: Callable[[Any], Any], number: int, piece: Any) -> Any:
+def _run_logged_task(log: Any, number: int, *task: Any) -> Any:
     """Run a task in a Ray process, and log its start and end."""
-    ray = import_module("ray")
+    ray, work = import_module("ray"), _load_task(*task)
     process = (str(ray.get_runtime_context().get_node_id()), os.getpid())
 
     def die() -> None:
@@ -188,7 +211,7 @@ def _run_logged_task(log: Any, work: Callable[[Any], Any], number: int, piece: A
 
     if ray.get(log.add.remote(process, "begins", number)):
         threading.Timer(CRASH_DELAY_S, die).start()
-    found = work(piece)
+    found = work()
     ray.get(log.add.remote(process, "ends", number))
     return found
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import pickle
 import secrets
 import signal
-import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from clusterlab._runtime.context import Context
 from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.history import Returned
@@ -123,7 +124,7 @@ class Processes:
         """The key for this run. See `ProcessConfig`."""
         self._wire = wire
         self._directory = directory
-        self._search_path = [str(Path(path).absolute()) for path in sys.path]
+        self._modules: set[str] = set()  # the user's modules that every process has loaded
         self._by_name: dict[HostName, Process] = {}
         self.where: dict[NodeId, HostName] = {}
         self.clock = ClusterClock(0.0)
@@ -159,7 +160,29 @@ class Processes:
         taken = Counter(process.machine for process in self.all() if process.alive)
         return min(alive or [self._machines.local], key=lambda machine: taken[machine])
 
-    def make(self, config: ProcessConfig, nodes: tuple[NodeId, ...], machine: Machine) -> Process:
+    def capture(self) -> Context:
+        """Record what the user's program sees now, for the processes that are about to start."""
+        context = Context.capture(self._wire.classes)
+        if not self._by_name:
+            self._modules.update(context.modules.contents)
+        return context
+
+    def send_modules(self, classes: list[Any]) -> None:
+        """Load the modules that new classes need into the running processes, if they lack them."""
+        context = Context.capture(classes, without=self._modules)
+        if context.modules.contents:
+            self._modules.update(context.modules.contents)
+            for process in self.all():
+                if process.has_started and process.alive:
+                    sent = pickle.dumps(self._context_for(process.machine, context))
+                    self.control([process], "load_modules", sent)
+
+    def _context_for(self, machine: Machine, context: Context) -> Context:
+        return context if machine is self._machines.local else context.for_other_machines()
+
+    def make(
+        self, config: ProcessConfig, nodes: tuple[NodeId, ...], machine: Machine, context: Context
+    ) -> Process:
         """Launch a process or reuse an idle process, without waiting for it to be ready."""
         spare = session.spares.take()
         if spare is None:
@@ -171,7 +194,9 @@ class Processes:
             config.incarnation,
             spare.handle,
             spare.began_s,
-            reply_to(spare.handle.set_up.remote(self._search_path, config, known)),
+            reply_to(
+                spare.handle.set_up.remote(self._context_for(machine, context), config, known)
+            ),
             nodes,
             machine,
             journal_path(self._directory, *named),
@@ -247,6 +272,8 @@ class Processes:
             return
         if isinstance(error, self._ray.exceptions.RayTaskError):  # the process itself is running
             cause = error.cause or str(error).strip().splitlines()[-1]
+            if isinstance(cause, ScenarioError):
+                raise EngineUnavailable(f"A node's process could not start. {cause}") from error
             raise EngineUnavailable(
                 f"A node's process could not start ({cause!s}). Check that the node's fields hold "
                 "plain values and that the process can import every module it needs, or use "

@@ -263,6 +263,14 @@ def gcs_address(ray: Any) -> str:
     return str(ray.get_runtime_context().gcs_address) if ray.is_initialized() else ""
 
 
+def is_only_machine(ray: Any) -> bool:
+    """Whether the connected Ray cluster consists of this machine alone."""
+    if ray._private.worker.global_worker.node is None:  # a ray:// client
+        return False
+    own = ray.get_runtime_context().get_node_id()
+    return all(node["NodeID"] == own for node in ray.nodes() if node["Alive"])
+
+
 def shutdown() -> None:
     """Disconnect from Ray, and shut it down if this process started it."""
     ray = sys.modules.get("ray")

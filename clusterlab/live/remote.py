@@ -111,7 +111,7 @@ class Machine:
     unresponsive_s = 0.0
     """How long the oldest unanswered request has been waiting, in seconds."""
     home: Path | None = None
-    """The working directory of the machine's processes. Removing the directory also kills them."""
+    """A temporary directory whose removal also kills the machine's processes."""
     ahead_s = 0.0
     """How far the machine's monotonic clock is ahead of the driver's, in seconds."""
 

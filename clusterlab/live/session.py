@@ -32,6 +32,7 @@ from typing import Any, Protocol, TypeAlias, cast
 import psutil
 
 from clusterlab._runtime import temporary
+from clusterlab._runtime.context import Context, dumps_for_tasks
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.idle import Spares
 from clusterlab.live.machine import check_memory
@@ -41,6 +42,7 @@ from clusterlab.live.ray_start import (
     explain_failure,
     gcs_address,
     init_local,
+    is_only_machine,
     is_token_used,
     load_ray,
     shutdown,
@@ -190,6 +192,13 @@ class Session:
             yield load_ray()
         finally:
             self.leave(user)
+
+    def put_context(self, value: Any) -> Any:
+        """Store what tasks need in order to use a value as this process would, for `adopt_once`."""
+        ray, context = load_ray(), Context.capture(value)
+        if not self.owns_ray and not is_only_machine(ray):
+            context = context.for_other_machines()
+        return ray.put(dumps_for_tasks(context))
 
     def end(self) -> None:
         """Stop all clusters, and shut Ray down if this process started it."""

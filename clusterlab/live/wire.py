@@ -195,9 +195,23 @@ class Wire:
         """Pickle anything in any process, such as a node. This is slower than `dumps`."""
         return dumps_by_value(value, self._reference)
 
-    def ship_vocabulary(self, new: Any) -> bytes:
+    def ship_vocabulary(self, new: Any, copied: Iterable[str] = ()) -> bytes:
         """Pickle classes that the other end is to get in full, with references to listed ones."""
-        return dumps_by_value(new, self._listed_reference)
+        return dumps_by_value(new, self._listed_reference, copied=copied)
+
+    def reloaded_modules(self, new: Iterable[Any]) -> set[str]:
+        """Return the modules in which a new class has replaced a listed one.
+
+        By its name, the other end would find the old class.
+        """
+        listed = {(c.__module__, c.__qualname__) for c in self.classes if isinstance(c, type)}
+        return {
+            cls.__module__
+            for cls in new
+            if isinstance(cls, type)
+            and (cls.__module__, cls.__qualname__) in listed
+            and "<locals>" not in cls.__qualname__
+        }
 
     def loads(self, data: bytes) -> Any:
         """Unpickle a value that the other end has pickled."""

@@ -19,7 +19,10 @@ CELLS_AHEAD = 6
 SHARED_MACHINES = ("JUPYTERHUB_", "BINDER_")
 """The prefixes of the environment variables that JupyterHub and Binder set."""
 STARTS_CLUSTER = ("Cluster", "LiveCluster", "run_answer")
-USES_RAY = re.compile(r"^\s*(import|from)\s+ray\b", re.MULTILINE)
+USES_RAY = re.compile(
+    r"^\s*(import|from)\s+ray\b|\b(RAY_\w|PYTHON[A-Z]|CLUSTERLAB_MEMORY_MIB)", re.MULTILINE
+)
+"""Matches a cell that imports Ray, or names a variable that is read only when Ray starts."""
 NODE_MODULES = ("clusterlab.protocols.client", "clusterlab.protocols.raft")
 """The modules that idle processes import in advance."""
 VIEW_MODULES = (

@@ -16,6 +16,7 @@ from clusterlab.notebook.guide import _code_cells
 from clusterlab.notebook.head_start import CELLS_AHEAD, needs_ray
 from tests.labs.client import unix_sockets
 from tests.labs.notebooks import path_of
+from tests.live.notebook_state import probe
 from tests.processes import MARK, command, describe, kill_all, leaked_processes, marked_processes
 
 LIVE = "cluster = Cluster(Raft.group(5))"
@@ -42,6 +43,9 @@ def on_a_laptop(monkeypatch: pytest.MonkeyPatch) -> None:
         ([*["x = 1"] * CELLS_AHEAD, LIVE], False),
         (["import ray\nray.init()", LIVE], False),
         (["%env CLUSTERLAB_ENGINE=sim", LIVE], False),
+        (["%env RAY_worker_niceness=5", LIVE], False),
+        (["os.environ['PYTHONHASHSEED'] = '0'", LIVE], False),
+        (["%env LAB_MODE=strict", "ARRAY_SIZE = 3", LIVE], True),
     ],
 )
 def test_ray_is_needed_if_a_nearby_cell_starts_a_live_cluster(cells, needed):
@@ -185,3 +189,41 @@ def test_on_a_hub_the_cell_starts_ray_and_first_draws_the_nodes(start):
     drawn, cleared = (output["data"]["text/html"] for output in outputs if "data" in output)
     assert "data" in outputs[0]
     assert (drawn.count('data-health="starting"'), cleared) == (5, "")
+
+
+COMPARE = """from clusterlab import Cluster
+from probe import Probe
+for options in ({"engine": "live", "progress": len}, {"engine": "sim"}):
+    with Cluster([Probe("n1")], **options) as cluster:
+        cluster.run(1)
+        print(*cluster.state("n1")["seen"])"""
+
+
+@pytest.mark.ray
+@pytest.mark.long
+@pytest.mark.parametrize("in_advance", [True, False])
+def test_live_nodes_follow_the_magics_whenever_ray_starts(start, tmp_path, in_advance):
+    def write(file: str, version: str) -> None:
+        (tmp_path / file).parent.mkdir(exist_ok=True)
+        seen = f"{version!r}, os.path.basename(os.getcwd()), os.getenv('MODE'), os.getenv('GONE')"
+        (tmp_path / file).write_text(probe(seen))
+        os.utime(tmp_path / file, (0, len(version)))  # a newer file would retire the idle processes
+
+    def seen() -> set[str]:
+        outputs = kernel.run(COMPARE)
+        assert len(text_of(outputs).splitlines()) == 2, outputs
+        return {*text_of(outputs).splitlines()}
+
+    write("probe.py", "old")
+    write("fixed/probe.py", "fixed")
+    kernel = start(GONE="set", **({} if in_advance else {"JUPYTERHUB_USER": "ann"}))
+    if in_advance:
+        kernel.wait_for_processes("ray::NodeProcess", 6)
+    kernel.run("%cd fixed\n%env MODE=strict\nimport os\ndel os.environ['GONE']")
+    assert seen() == {"fixed fixed strict None"}
+    write("fixed/probe.py", "edited")
+    kernel.run("%cd ..\n%env MODE=lax")
+    assert seen() == {f"fixed {tmp_path.name} lax None"}
+    kernel.run("%load_ext autoreload\n%autoreload 2")
+    (tmp_path / "fixed/probe.py").write_text(probe("'reloaded',"))
+    assert seen() == {"reloaded"}
