@@ -48,7 +48,7 @@ wheel-test: setup  ## install the wheel in a new environment, and run every `clu
 release-check: setup  ## run all checks that `.ci/run` leaves out, which takes hours (ARGS=--resume continues; ARGS=--help: other options)
 	@$(PY) -m tests.ci release $(ARGS)
 
-pythons: setup  ## run the quick tests on each installed Python from 3.11 to 3.14 (ARGS=3.13 selects one)
+pythons: setup  ## run the quick tests on each installed Python from 3.11 to 3.14 (ARGS=3.13 selects one; ARGS=--lowest tests the dependencies' lowest versions)
 	@$(PY) -m tests.pythons $(ARGS)
 
 check: setup lint-js  ## check lint, formatting, types, import rules and wording (ARGS=--write fixes what it can)

@@ -1,7 +1,8 @@
 """Run the quick tests on the Python versions that pyproject.toml supports: `make pythons`.
 
 Each version gets its own environment in `.pythons/`, installed from the lock files. A version that
-is named but missing is installed from conda-forge.
+is named but missing is installed from conda-forge. With --lowest, each dependency has the lowest
+version that pyproject.toml allows.
 """
 
 import argparse
@@ -19,6 +20,29 @@ ROOT = Path(__file__).parent.parent
 UV = [sys.executable, "-m", "uv"]
 QUICK = ["-q", "-n", "2", "-m", "not ray and not browser and not real and not slow and not long"]
 LOCKS = ("requirements.lock", "clusterlab/real/requirements.lock")
+USES_DEPENDENCIES = (
+    "tests/live/test_context.py",
+    "tests/live/test_shutdown.py",
+    "tests/live/test_head_start.py::test_live_nodes_follow_the_magics_whenever_ray_starts[True]",
+    "tests/runtime",
+    "tests/core/test_autoreload.py",
+    "tests/notebook",
+    "tests/views/test_charts.py",
+    "tests/views/test_cluster_view.py",
+    "tests/views/test_state_space.py",
+    "tests/classroom/test_class_lists.py",
+    "tests/classroom/test_sharing.py",
+    "tests/classroom/test_submissions.py",
+    "tests/interviews/test_review_history.py",
+    "tests/cli/test_doctor.py",
+    "tests/labs/test_lab_00.py",
+    *(
+        "tests/labs/test_notebooks.py::"
+        f"test_a_solution_runs_from_top_to_bottom_and_its_exercises_pass[{lab.name}-0-sim]"
+        for lab in sorted(ROOT.glob("solutions/0[06]_*"))
+    ),
+)
+"""The tests for --lowest, which use each dependency that has a range of versions."""
 OURS = "{}.{}".format(*sys.version_info)
 
 
@@ -74,12 +98,33 @@ def environment(version: str, python: str) -> Path:
     return ours
 
 
+def lowest_environment(version: str, python: str) -> Path:
+    """The Python of an environment with the lowest versions that pyproject.toml allows.
+
+    Releases without a wheel for this Python are skipped, and indirect dependencies are the newest.
+    """
+    folder = ROOT / ".pythons" / f"{version}-lowest"
+    ours = folder / "bin" / "python"
+    lowest = ["--resolution", "lowest-direct", "--only-binary", ":all:", "--no-binary", "pysyncobj"]
+    for command in (
+        ["venv", "--clear", "--python", python, folder],
+        ["pip", "install", "--python", ours, *lowest, "-r", "pyproject.toml", "--extra", "test"],
+        ["pip", "install", "--python", ours, "--no-deps", "-e", ROOT],
+        ["pip", "freeze", "--python", ours],
+    ):
+        subprocess.run([*UV, "--quiet", *command], cwd=ROOT, check=True)
+    return ours
+
+
 def main() -> int:
     """Run the tests; returns the number of versions that failed."""
     parser = argparse.ArgumentParser(prog="make pythons", description=__doc__)
     parser.add_argument("--install", action="store_true", help="install them, and run no tests")
     parser.add_argument(
         "versions", nargs="*", help="such as 3.13 (default: all that are installed)"
+    )
+    parser.add_argument(
+        "--lowest", action="store_true", help="test with the lowest versions of the dependencies"
     )
     parser.add_argument("--tests", nargs="+", default=[], metavar="PATH", help="run only these")
     options = parser.parse_args()
@@ -98,7 +143,12 @@ def main() -> int:
     for version, python in here.items():
         begun = time.monotonic()
         print(f"== Python {version}", flush=True)
-        command = [environment(version, python), "-m", "pytest", *QUICK, *options.tests]
+        if options.lowest:
+            ours = lowest_environment(version, python)
+            selected = ["-q", "-n", "0", *(options.tests or USES_DEPENDENCIES)]
+        else:
+            ours, selected = environment(version, python), [*QUICK, *options.tests]
+        command = [ours, "-m", "pytest", *selected]
         if subprocess.run(command, cwd=ROOT, check=False).returncode:
             failed.append(version)
         print(f"== Python {version}: {time.monotonic() - begun:.0f} s", flush=True)

@@ -134,8 +134,13 @@ def test_the_package_declares_what_it_imports_and_imports_what_it_declares() -> 
     ]
     assert [(name, path) for name, path in undeclared if really_imports(path, name)] == []
     started_as_programs = {"ipykernel", "jupyterlab", "pytest"}
-    only_an_upper_bound = {"jsonschema"}
-    assert declared() - dict(imported).keys() <= started_as_programs | only_an_upper_bound
+    only_for_its_upper_bound = {"jsonschema"}
+    assert declared() - dict(imported).keys() <= started_as_programs | only_for_its_upper_bound
+
+
+def test_every_dependency_has_a_lower_bound() -> None:
+    tested = RUNTIME + [Requirement(line) for line in PROJECT["optional-dependencies"]["test"]]
+    assert [r.name for r in tested if not {s.operator for s in r.specifier} & {">=", "=="}] == []
 
 
 def test_the_tests_and_the_site_declare_what_they_import() -> None:

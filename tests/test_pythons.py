@@ -38,6 +38,14 @@ def test_all_places_name_the_same_pythons() -> None:
     assert all(f" python{version}" in makefile for version in versions), "find_python tries each"
 
 
+def test_the_tests_for_the_lowest_versions_exist() -> None:
+    for selected in pythons.USES_DEPENDENCIES:
+        path, _, test = selected.partition("::")
+        assert (pythons.ROOT / path).exists()
+        if test:
+            assert f"def {test.partition('[')[0]}(" in (pythons.ROOT / path).read_text("utf-8")
+
+
 @pytest.mark.parametrize(("installed", "code"), [("python", 0), (None, 1)])
 def test_a_missing_version_is_installed_or_fails_the_run(monkeypatch, installed, code):
     requested = []

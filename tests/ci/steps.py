@@ -161,6 +161,14 @@ RELEASE = (
         Step(f"python-{version}", f"make pythons ARGS={version}", (python(version),), 1 * HOURS)
         for version in pythons.named()
     ),
+    *(
+        Step(
+            f"lowest-{version}",
+            f"make pythons ARGS='{version} --lowest'",
+            (python(version), BROWSER),
+        )
+        for version in (pythons.named()[0], pythons.named()[-1])
+    ),
     Step(
         "site",
         script(
