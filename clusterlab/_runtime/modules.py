@@ -11,6 +11,7 @@ Copying is the last resort, because an import can also set up things that no pic
 """
 
 import dis
+import io
 import os
 import pickle
 import sys
@@ -313,6 +314,8 @@ class _Survey:
 
     def _pickle(self, value: Any) -> bytes | None:
         def reducer(obj: Any) -> Reduced | None:
+            if type(obj) is io.TextIOWrapper:  # cloudpickle would read the whole file
+                raise pickle.PicklingError
             return self.visit(obj) or bound_to_module(obj, self._candidates)
 
         if id(value) not in self._pickles:

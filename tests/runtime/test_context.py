@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from clusterlab import Faults, Model, always, check_exercise, fuzz_model
+from clusterlab import Cluster, Faults, Model, always, check_exercise, fuzz_model
 from clusterlab._runtime.cleanup_process import working_in
 from clusterlab._runtime.context import Context
 from clusterlab._runtime.modules import Modules
@@ -55,7 +55,7 @@ def test_another_machine_gets_missing_modules_and_only_the_variables_that_the_co
 VARIED = """
 import abc, collections, dataclasses, enum, functools, logging, pathlib, re, threading, time, typing
 
-import attrs
+import attrs, clusterlab
 
 T = typing.TypeVar("T")
 STARTED, LOCK, NAMES, MISSING = time.time(), threading.Lock(), {"a", "b", "c", "d"}, object()
@@ -92,6 +92,13 @@ def _(value: int): return "int"
 @functools.cache
 def factorial(n): return n * factorial(n - 1) if n else 1
 
+class Ping(clusterlab.Message):
+    number: int
+
+class Echo(Node):
+    def on_start(self): self.send(self.id, Ping(1))
+    def on_ping(self, src, m): pass
+
 def use():
     with LOCK:
         both = Access.READ | Access.WRITE
@@ -106,6 +113,8 @@ def test_a_module_is_copied_only_if_its_code_has_changed(notebook, is_edited):
     notebook.patch.setenv("IMPORTED", "")
     notebook.write("probe.py", probe("use()", VARIED))
     results = notebook.load().use()
+    with Cluster([notebook.load().Echo("n1")], engine="sim") as cluster:
+        cluster.run(50)  # fills the class's caches
     edit = ("return 3", "return 4") if is_edited else ("class Box", "# A comment.\nclass Box")
     notebook.write("probe.py", probe("use()", VARIED.replace(*edit)))
     context = Context.capture(notebook.load().Probe)
