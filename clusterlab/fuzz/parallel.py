@@ -20,7 +20,7 @@ from concurrent.futures.process import BrokenProcessPool
 from functools import lru_cache, partial
 from itertools import islice
 from multiprocessing import get_context, parent_process
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
@@ -115,6 +115,14 @@ def _run_batch(
     return [run_and_measure(_load(context, serialized), seed, worker) for seed in seeds]
 
 
+_work: list[bytes] = []
+"""In a local worker, the context and the models."""
+
+
+def _run_in_worker(seed: int) -> list[SeedResult]:
+    return _run_batch(_work[0], _work[1], [seed])
+
+
 @aliases(trials="models")
 def run_in_workers(
     models: Sequence[Model], seeds: Iterable[int], workers: int
@@ -125,16 +133,17 @@ def run_in_workers(
     serialized, remaining = serialize(models), iter(seeds)
     context = dumps_for_tasks(Context.capture(tuple(models)))
     spawn = get_context("spawn")  # a fork would copy Ray's threads
-    pool = ProcessPoolExecutor(workers, spawn, _exit_with_parent)
-    submit = partial(pool.submit, _run_batch, context, serialized)
+    # Use shared memory, because the pool hangs if one of its pipes is full when a worker exits.
+    work = tuple(spawn.RawArray("c", len(data)) for data in (context, serialized))
+    work[0].raw, work[1].raw = context, serialized
+    pool = ProcessPoolExecutor(workers, spawn, _set_up_worker, work)
+    submit = partial(pool.submit, _run_in_worker)
     try:
         with _ignoring_ctrl_c():  # the first seeds start the processes
-            pending = deque(
-                submit([seed]) for seed in islice(remaining, TASKS_PER_WORKER * workers)
-            )
+            pending = deque(submit(seed) for seed in islice(remaining, TASKS_PER_WORKER * workers))
         while pending:
             results = pending.popleft().result()
-            pending.extend(submit([seed]) for seed in islice(remaining, 1))
+            pending.extend(submit(seed) for seed in islice(remaining, 1))
             yield from results
     except ClusterlabError as error:
         raise error from None
@@ -151,8 +160,9 @@ def run_in_workers(
         pool.shutdown(cancel_futures=True)
 
 
-def _exit_with_parent() -> None:
-    """Exit this worker when its parent process exits for any reason."""
+def _set_up_worker(*work: Any) -> None:
+    """Store this worker's models, and make it exit when its parent exits for any reason."""
+    _work[:] = [shared.raw for shared in work]
     parent = parent_process()
     assert parent is not None, "a worker has a parent"
 

@@ -151,8 +151,9 @@ def test_locally_defined_code_can_be_sent_to_workers():
 
 
 def test_an_error_in_a_worker_propagates():
+    large = Beat("x" * 200_000)  # more than a pipe holds, which must not block the shutdown
     with pytest.raises(ScenarioError, match="no node 'z'"):
-        fuzz(heartbeaters, seeds=range(9), invoke=[("z", Beat(1))], workers=2)
+        fuzz(heartbeaters, seeds=range(9), invoke=[("z", large)], workers=2)
     assert multiprocessing.active_children() == []
 
 
