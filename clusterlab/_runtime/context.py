@@ -65,8 +65,7 @@ class Context:
             ScenarioError: A module can neither be imported nor copied.
         """
         self.enter()
-        self.modules.forget_others()
-        self.modules.load()
+        self.modules.load_in_place_of_others()
 
     def enter(self) -> None:
         """Take on the directory, the environment and the import path. This runs no user code."""

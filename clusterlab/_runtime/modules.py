@@ -147,15 +147,17 @@ class Modules:
         contents = {name: contents[name] for name in locations if name in contents}
         return cls(locations, contents, _copy(contents), frozenset(survey.environment_names))
 
-    def forget_others(self) -> None:
-        """Forget the user's modules in this process, if earlier work imported different ones."""
+    def load_in_place_of_others(self) -> None:
+        """Work like `load`, but first forget the modules of earlier work if any of them differ."""
         loaded = user_modules()
         has_moved = any(self.locations.get(name) != place for name, place in loaded.items())
         if has_moved or not all(map(self._has_same_code, loaded.keys() & self.contents.keys())):
             _forget(loaded)
+            loaded = {}
+        self.load(loaded)
 
-    def load(self) -> None:
-        """Make this process's modules match the sender's.
+    def load(self, compared: Collection[str] = ()) -> None:
+        """Make this process's modules match the sender's. The code of those in `compared` does.
 
         Raises:
             ScenarioError: A module can neither be imported nor copied.
@@ -169,7 +171,8 @@ class Modules:
                 import_module(name)
             except (Exception, SystemExit) as error:  # noqa: BLE001 - the file may be half edited
                 problem = f"{name} can't be imported again ({type(error).__name__}: {error})"
-        if not problem and (changed := [n for n in self.contents if not self._has_same_code(n)]):
+        new = [name for name in self.contents if name not in compared]
+        if not problem and (changed := [name for name in new if not self._has_same_code(name)]):
             problem = f"{changed[0]} has changed since it was imported"
         if problem:
             self._replace(problem, user_modules().keys() - before)
