@@ -40,7 +40,7 @@ class Context:
         with suppress(OSError):
             directory = str(Path.cwd())
         environment = {k: v for k, v in os.environ.copy().items() if not k.startswith(RAY_PREFIX)}
-        path = tuple(entry for entry in sys.path if isinstance(entry, str))
+        path = tuple(entry for entry in sys.path if issubclass(type(entry), str))
         return cls(directory, environment, path, Modules.needed_by(value, without))
 
     def for_other_machines(self) -> "Context":

@@ -52,7 +52,7 @@ def bound_to_module(obj: Any, modules: Collection[str]) -> Reduced | None:
     """Pickle a function by value, but let it use its module's variables instead of copies."""
     if type(obj) is not FunctionType:
         return None
-    module = obj.__globals__.get("__name__")
+    module = str(obj.__globals__.get("__name__"))
     if module not in modules or obj.__globals__ is not vars(sys.modules[module]):
         return None
     home = str(obj.__module__)

@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
-from functools import lru_cache, partial
+from functools import lru_cache
 from itertools import islice
 from multiprocessing import get_context, parent_process
 from typing import Any, TypeVar
@@ -137,13 +137,15 @@ def run_in_workers(
     work = tuple(spawn.RawArray("c", len(data)) for data in (context, serialized))
     work[0].raw, work[1].raw = context, serialized
     pool = ProcessPoolExecutor(workers, spawn, _set_up_worker, work)
-    submit = partial(pool.submit, _run_in_worker)
     try:
         with _ignoring_ctrl_c():  # the first seeds start the processes
-            pending = deque(submit(seed) for seed in islice(remaining, TASKS_PER_WORKER * workers))
+            pending = deque(
+                pool.submit(_run_in_worker, seed)
+                for seed in islice(remaining, TASKS_PER_WORKER * workers)
+            )
         while pending:
             results = pending.popleft().result()
-            pending.extend(submit(seed) for seed in islice(remaining, 1))
+            pending.extend(pool.submit(_run_in_worker, seed) for seed in islice(remaining, 1))
             yield from results
     except ClusterlabError as error:
         raise error from None
