@@ -5,12 +5,14 @@ package.
 """
 
 import runpy
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
 from clusterlab import check_exercise, run_experiment
 from clusterlab.core.naming.aliases import experiment_name
+from clusterlab.fuzz.fault_plan import sparing_lone_servers
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.workspace import progress
 from tests.releases.__main__ import solutions_of
@@ -67,7 +69,10 @@ def without_newer_targets(printed, expected):
 @pytest.mark.filterwarnings("ignore:.* doesn't override .*, because")
 @pytest.mark.parametrize("path", list(programs()))
 def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
-    runpy.run_path(str(path), run_name="__main__")
+    # Four fuzz targets have a lone server, which now crashes (see docs/changed-values.md). Without
+    # that correction their digests must stay the same, because graded checks rely on those runs.
+    with sparing_lone_servers() if path.stem == "every_protocol" else nullcontext():
+        runpy.run_path(str(path), run_name="__main__")
     printed, expected = capsys.readouterr().out, path.with_suffix(".out").read_text("utf-8")
     if path.stem == "every_protocol":
         printed = without_newer_targets(printed, expected)
