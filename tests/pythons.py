@@ -145,7 +145,9 @@ def main() -> int:
         print(f"== Python {version}", flush=True)
         if options.lowest:
             ours = lowest_environment(version, python)
-            selected = ["-q", "-n", "0", *(options.tests or USES_DEPENDENCIES)]
+            # Old libraries use deprecated parts of a new Python, and users don't see the warnings.
+            selected = ["-q", "-n", "0", "-W", "ignore::DeprecationWarning"]
+            selected += options.tests or USES_DEPENDENCIES
         else:
             ours, selected = environment(version, python), [*QUICK, *options.tests]
         command = [ours, "-m", "pytest", *selected]

@@ -219,6 +219,7 @@ def test_live_nodes_follow_the_magics_whenever_ray_starts(start, tmp_path, in_ad
     kernel = start(GONE="set", **({} if in_advance else {"JUPYTERHUB_USER": "ann"}))
     if in_advance:
         kernel.wait_for_processes("ray::NodeProcess", 6)
+    kernel.run("import sys; sys.path.insert(0, '')")  # ipykernel 6.17 lists its first directory
     kernel.run("%cd fixed\n%env MODE=strict\nimport os\ndel os.environ['GONE']")
     assert seen() == {"fixed fixed strict None"}
     write("fixed/probe.py", "edited")
