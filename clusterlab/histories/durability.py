@@ -1,14 +1,21 @@
-"""Find lost writes: writes that were acknowledged to a client but are missing from the log."""
+"""Find lost writes in a log: writes that were acknowledged to a client but aren't in it.
 
-from collections.abc import Callable, Iterable
-from typing import Any
+`writes` finds them in a key's value instead, and `logs` follows the logs of a whole trace.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from typing import Any, TypeVar
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.core.spec import CompareAndSet, Put
+from clusterlab.histories.writes import Register, kind_of
+from clusterlab.histories.writes import has_written as has_written  # noqa: PLC0414 - released here
+
+T = TypeVar("T")
 
 
 @aliases(told="cluster")
@@ -41,20 +48,30 @@ def lost_writes(
 @aliases(told="acknowledged")
 def missing_from_log(log: Iterable[Any], acknowledged: History) -> list[Operation]:
     """Return the acknowledged writes that aren't in a log. For a cluster, use `lost_writes`."""
-    kept = {(command.client, command.operation) for item in log for command in _commands(item)}
-    return [op for op in acknowledged.ok() if has_written(op) and (op.client, op.call) not in kept]
+    commands = ((c.client, c.operation) for item in log for c in _commands(item))
+    writes = [op for op in acknowledged.ok() if has_written(op)]
+    identifiers = _identifiers((op.client, op.call) for op in writes)
+    return unlogged(zip(identifiers, writes, strict=True), _identifiers(commands))
+
+
+def unlogged(acknowledged: Iterable[tuple[Hashable, T]], logged: Iterable[Hashable]) -> list[T]:
+    """Return the writes that are lost, given each write's identifier and those that a log holds."""
+    kept = set(logged)
+    return [write for identifier, write in acknowledged if identifier not in kept]
+
+
+def _identifiers(commands: Iterable[tuple[Any, Any]]) -> Iterator[Hashable]:
+    """Number a client's equal increments or appends, since each of them needs its own entry."""
+    counts: Counter[Hashable] = Counter()
+    for command in commands:
+        counts[command] += kind_of(command[1]) is not Register
+        yield command, counts[command]
 
 
 def _commands(item: Any) -> Iterable[Any]:
     """Yield the client command in a log item: the item itself, its `command` or its `value`."""
     inside = (item, getattr(item, "command", None), getattr(item, "value", None))
     return (inner for inner in inside if hasattr(inner, "client") and hasattr(inner, "operation"))
-
-
-def has_written(operation: Operation) -> bool:
-    """Whether an acknowledged operation wrote anything."""
-    call = operation.call
-    return isinstance(call, Put) or (isinstance(call, CompareAndSet) and operation.value is True)
 
 
 module_aliases(__name__, not_in="missing_from_log", wrote="has_written")

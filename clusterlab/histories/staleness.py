@@ -5,27 +5,27 @@ fun and profit"): a read may return a value that was overwritten at most Delta m
 was invoked. The version bound is k-atomicity (Aiyer, Alvisi and Bazzi 2005, "On the availability of
 non-strict quorum systems"): a read may return any of the latest k versions.
 
-Each read is checked on its own, assuming the most favorable order of overlapping operations. A
-reported violation is therefore always real. To find contradictions between several reads, check
-linearizability instead.
+`writes` defines which reads are stale. Each read is checked on its own, so a reported violation is
+always real. To find contradictions between several reads, check linearizability instead.
 """
 
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Hashable, Iterable
+from functools import cached_property
 from itertools import islice
-from operator import attrgetter
 from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
-from clusterlab.histories.spans import Span, as_history, spans_of
+from clusterlab.histories.spans import as_history, spans_of
 from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
 from clusterlab.histories.versions import access
+from clusterlab.histories.writes import Moment, Register, begin_of, end_of
 
 _ACCESSES = (CompareAndSet, Get, Put, Read, Write)
-_begin, _end = attrgetter("begin"), attrgetter("latest")
 NEWER_WRITES_SHOWN = 20
 """The maximum number of newer writes to store with each stale read."""
 
@@ -173,93 +173,67 @@ def _explain_success(
     )
 
 
-class _Writes:
-    """The writes to one key, sorted so that each query is a binary search."""
+class _Versions(Register):
+    """A register whose writes have all been recorded, so that they can be counted quickly."""
 
-    def __init__(self, writes: list[tuple[Span, Hashable]]) -> None:
-        self._done = sorted((s for s, _ in writes if s.end is not None), key=_end)
-        self._ends = [_end(span) for span in self._done]
-        self._open = self._open_at_ends()
-        self._by_value: dict[Hashable, tuple[list[Span], list[Span]]] = {}
-        """Maps each value to two lists.
+    def count_between(self, first: Moment, last: Moment) -> int:
+        """Count the writes that `between` yields."""
+        returned = bisect_left(self._ends, last) - bisect_right(self._ends, first)
+        return returned - sum(end < last for end in self._overlapping.get(first, ()))
 
-        The first list holds the writes of that value in invocation order. For each prefix of those
-        writes, the second list holds the write that returned last.
-        """
-        for span, value in sorted(writes, key=lambda write: write[0].begin):
-            starts, latest = self._by_value.setdefault(value, ([], []))
-            starts.append(span)
-            latest.append(max([*latest[-1:], span], key=_end))
-
-    def _open_at_ends(self) -> dict[float, list[float]]:
-        """Map each write's return to the returns of all writes that were then still in flight."""
-        open_ends: dict[float, list[float]] = {}
-        in_flight: set[float] = set()
-        moments: list[tuple[float, Span]] = [(span.begin, span) for span in self._done]
-        moments += [(_end(span), span) for span in self._done]
-        for position, span in sorted(moments, key=lambda moment: moment[0]):
-            if position == span.begin:
-                in_flight.add(_end(span))
-            else:
-                in_flight.remove(position)
-                open_ends[position] = [*in_flight]
-        return open_ends
-
-    def source(self, value: Hashable, read: Span) -> Span | None:
-        """Return the write whose value a read saw.
-
-        If several writes match, choose the write that returned last.
-        """
-        starts, latest = self._by_value.get(value, ([], []))
-        until = bisect_left(starts, _end(read), key=_begin)
-        own = bisect_left(starts, read.begin, key=_begin)
-        if own < until and starts[own] is read:  # a compare-and-set does not see what it writes
-            return max([*latest[:own][-1:], *starts[own + 1 : until]], key=_end, default=None)
-        return latest[until - 1] if until else None
-
-    def newer(self, source: Span | None, read: Span, most: int | None) -> tuple[int, list[Span]]:
-        """Count the writes that certainly came between `source` and the read, and list a few."""
-        after = -1 if source is None else _end(source)
-        low, high = bisect_right(self._ends, after), bisect_left(self._ends, read.begin)
-        # A write that overlapped the source may have come before it.
-        uncertain = sum(end < read.begin for end in self._open.get(after, ()))
-        certain = (span for span in self._done[low:high] if span.begin > after)
-        return max(0, high - low) - uncertain, [*islice(certain, most)]
+    @cached_property
+    def _overlapping(self) -> dict[Moment, list[Moment]]:
+        """Map each write's return to the returns of the writes that were then in flight."""
+        overlapping = defaultdict(list)
+        for index, write in enumerate(self.acknowledged):
+            for end in self._ends[bisect_right(self._ends, begin_of(write)) : index]:
+                overlapping[end].append(self._ends[index])
+        return overlapping
 
 
 class _Reads:
-    """Checks each read against the writes to its key, keeping up to `most` newer writes."""
+    """Checks each read of a whole history, keeping up to `max_newer` of the writes it missed."""
 
     def __init__(
         self, operations: Iterable[Operation], max_newer: int | None = NEWER_WRITES_SHOWN
     ) -> None:
-        accesses = [(span, access(span.operation)) for span in spans_of(list(operations))]
-        writes: dict[Hashable, list[tuple[Span, Hashable]]] = {}
-        for span, accessed in accesses:
-            if accessed is not None and accessed.wrote is not None:
-                writes.setdefault(accessed.key, []).append((span, accessed.wrote[0]))
-        self._writes = {key: _Writes(key_writes) for key, key_writes in writes.items()}
         self._max_newer = max_newer
+        self._originals: dict[int, Operation] = {}
         self.stale: list[StaleRead] = []
         self.impossible: list[HistoryViolation] = []
-        self.checked = 0
-        for span, accessed in sorted(accesses, key=lambda pair: pair[0].begin):
-            if accessed is not None and accessed.saw is not None:
-                self._check_read(span, accessed.key, accessed.saw[0])
+        registers: defaultdict[Hashable, _Versions] = defaultdict(_Versions)
+        reads, writes = [], []
+        for op, begin, end in sorted(spans_of(list(operations)), key=lambda span: span.begin):
+            if (accessed := access(op)) is not None:
+                # A recorded history has no event numbers, so use the positions instead.
+                self._originals[begin] = op
+                ending = (op.returned_ms, op.outcome, op.value, begin, end)
+                numbered = Operation(op.client, op.call, op.invoked_ms, *ending)
+                register = registers[accessed.key]
+                if accessed.saw is not None:
+                    reads.append((register, numbered))
+                if accessed.wrote is not None:
+                    register.invoked(numbered)
+                    writes.append((register, numbered))
+        for register, write in sorted(writes, key=lambda pair: end_of(pair[1])):
+            register.returned(write)
+        for register, read in reads:
+            self._check(register, read)
+        self.checked = len(reads)
 
-    def _check_read(self, read: Span, key: Hashable, saw: Hashable) -> None:
-        self.checked += 1
-        writes = self._writes.get(key) or _Writes([])
-        source = writes.source(saw, read)
-        if source is None and saw is not None:
-            message = f"{read.operation}, a value that no client had started to write."
-            self.impossible.append(HistoryViolation("read validity", message, (read.operation,)))
-            return
-        count, newer_writes = writes.newer(source, read, self._max_newer)
-        if newer_writes:
-            newer = tuple(span.operation for span in newer_writes)
-            age_ms = read.operation.invoked_ms - (newer[0].returned_ms or 0.0)
-            self.stale.append(StaleRead(read.operation, age_ms, count, newer))
+    def _check(self, register: _Versions, numbered: Operation) -> None:
+        read, begin = self._originals[numbered.invoke_seq], begin_of(numbered)
+        saw = read.call.expected if isinstance(read.call, CompareAndSet) else read.value
+        written = register.last_written(saw, begin, end_of(numbered))
+        if written is None:
+            message = f"{read}, a value that no client had started to write."
+            self.impossible.append(HistoryViolation("read validity", message, (read,)))
+        elif missed := [*islice(register.between(written, begin), self._max_newer)]:
+            newer = tuple(self._originals[write.invoke_seq] for write in missed)
+            age_ms = read.invoked_ms - (newer[0].returned_ms or 0.0)
+            self.stale.append(
+                StaleRead(read, age_ms, register.count_between(written, begin), newer)
+            )
 
 
 module_aliases(__name__, Missing="MissingWrites", SHOWN="NEWER_WRITES_SHOWN", Stale="StaleRead")

@@ -7,7 +7,8 @@ state.
 Source: Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent Objects", 1990.
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
 from typing import Any
 
@@ -26,17 +27,18 @@ from clusterlab.check.properties import (
     eventually,
     sometimes,
 )
-from clusterlab.core.history import RETURNING_NOTE, History, Operation
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.history import RETURNING_NOTE, History
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import ReturnData
-from clusterlab.core.values import canonical_key
 from clusterlab.histories.isolation.checker import check_isolation
 from clusterlab.histories.isolation.levels import level_name
 from clusterlab.histories.linearizability import check_linearizability
+from clusterlab.histories.writes import END, START, Register, begin_of, end_of
 
 LINEARIZABLE = "linearizable"
 
@@ -147,8 +149,7 @@ EVERY_CLIENT_IS_ANSWERED = answered()
 # If a store's replicas answer independently or keep siblings (DeCandia et al., "Dynamo", 2007,
 # section 4.4), the store doesn't behave like a register: a read may be stale or return several
 # values. Such a store still guarantees that an acknowledged write disappears only when a later
-# write overwrites it. We check this using real-time order: at least one stored value must come from
-# a write that had not already completed when the acknowledged write began.
+# write overwrites it. It is lost if all of the stored values miss it (see `histories.writes`).
 
 StoredValues = Callable[[GlobalState], Collection[Mapping[Any, Collection[Any]]]]
 """A function that returns the locations (replicas or read quorums) that must hold the data.
@@ -162,28 +163,38 @@ def describe_lost_write(
     locations: Collection[Mapping[Any, Collection[Any]]], state: GlobalState
 ) -> str:
     """Describe an acknowledged Put that some location lacks. Return "" if no Put is missing."""
-    if not locations:
-        return ""
-    puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
-    by_value = {(op.call.key, canonical_key(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
-    for location in locations:
-        stored = {
-            key: [by_value[key, canonical_key(value)] for value in values]
-            for key, values in location.items()
-        }
-        for put in puts:
-            key = put.call.key  # type: ignore[attr-defined]
-            if (
-                key in stored
-                and put.outcome == "ok"
-                and all(_precedes(op, put) for op in stored[key])
-            ):
-                present = ", ".join(str(op.call.value) for op in stored[key])  # type: ignore[attr-defined]
-                return (
-                    f"{put.client}'s {put.call!r} was acknowledged and then lost: the store has "
-                    f"{present or 'no value'} for that key"
-                )
+    for _, values, register in _stored(locations, state):
+        written = [register.last_written(value) or END for value in values]
+        if lost := [*register.between(max(written, default=START), END)]:
+            put = min(lost, key=begin_of)
+            return (
+                f"{put.client}'s {put.call!r} was acknowledged and then lost: the store has "
+                f"{', '.join(map(str, values)) or 'no value'} for that key"
+            )
     return ""
+
+
+def _stored(
+    locations: Collection[Mapping[Any, Collection[Any]]], state: GlobalState
+) -> Iterator[tuple[Any, Collection[Any], Register]]:
+    """Yield each key of each location, with its stored values and the clients' Puts to it."""
+    if not locations:
+        return
+    puts = [(op.call.key, op) for op in history(state.ghost) if isinstance(op.call, Put)]
+    registers: defaultdict[Any, Register] = defaultdict(Register)
+    for key, put in puts:
+        registers[key].invoked(put)
+    for key, put in sorted(puts, key=lambda pair: end_of(pair[1])):
+        registers[key].returned(put)
+    for location in locations:
+        for key, values in location.items():
+            for value in values:
+                if not registers[key].explains(value):
+                    raise ScenarioError(
+                        f"The store has {value!r} for the key {key!r}, but no client wrote it. "
+                        "Pass a function that returns the values of the clients' Puts."
+                    )
+            yield key, values, registers[key]
 
 
 @aliases(kept="stored_values")
@@ -200,8 +211,7 @@ def _has_no_lost_write(stored_values: StoredValues, state: GlobalState) -> Predi
 def acknowledged_writes_survive(stored_values: StoredValues, *, stays: bool = False) -> Property:
     """Return a property that, after the faults stop, no location has lost an acknowledged Put.
 
-    Each value must be written only once. With `stays`, the property is checked again at the end of
-    the run.
+    With `stays`, the property is checked again at the end of the run.
     """
     return eventually(
         "AcknowledgedIsKept",
@@ -216,7 +226,7 @@ def acknowledged_writes_survive(stored_values: StoredValues, *, stays: bool = Fa
 def deletes_are_permanent(stored_values: StoredValues) -> Property:
     """Return a property that deleted values eventually disappear from every location for good.
 
-    `Put(key, None)` deletes a key. Every other value must be written only once.
+    `Put(key, None)` deletes a key.
     """
     return eventually(
         "DeletedStaysDeleted",
@@ -228,26 +238,12 @@ def deletes_are_permanent(stored_values: StoredValues) -> Property:
 
 
 def _has_no_resurrected_value(stored_values: StoredValues, state: GlobalState) -> PredicateResult:
-    locations = stored_values(state)
-    if not locations:
-        return True
-    puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
-    by_value = {(op.call.key, canonical_key(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
-    for location in locations:
-        for key, value in ((key, stored) for key, values in location.items() for stored in values):
-            put = by_value[key, canonical_key(value)]
-            deletes = (op for op in puts if op.call == Put(key, None) and op.outcome == "ok")
-            delete = next((op for op in deletes if value is not None and _precedes(put, op)), None)
-            if delete is not None:
-                return f"{delete.client} deleted {key!r}, but the older value {value!r} is present"
+    for key, values, register in _stored(stored_values(state), state):
+        for value in (value for value in values if value is not None):
+            if deletes := [op for op in register.lost_from(value) if op.call == Put(key, None)]:
+                client = min(deletes, key=begin_of).client
+                return f"{client} deleted {key!r}, but the older value {value!r} is present"
     return True
-
-
-def _precedes(first: Operation, other: Operation) -> bool:
-    """Whether `first` definitely took effect before `other` began."""
-    if first is other or first.outcome != "ok":
-        return False
-    return first.returned_ms is not None and first.returned_ms < other.invoked_ms
 
 
 module_aliases(

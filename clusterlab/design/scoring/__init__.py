@@ -6,8 +6,8 @@
 | `blueprint` | What all this needs from a design, and faults that name parts, zones or regions |
 | `simulation` | A simulated design, which can be resized, broken and repeated |
 | `meters` | Utilization, hit rate and consumer lag |
-| `judge` | Finds stale reads, lost writes and duplicated effects with the history checkers |
-| `keys` | The part of that which concerns a single key |
+| `judge` | Collects the evidence for the detectors in `histories` |
+| `keys` | Explains what they find for a single key |
 | `wrong_results` | One wrong result, with the requests that caused it |
 | `replays` | Cuts those requests out of a repetition of the run |
 | `captions` | Explains each step of such a replay |

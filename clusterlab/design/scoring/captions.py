@@ -9,10 +9,10 @@ from clusterlab.core.message import snake_case
 from clusterlab.core.spec import Get, Put
 from clusterlab.core.trace_events import AnyEvent, endpoints
 from clusterlab.design.scoring.blueprint import describe_fault
-from clusterlab.design.scoring.judge import EFFECT_NOTE
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.simulation import DesignSimulation
 from clusterlab.design.tiers import LoadBalancer, Users
+from clusterlab.histories.duplicates import effect_of
 from clusterlab.protocols.load_balancing.messages import Done, Rejected
 from clusterlab.protocols.services.messages import Query
 from clusterlab.views.records import brief, format_call, truncate
@@ -57,7 +57,8 @@ class Captions:
             return f"For {request}, {src} sends “{message}” to {dst}, but {why}"
         if event.kind == "note":
             name = event.data["name"]
-            action = "carries out the job" if name == EFFECT_NOTE else f"reports “{name}”"
+            is_effect = effect_of(event.node, name, event.data.get("data"))
+            action = "carries out the job" if is_effect else f"reports “{name}”"
             return f"For {request}, {event.node} {action}"
         if event.kind == "state":
             role = event.data.get("role")

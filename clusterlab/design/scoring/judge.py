@@ -1,14 +1,11 @@
 """Follows the users' requests, and finds stale reads, lost writes and duplicated effects.
 
-There are three kinds of evidence:
+The detectors are in `histories`. This module collects three kinds of evidence for them:
 
-- The history says what each read returned. `keys` compares it with the writes to the same key.
-- The databases say what is left. A write is lost if its key's value lacks it, or if it was once in
-  a change log and is no longer in that of a primary. It is duplicated if it is an increment or an
-  append that a change log contains twice.
-- A node reports a side effect with `self.note("effect", (name, origin))`. A job is lost if an
-  acknowledged request has such a note "effect due", but the effect has neither happened nor is
-  among any part's `waiting_jobs`.
+- The history says what each read returned.
+- The databases say what is left: each key's value, and the primaries' change logs.
+- Nodes report their side effects in notes. A job is lost if an acknowledged request has a note
+  "effect due", but the effect has neither happened nor is among any part's `waiting_jobs`.
 
 A handler can make this evidence meaningless. `Judge.gaps` then says what couldn't be checked.
 """
@@ -16,6 +13,7 @@ A handler can make this evidence meaningless. `Judge.gaps` then says what couldn
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, NamedTuple, TypeAlias
+from zlib import crc32
 
 from clusterlab.core.history import Operation
 from clusterlab.core.node import NodeId
@@ -24,26 +22,28 @@ from clusterlab.core.trace_events import InvokeEvent, NoteEvent, ReturnEvent
 from clusterlab.core.values import canonical_key
 from clusterlab.design.database import Database
 from clusterlab.design.scoring.keys import (
-    Key,
-    Register,
     is_acknowledged,
-    judge_for,
     lost_write,
     seconds,
     shown,
+    stale_read,
+    wrong_at_end,
 )
 from clusterlab.design.scoring.lost_updates import lost_updates
 from clusterlab.design.scoring.simulation import DesignSimulation
 from clusterlab.design.scoring.wrong_results import Finding, Kind, Request
+from clusterlab.histories.duplicates import Effects, effect_of, origin_of, repeated_writes
+from clusterlab.histories.durability import unlogged
+from clusterlab.histories.writes import Counter as CounterWrites
+from clusterlab.histories.writes import Register, Writes, record_invocation
 from clusterlab.protocols.services.app_server import OVERWRITE_NOTE
 from clusterlab.protocols.services.database import DatabaseServer
 from clusterlab.protocols.services.messages import NoOperation, Origin, Query
-from clusterlab.protocols.services.operations import WRITES, Append, Change, Increment
-from clusterlab.views.records import format_call
+from clusterlab.protocols.services.operations import WRITES, Change
+from clusterlab.views.records import brief, format_call
 
 Job: TypeAlias = tuple[str, Origin]
 """The name of an effect, and the request that causes it."""
-EFFECT_NOTE = "effect"
 DUE_NOTE = "effect due"
 ABANDONED_NOTE = "effect abandoned"
 """The note for a job that was set aside on purpose, as in a dead-letter queue."""
@@ -83,7 +83,10 @@ class Judge:
         self.stale: list[Finding] = []
         self.abandoned: set[Job] = set()
         self._reads: defaultdict[Hashable, list[Request]] = defaultdict(list)
-        self._writes: defaultdict[Hashable, dict[Origin, Request]] = defaultdict(dict)
+        self._keys: dict[Hashable, Writes] = {}
+        self._writes: defaultdict[Hashable, dict[int, Request]] = defaultdict(dict)
+        """For each key, the requests that write it, by their `invoke_seq`."""
+        self._writers: dict[Origin, Request] = {}
         self._key_of: dict[Origin, Hashable] = {}
         self._has_read_data = False
         self._committed: dict[Origin | None, dict[str, NodeId]] = {}
@@ -92,7 +95,10 @@ class Judge:
         self._due: dict[Job, None] = {}
         """The effects that are due and haven't happened, in order."""
         self._with_jobs: set[Origin] = set()
-        self._effects: defaultdict[Job, list[NoteEvent]] = defaultdict(list)
+        self._done: set[Job] = set()
+        self._effects = Effects()
+        self._repeats: list[tuple[NoteEvent, NoteEvent]] = []
+        """Each repeated report of an effect, after the first report of that effect."""
         self._readers: dict[Origin, Request] = {}
         """The reads that a handler may have given an effect. Other reads are forgotten."""
 
@@ -120,7 +126,8 @@ class Judge:
         operation = Operation(query.user, query.operation, event.at_ms, invoke_seq=event.seq)
         self.open[query.origin] = request = Request(query.origin, operation)
         if not isinstance(query.operation, Get):
-            self._writes[query.key][query.origin] = request
+            self._writes[query.key][event.seq] = self._writers[query.origin] = request
+            record_invocation(self._keys, query.key, operation)
             self._key_of[query.origin] = query.key
             if not isinstance(query.operation, WRITES):
                 call = format_call(query.operation)
@@ -136,7 +143,8 @@ class Judge:
         operation = Operation(begun.client, begun.call, begun.invoked_ms, *ending)
         request = Request(origin, operation)
         if origin in self._key_of:
-            self._writes[query.key][origin] = request
+            self._writes[query.key][begun.invoke_seq] = self._writers[origin] = request
+            self._keys[query.key].returned(operation, is_refused=operation.value is False)
         elif operation.outcome == "ok":
             self._has_read_data |= operation.value is not None
             if query.key in self._writes:
@@ -150,6 +158,8 @@ class Judge:
 
     def _note(self, event: NoteEvent) -> None:
         note = event.data["name"]
+        if first := self._effects.add(event):
+            self._repeats.append((first, event))
         match event.data["data"]:
             case (origin, key, value) if note == OVERWRITE_NOTE and not self._is_audited:
                 self._seen.setdefault((origin, key), set()).add(canonical_key(value))
@@ -158,14 +168,14 @@ class Judge:
                 job = name, (users, number)
             case _:
                 return
-        if note == EFFECT_NOTE:
-            self._effects[job].append(event)
+        if effect_of(event.node, note, job):
+            self._done.add(job)
         elif note == ABANDONED_NOTE:
             self.abandoned.add(job)
         elif note == DUE_NOTE:
             self._due[job] = None
             self._with_jobs.add(job[1])
-        if job in self._effects or job in self.abandoned:
+        if job in self._done or job in self.abandoned:
             self._due.pop(job, None)
 
     def _follow_changes(self, name: NodeId) -> None:
@@ -198,15 +208,23 @@ class Judge:
         """Add the stale reads among those that have returned since the last call to `stale`."""
         found: list[Finding] = []
         for key, reads in self._reads.items() if self.can_judge_reads else ():
-            judge = self._judge_of(key)
-            found += judge.stale(reads)
-            if unknown := next((r for r in reads if not judge.explains(r.operation.value)), None):
-                self._cannot_judge(unknown)
+            writes = self._keys[key]
+            for read in reads:
+                value = read.operation.value
+                if missed := next(writes.missed_by(read.operation), None):
+                    since_ms = (
+                        writes.first_written_ms(value) if isinstance(writes, Register) else 0.0
+                    )
+                    found.append(stale_read(read, self._writes[key][missed.invoke_seq], since_ms))
+                if "stale read" not in self.gaps and not self._explains(key, value):
+                    self._cannot_judge(read)
         self.stale += sorted(found, key=lambda finding: finding.until_ms)
         self._reads.clear()
 
-    def _judge_of(self, key: Hashable) -> Key:
-        return judge_for([*self._writes[key].values()], self._highest.get(key, 0))
+    def _explains(self, key: Hashable, value: Any) -> bool:
+        """Whether a value can come from the writes to a key, even if some were duplicated."""
+        is_total = isinstance(self._keys[key], CounterWrites) and type(value) in (int, float)
+        return self._keys[key].explains(value) or (is_total and value <= self._highest.get(key, 0))
 
     def _cannot_judge(self, read: Request) -> None:
         self.gaps.setdefault(
@@ -224,71 +242,75 @@ class Judge:
             return None
         names = [name for part in self._databases() for name in part.primaries(self._sim)]
         primaries = [self._database_server(name) for name in names if name is not None]
-        logged = [*self._lost_changes(primaries), *self._repeated_changes(primaries)]
-        explained = Counter((f.kind, self._key_of.get(f.requests[-1].origin)) for f in logged)
-        known = {(finding.kind, finding.requests[-1].origin) for finding in logged}
         data: dict[Any, Any] = {k: v for server in primaries for k, v in server.data.items()}
         # A handler may store the data under other keys than the users'.
-        has_keys = primaries and not (data and data.keys().isdisjoint(self._writes))
-        judges = {key: self._judge_of(key) for key in self._writes if has_keys}
-        revealed = []
-        for key, judge in judges.items():
-            findings = [*judge.wrong_at_end(data.get(key), self._sim.now_ms)]
-            for kind in dict.fromkeys(finding.kind for finding in findings):
-                of_kind = [finding for finding in findings if finding.kind == kind]
-                new = [f for f in of_kind if (kind, f.requests[-1].origin) not in known]
-                revealed += new[: max(0, len(of_kind) - explained[kind, key])]
-        # A job that writes to a database may be both a repeated change and a repeated effect.
-        jobs = [*self._lost_jobs(), *self._repeated_effects()]
-        repeated = {f.requests[-1].origin for f in jobs if f.kind == "duplicated effect"}
-        logged = [f for f in logged if f.kind == "lost write" or f.requests[-1][0] not in repeated]
-        jobs = [f for f in jobs if not f.is_job or (f.kind, f.requests[-1].origin) not in known]
-        found = [*logged, *revealed, *jobs]
+        has_keys = primaries and not (data and data.keys().isdisjoint(self._keys))
+        values = {key: data.get(key) for key in self._keys if has_keys}
+        # One mistake can show in a log, in a value and in a job, but it counts only once.
+        lost, repeated = self._lost_changes(primaries), [*self._repeated_changes(primaries)]
+        lost_requests = {_origin(finding) for finding in lost}
+        found = [
+            *lost,
+            *(f for f in repeated if _origin(f) not in self._effects.repeated_requests),
+            *self._wrong_values(values, [*lost, *repeated]),
+            *(f for f in self._lost_jobs() if _origin(f) not in lost_requests),
+            *self._repeated_effects(),
+        ]
         if primaries and not self._is_audited:
-            understood = {k: judge for k, judge in judges.items() if judge.explains(data.get(k))}
+            understood = {key for key, value in values.items() if self._explains(key, value)}
             found += self._judge_handlers(primaries, understood, found)
         return sorted(found, key=lambda finding: finding.requests[-1].operation.invoked_ms)
 
+    def _wrong_values(
+        self, values: dict[Hashable, Any], logged: list[Finding]
+    ) -> Iterator[Finding]:
+        """Yield what the keys' values reveal, beyond what the logs have already explained."""
+        explained = Counter((f.kind, self._key_of.get(_origin(f))) for f in logged)
+        known = {(finding.kind, _origin(finding)) for finding in logged}
+        for key, value in values.items():
+            findings = [*wrong_at_end(self._keys[key], self._writes[key], value, self._sim.now_ms)]
+            if findings:  # a value is either too low or too high, so they are all of one kind
+                new = [f for f in findings if (f.kind, _origin(f)) not in known]
+                yield from new[: max(0, len(findings) - explained[findings[0].kind, key])]
+
     def evidence(self) -> Evidence:
         """Return what an `Audit` needs."""
-        requests = (request for writes in self._writes.values() for request in writes.values())
         return Evidence(
-            sorted(requests, key=lambda request: request.operation.invoke_seq),
+            [*self._writers.values()],
             {k: v for part in self._databases() for k, v in part.contents(self._sim).items()},
             {*self._committed},
             self._sim.now_ms,
         )
 
-    def _lost_changes(self, primaries: list[DatabaseServer]) -> Iterator[Finding]:
-        kept = {(change.origin, change.key) for server in primaries for change in server.changes}
-        for origin, machines in self._committed.items():
-            machine = next((m for key, m in machines.items() if (origin, key) not in kept), None)
-            if machine is None or origin is None:
-                continue
-            if is_acknowledged((write := self._request(origin)).operation):
+    def _lost_changes(self, primaries: list[DatabaseServer]) -> list[Finding]:
+        applied = (
+            ((origin, key), (origin, machine))
+            for origin, machines in self._committed.items()
+            for key, machine in machines.items()
+        )
+        kept = ((change.origin, change.key) for server in primaries for change in server.changes)
+        found: dict[Origin, Finding] = {}
+        for origin, machine in unlogged(applied, kept):
+            if origin is not None and is_acknowledged((write := self._request(origin)).operation):
                 consequence = f"the write that {machine} had applied is gone from the database"
                 if len(self._sim.design.part_of(machine).shard_ids()[0]) > 1:
                     consequence += ", because it wasn't replicated in time"
-                yield lost_write(write, self._sim.now_ms, consequence)
+                found.setdefault(origin, lost_write(write, self._sim.now_ms, consequence))
+        return [*found.values()]
 
     def _repeated_changes(self, primaries: list[DatabaseServer]) -> Iterator[Finding]:
         for server in primaries:
-            counts = Counter(
-                (change.origin, change.operation)
-                for change in server.changes
-                if isinstance(change.operation, Increment | Append)
-            )
-            for (origin, operation), count in counts.items():
-                if count > 1 and origin is not None:
-                    request = self._request(origin)
-                    text = (
-                        f"The database applied {format_call(operation)} {_times(count)} for one "
-                        f"request, which began at {seconds(request.operation.invoked_ms)}."
-                    )
-                    yield from [_duplicate(request, text, self._sim.now_ms)] * (count - 1)
+            log = ((change.origin, change.operation) for change in server.changes)
+            for (origin, operation), extra in repeated_writes(log).items():
+                request = self._request(origin)
+                text = (
+                    f"The database applied {format_call(operation)} {_times(extra + 1)} for one "
+                    f"request, which began at {seconds(request.operation.invoked_ms)}."
+                )
+                yield from [_duplicate(request, text, self._sim.now_ms)] * extra
 
     def _judge_handlers(
-        self, primaries: list[DatabaseServer], understood: dict[Hashable, Key], found: list[Finding]
+        self, primaries: list[DatabaseServer], understood: set[Hashable], found: list[Finding]
     ) -> Iterable[Finding]:
         """Return the lost updates that no final value reveals, and record the gaps that remain."""
         for origin, key in self._key_of.items():
@@ -299,9 +321,9 @@ class Judge:
                     "either refused or lost. A handler that refuses a write should return False"
                 )
                 break
-        counted = {key for key, judge in understood.items() if not isinstance(judge, Register)}
+        counted = {key for key in understood if not isinstance(self._keys[key], Register)}
         keys = {key for _, key in self._seen} - counted
-        known = {f.requests[-1].origin for f in found if f.kind == "lost write"}
+        known = {_origin(f) for f in found if f.kind == "lost write"}
         updates: dict[Origin, Finding] = {}
         for server in primaries if keys else ():
             changes = [change for change in server.changes if change.key in keys]
@@ -333,20 +355,21 @@ class Judge:
                 yield lost._replace(is_job=True)
 
     def _repeated_effects(self) -> Iterator[Finding]:
-        for (name, origin), (first, *repeats) in self._effects.items():
-            for repeat in repeats:
-                request = self._request(origin)
-                text = (
-                    f"The job “{name}” of {format_call(request.operation.call)} took effect at "
-                    f"{seconds(first.at_ms)} on {first.node}, and again at "
-                    f"{seconds(repeat.at_ms)} on {repeat.node}."
-                )
-                yield _duplicate(request, text, repeat.at_ms)
+        for first, repeat in self._repeats:
+            request = self._request(cause_of_effect(data := repeat.data["data"]))
+            match data:
+                case (str(name), (str(), int())):
+                    effect = f"The job “{name}” of {format_call(request.operation.call)}"
+                case _:
+                    effect = f"The request {brief(data)}"
+            text = (
+                f"{effect} took effect at {seconds(first.at_ms)} on {first.node}, and again at "
+                f"{seconds(repeat.at_ms)} on {repeat.node}."
+            )
+            yield _duplicate(request, text, repeat.at_ms)
 
     def _request(self, origin: Origin) -> Request:
-        if origin in self._key_of:
-            return self._writes[self._key_of[origin]][origin]
-        known = self._readers.get(origin) or self.open.get(origin)
+        known = self._writers.get(origin) or self._readers.get(origin) or self.open.get(origin)
         return known or Request(origin, Operation(origin[0], NoOperation(), 0.0))
 
     def _databases(self) -> list[Database]:
@@ -356,6 +379,15 @@ class Judge:
         server = self._sim.node(name)
         assert isinstance(server, DatabaseServer)
         return server
+
+
+def cause_of_effect(data: Any) -> Origin:
+    """Return the request that an effect's note names, or else a stand-in for its replay."""
+    return origin_of(data) or ("", crc32(repr(data).encode()))
+
+
+def _origin(finding: Finding) -> Origin:
+    return finding.requests[-1].origin
 
 
 def _duplicate(request: Request, text: str, until_ms: float) -> Finding:

@@ -19,9 +19,10 @@ from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent, endpoints
 from clusterlab.design.database import Database
 from clusterlab.design.scoring.captions import Captions, value_label
-from clusterlab.design.scoring.judge import DUE_NOTE
+from clusterlab.design.scoring.judge import DUE_NOTE, cause_of_effect
 from clusterlab.design.scoring.simulation import DesignSimulation, Script
 from clusterlab.design.scoring.wrong_results import Finding
+from clusterlab.histories.duplicates import effect_of, origin_of
 from clusterlab.protocols.load_balancing.messages import Done, Rejected
 from clusterlab.protocols.services.messages import Origin, Query
 from clusterlab.protocols.services.operations import Increment
@@ -94,9 +95,9 @@ def _origins_of(event: AnyEvent) -> Collection[Origin]:
     if event.kind == "invoke" or event.kind == "return":  # noqa: PLR1714 - for the type checker
         return {*origins_in(event.data.get("operation"))}
     if event.kind == "note" and event.data["name"] != DUE_NOTE:
-        match event.data["data"]:
-            case (str(), (str(users), int(number))) | (str(users), int(number)):
-                return {(users, number)}
+        data = event.data["data"]
+        if origin_of(data) or effect_of(event.node, event.data["name"], data):
+            return {cause_of_effect(data)}
     return ()
 
 
@@ -127,8 +128,9 @@ def record(script: Script, finding: Finding) -> Trace:
     captions = Captions(repetition.sim, own[0].seq)
     texts = [(numbers[e.seq], captions.of(e, owners.get(e.seq, ""))) for e in events]
     title, users = finding.kind.capitalize(), finding.requests[-1].origin[0]
+    reporter = users if users in nodes else own[-1].node  # an effect may name no user's request
     shown = "that request" if len(names) == 1 else join_with_and(names.values())
-    end = trace.append(trace[-1].at_ms, users, "note", {"name": finding.kind, "data": None})
+    end = trace.append(trace[-1].at_ms, reporter, "note", {"name": finding.kind, "data": None})
     trace.meta["captions"] = [
         (
             numbers[own[0].seq] - 1,

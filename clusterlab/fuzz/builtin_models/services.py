@@ -23,6 +23,7 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import KeyValue
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGENCE_MS, KEYS, store_clients
+from clusterlab.histories.duplicates import effect_of
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.word_count import count_words
 from clusterlab.protocols.delivery import Bank, IdempotentBank, OrderedBank, Shop
@@ -220,8 +221,8 @@ def scatter_gather_models(node: type[Any], size: int) -> Models:
 # --- payments ------------------------------------------------------------------------------------
 
 
-def _record_charge(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any, ...]:
-    return (*ghost, data) if name == "made" else ghost
+def _record_charge(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
+    return (*ghost, data) if effect_of(node, name, data) else ghost
 
 
 @always("MadeOnce", ghost=Ghost((), _record_charge), reads=())

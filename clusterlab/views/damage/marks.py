@@ -1,12 +1,12 @@
-"""A mark of damage, and the interface of the detectors that find damage."""
+"""Marks of damage, and the sentences that describe them."""
 
-from collections.abc import Hashable, Sequence
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
-from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Operation
-from clusterlab.core.trace_events import AnyEvent
-from clusterlab.core.values import canonical_key
+from clusterlab.core.node import Message
+from clusterlab.core.spec import Dequeue
+from clusterlab.core.trace_events import AnyEvent, NoteEvent
+from clusterlab.views.records import brief, format_call
 
 Kind: TypeAlias = Literal["lost", "stale", "duplicate", "violation"]
 
@@ -26,31 +26,71 @@ class Mark(NamedTuple):
     at_ms: float
     kind: Kind
     amount: int
-    """How many operations were affected. This is negative if lost writes were recovered."""
+    """How many operations were affected. This is negative if earlier damage was undone."""
     text: str
     """A sentence that names the operations."""
     operations: tuple[int, ...] = ()
     """The `invoke` events of the affected operations, if they are known."""
 
 
-class Detector:
-    """Finds one kind of damage. Subclasses override the methods that they need."""
-
-    def invoked(self, operation: Operation) -> None:
-        """Handle the start of a client's operation."""
-
-    def returned(self, operation: Operation, event: AnyEvent) -> Sequence[Mark]:  # noqa: ARG002
-        """Handle the end of a client's operation, and return the damage that it reveals."""
-        return ()
-
-    def observe(self, event: AnyEvent) -> Sequence[Mark]:  # noqa: ARG002
-        """Handle a server's save, a note or a disk fault, and return the damage that it does."""
-        return ()
+def stale_read(read: Operation, missed: Operation) -> str:
+    """Describe a stale read."""
+    value = brief(repr(read.value) if isinstance(read.value, str) else read.value)
+    return (
+        f"{read.client}'s {format_call(read.call)} returned {value}, "
+        f"although {missed.client}'s {format_call(missed.call)} had already been acknowledged."
+    )
 
 
-def key_of(value: Any) -> Hashable:
-    """Return a hashable key for a value, even for an object that only a real server accepts."""
-    try:
-        return canonical_key(value)
-    except BadValue:
-        return repr(value)
+def lost_writes(event: AnyEvent, writes: list[Operation]) -> str:
+    """Describe the writes that an event has lost."""
+    causes = {
+        "save": f"{event.node} discarded the last copy of",
+        "restart": f"{event.node} lost its disk, with the last copy of",
+        "return": "The servers had already discarded every copy of",
+    }
+    return f"{causes[event.kind]} {_name(writes)}."
+
+
+def recovered_writes(event: AnyEvent, writes: list[Operation]) -> str:
+    """Describe the lost writes that an event has brought back."""
+    return f"{event.node} stored {_name(writes)} again."
+
+
+def _name(writes: list[Operation]) -> str:
+    """Name some writes: `west's Put('x', 1)`, or `3 writes, from ... to ...`."""
+    first, last = writes[0], writes[-1]
+    start = f"{first.client}'s {format_call(first.call)}"
+    if len(writes) == 1:
+        return start
+    end = ("" if last.client == first.client else f"{last.client}'s ") + format_call(last.call)
+    return (
+        f"{start} and {end}" if len(writes) == 2 else f"{len(writes)} writes, from {start} to {end}"
+    )
+
+
+def repeated_effect(first: NoteEvent, repeat: NoteEvent) -> str:
+    """Describe an effect that was reported again."""
+    effect = f"request {brief(repeat.data['data'])}"
+    if repeat.data["name"] == "effect":
+        effect = f"the job “{repeat.data['data'][0]}” for {brief(repeat.data['data'][1])}"
+    where = "" if first.node == repeat.node else f" by {first.node}"
+    return (
+        f"{repeat.node} executed {effect} again. "
+        f"It was first executed{where} at {first.at_ms:,.0f} ms."
+    )
+
+
+def repeated_write(event: AnyEvent, call: Message, amount: int) -> str:
+    """Describe a write that a server has logged again, or whose duplicate it has discarded."""
+    if amount < 0:
+        return f"{event.node} discarded a duplicate of {format_call(call)}."
+    return f"{event.node} logged {format_call(call)} again for the same request."
+
+
+def surplus(operation: Operation, added: float) -> str:
+    """Describe a result that holds more than the clients put in."""
+    client, value = operation.client, operation.value
+    if isinstance(operation.call, Dequeue):
+        return f"{client} dequeued {brief(value)}, which had already been dequeued."
+    return f"{client} read {value:,}, but clients had added only {added:,.0f}."

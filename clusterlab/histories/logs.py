@@ -1,0 +1,258 @@
+"""Follow the servers' durable logs through a trace, to see when a write is lost or duplicated.
+
+A log is any durable tuple or list whose entries contain the clients' write operations, whatever
+the field and its entries are called. A write is lost when its last copy is discarded from the end
+of a log, or is lost with a disk.
+
+A write can also leave a log harmlessly, by moving into a snapshot. The detector can't look inside a
+snapshot, so it stops tracking a write that was compacted away, and it stops tracking all earlier
+writes whenever a server saves a container that isn't a log.
+
+`lost_writes` asks whether the current leader has a write. This module waits until the last copy is
+gone, so the two agree once the replicas have converged.
+
+Equal increments or appends are different writes. They are followed only if both the request and the
+log entry have an `origin`, which tells them apart.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from dataclasses import dataclass, field, fields, is_dataclass
+from typing import Any, NamedTuple
+
+from clusterlab.core.faults import Restart
+from clusterlab.core.history import Operation
+from clusterlab.core.node import Message, NodeId
+from clusterlab.core.spec import Get, Read
+from clusterlab.core.trace_events import AnyEvent, SaveEvent, fault_of
+from clusterlab.core.values import Patch, Splice
+from clusterlab.core.values.saving import apply_change, common_prefix_length
+from clusterlab.histories.duplicates import Origin, origin_of
+from clusterlab.histories.writes import Register, Writes, key_of, kind_of
+
+ENTRY_DEPTH_MAX = 3
+"""How deep inside a log entry an operation is looked for."""
+_SCALARS = (int, float, str, type(None))
+
+
+@dataclass(eq=False)
+class _Write:
+    """A write. Equal writes without an origin can't be told apart in a log, so they share one."""
+
+    call: Message
+    origin: Origin | None
+    copies: Counter[tuple["_Log", Hashable]] = field(default_factory=Counter)
+    """The logs that hold it, each with the attempt. Only different attempts are applied twice."""
+    was_stored: bool = False
+    acknowledged: list[Operation] = field(default_factory=list)
+    is_lost: bool = False
+    is_tracked: bool = True
+    duplicates: int = 0
+
+
+@dataclass(eq=False)
+class _Log:
+    entries: list[Any] = field(default_factory=list)
+    writes: list[list[tuple[_Write, Hashable]]] = field(default_factory=list)
+    """The writes in each entry, each with its attempt."""
+
+
+class LogDamage(NamedTuple):
+    """What one event has changed."""
+
+    lost: list[Operation]
+    recovered: list[Operation]
+    duplicated: list[tuple[Origin, Message, int]]
+    """Writes with their number of new duplicates, which is negative if some were discarded."""
+
+
+class Logs:
+    """Counts the copies of each write in the servers' durable logs."""
+
+    def __init__(self) -> None:
+        self._writes: dict[Hashable, _Write] = {}
+        self._tracked: list[_Write] = []
+        self._logs: dict[tuple[NodeId | None, str], _Log] = {}
+        self._log_names: set[str] = set()
+        """The fields in which a write has been seen."""
+        self._loggers: set[NodeId | None] = set()
+        """The nodes that have logged a write. In a design, the others don't store the data."""
+        self._kinds: defaultdict[Hashable, set[type[Writes]]] = defaultdict(set)
+        """The kinds of writes that have been logged for each key."""
+        self._are_saves_reliable = True
+        self._has_origins = False
+        self._has_other_operations = False
+        """An unknown operation may be a request to delete a write, so no later loss is certain."""
+
+    def invoked(self, operation: Operation, origin: Origin | None) -> None:
+        """Start tracking a write."""
+        self._has_origins |= origin is not None
+        if kind_of(operation.call) is not Writes:
+            self._write(operation.call, origin)
+        elif not isinstance(operation.call, Get | Read):
+            self._has_other_operations = True
+
+    def acknowledged(self, operation: Operation, origin: Origin | None) -> LogDamage | None:
+        """Record that a write succeeded. It may have been discarded while it was in flight."""
+        write = self._write(operation.call, origin)
+        if write.is_lost or not self._are_saves_reliable:
+            return None
+        write.acknowledged.append(operation)
+        return self._judge([write])
+
+    def observe(self, event: AnyEvent) -> LogDamage | None:
+        """Apply a server's save, a restart, a disk fault or a note."""
+        if not self._are_saves_reliable or (self._has_other_operations and not self._has_origins):
+            return None
+        if event.kind == "save":
+            return self._judge(self._save(event))
+        if event.kind == "restart":
+            if fault_of(event, Restart).disk == "keep":
+                return None
+            logs = [self._logs.pop(key) for key in list(self._logs) if key[0] == event.node]
+            return self._judge([write for log in logs for write in _truncate(log, 0)])
+        if event.kind != "note" or event.data["name"] == "trace is full":
+            self._are_saves_reliable = False
+        return None
+
+    def _write(self, call: Message, origin: Origin | None) -> _Write:
+        is_register = kind_of(call) is Register
+        origin = None if is_register else origin
+        write = self._writes.get(identifier := (key_of(call), origin))
+        if write is None:
+            write = self._writes[identifier] = _Write(call, origin)
+            write.is_tracked = is_register or origin is not None
+            self._tracked.append(write)
+        return write
+
+    def _judge(self, changed: list[_Write]) -> LogDamage | None:
+        """Update the writes that have gained or lost a copy."""
+        damage = LogDamage([], [], [])
+        for write in changed:
+            if write.origin is not None and (more := self._duplicates(write) - write.duplicates):
+                write.duplicates += more
+                damage.duplicated.append((write.origin, write.call, more))
+            if self._has_other_operations:
+                continue
+            if write.is_lost and write.copies:
+                write.is_lost = False
+                damage.recovered.extend(write.acknowledged)
+            elif write.is_tracked and write.was_stored and not write.copies and not write.is_lost:
+                write.is_lost = bool(write.acknowledged)
+                damage.lost.extend(write.acknowledged)
+        return damage if any(damage) else None
+
+    def _duplicates(self, write: _Write) -> int:
+        """Count the extra attempts in the log that has the most."""
+        has_limit = getattr(write.call, "limit", None) is not None
+        if has_limit or len(self._kinds[_register(write)]) > 1:
+            return 0  # the server may have logged an attempt, and then refused it
+        return max(Counter(log for log, _ in write.copies).values(), default=1) - 1
+
+    def _save(self, event: SaveEvent) -> list[_Write]:
+        """Apply a save, and return the writes that gained or lost a copy."""
+        changed: list[_Write] = []
+        may_be_snapshot = False
+        for name, value in event.data["values"].items():
+            if isinstance(value, _SCALARS):
+                continue
+            splice = self._as_splice((event.node, name), value)
+            if splice is None:
+                may_be_snapshot = True
+                continue
+            if writes := self._splice(self._logs.setdefault((event.node, name), _Log()), splice):
+                changed += writes
+                self._log_names.add(name)
+                self._loggers.add(event.node)
+            may_be_snapshot |= bool(self._log_names) and name not in self._log_names
+        if may_be_snapshot and (event.node in self._loggers or not self._has_origins):
+            for write in self._tracked:
+                write.is_tracked = False
+            self._tracked.clear()
+        return changed
+
+    def _as_splice(self, key: tuple[NodeId | None, str], value: Any) -> Splice | None:
+        """Convert a saved change to a splice, or return None if the field isn't a sequence."""
+        if type(value) is Splice:
+            return value
+        old = self._logs[key].entries if key in self._logs else None
+        match value:
+            case Patch(edits=[((), "splice", (keep, items))]) if old and keep == len(old):
+                return Splice(keep, tuple(items))  # without reading the whole log
+        new = apply_change(old, value) if type(value) is Patch else value
+        if type(new) not in (list, tuple):
+            return None
+        keep = common_prefix_length(old or (), new)
+        return Splice(keep, tuple(new[keep:]))
+
+    def _splice(self, log: _Log, splice: Splice) -> list[_Write]:
+        keep, items = splice
+        for _ in range(len(log.entries), keep):  # the field's initial value was never saved
+            log.entries.append(None)
+            log.writes.append([])
+        old_tail = log.entries[keep:]
+        removed = _truncate(log, keep)
+        added = []
+        for entry in items:
+            log.entries.append(entry)
+            log.writes.append([])
+            for call, holder in _writes_in(entry, None, ENTRY_DEPTH_MAX):
+                write = self._write(call, origin_of(getattr(holder, "origin", None)))
+                attempt = None if write.origin is None else key_of(holder)
+                log.writes[-1].append((write, attempt))
+                write.copies[log, attempt] += 1
+                write.was_stored = True
+                self._kinds[_register(write)].add(kind_of(call))
+                added.append(write)
+        if removed and (_may_be_compaction(old_tail, splice) or _may_be_map(log, removed, added)):
+            for write in {*removed} - {*added}:
+                write.is_tracked = False
+        return removed + added
+
+
+def _register(write: _Write) -> Hashable:
+    return key_of(getattr(write.call, "key", None))
+
+
+def _truncate(log: _Log, keep: int) -> list[_Write]:
+    removed = [pair for pairs in log.writes[keep:] for pair in pairs]
+    del log.entries[keep:], log.writes[keep:]
+    for write, attempt in removed:
+        write.copies -= Counter([(log, attempt)])
+    return [write for write, _ in removed]
+
+
+def _may_be_compaction(old_tail: list[Any], splice: Splice) -> bool:
+    """Whether a change drops the start of a log, or drops entries and keeps later ones."""
+    keep, items = splice
+    return keep == 0 or (bool(items) and all(item in old_tail for item in items))
+
+
+def _may_be_map(log: _Log, removed: list[_Write], added: list[_Write]) -> bool:
+    """Whether the field may just hold the latest write of each key, and has replaced some."""
+    registers = [_register(write) for pairs in log.writes for write, _ in pairs]
+    replaced = [*map(_register, removed)]
+    return (
+        len({*registers}) == len(registers)
+        and len({*replaced}) == len(replaced)
+        and {*replaced} <= {*map(_register, added)}
+    )
+
+
+def _writes_in(value: Any, holder: Any, depth: int) -> Iterator[tuple[Message, Any]]:
+    """Yield the write operations that a value contains, each with the part that holds it."""
+    if isinstance(value, _SCALARS):
+        return
+    if kind_of(value) is not Writes:
+        yield value, holder
+    elif depth:
+        for part in _parts(value):
+            yield from _writes_in(part, value, depth - 1)
+
+
+def _parts(value: Any) -> Iterable[Any]:
+    if isinstance(value, (tuple, list)):
+        return value
+    if isinstance(value, dict):
+        return value.values()
+    return [getattr(value, part.name) for part in fields(value)] if is_dataclass(value) else ()
