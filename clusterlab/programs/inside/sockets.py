@@ -220,10 +220,10 @@ class Socket:
             raise os_error(errno.ENETUNREACH if is_stream else errno.EACCES)
         return LOOPBACK if ip == ANY or ip.startswith("127.") else ip, port
 
-    def getsockname(self) -> tuple[Any, ...]:
+    def getsockname(self) -> Any:
         return names.in_family(self.__endpoint.family, self.__local_address())
 
-    def getpeername(self) -> tuple[Any, ...]:
+    def getpeername(self) -> Any:
         return names.in_family(self.__endpoint.family, self.__remote_address())
 
     def __local_address(self) -> Address:
