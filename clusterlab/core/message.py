@@ -104,6 +104,9 @@ class Message:
     __repr__ = repr_fields
 
     def __setattr__(self, name: str, value: Any) -> None:
+        if name == "__class__":  # older versions of %autoreload update instances this way
+            object.__setattr__(self, name, value)
+            return
         raise dataclasses.FrozenInstanceError(
             f"cannot assign to field {name!r}, because a message can't change. Annotate its fields "
             f"in the class, and pass their values to {type(self).__name__}(...)"

@@ -39,11 +39,13 @@ def test_classes_imported_earlier_get_the_new_fields(tmp_path, monkeypatch, befo
     file.write_text(source(before))
     module = importlib.import_module("edited_protocol")
     message, node = module.Reloaded, module.Receiver
+    instances = message(**dict.fromkeys(before, 1)), node("n1")
     file.write_text(source(after))
     try:
         superreload(module)
     finally:
         del sys.modules["edited_protocol"]
+    assert [*map(type, instances)] == [module.Reloaded, module.Receiver]
     values = dict.fromkeys(after, 7)
     assert len({message(**values), message(**values)}) == 1
     assert step(node("n1"), Deliver("n2", message(**values))).node.saved() == values

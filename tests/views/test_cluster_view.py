@@ -2,8 +2,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import comm
 import pytest
+from ipywidgets import comm
 
 from clusterlab import Cluster, Message, Node, Raft, Timer, show, watch
 from clusterlab.interviews.studio import Stopwatch

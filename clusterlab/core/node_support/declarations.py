@@ -56,4 +56,4 @@ def has_setter(cls: type, name: str) -> bool:
         member = member.definition
     if isinstance(member, property):
         return member.fset is not None
-    return hasattr(type(member), "__set__") and not name.startswith("__")
+    return hasattr(type(member), "__set__")  # including `__class__`, which %autoreload assigns
