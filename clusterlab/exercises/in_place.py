@@ -60,7 +60,7 @@ def _restoring_classes(exercise: Exercise, answer: Answer) -> Iterator[None]:
             for name in set(vars(cls)) - set(attributes):
                 delattr(cls, name)
             for name, value in attributes.items():
-                if vars(cls)[name] is not value:
+                if name not in vars(cls) or vars(cls)[name] is not value:
                     setattr(cls, name, value)
         for module, part in holders:
             setattr(module, part.__name__, part)

@@ -238,7 +238,7 @@ class _Decoder:
 
     def decode(self, data: JSON) -> Any:
         if isinstance(data, list):
-            return tuple(map(self.decode, data))
+            return tuple(self.decode(item) for item in data)
         if not isinstance(data, dict):
             return data
         try:

@@ -72,7 +72,8 @@ def case_misuse():
     poll.register(150)
     with Path("file").open("w") as file:
         seen = [outcome(epoll.register, file), select.select([], [file], [], 0)[1] == [file]]
-    seen += [outcome(select.select, *lists, 0) for lists in (([], [], [150]), (["x"], [], []))]
+    # Linux's `select` ignores a descriptor beyond the process's table, which has 64 or more.
+    seen += [outcome(select.select, *lists, 0) for lists in (([], [], [63]), (["x"], [], []))]
     seen += [outcome(poll.modify, a, 1), outcome(poll.register, None), poll.poll(0)]
     seen += [outcome(epoll.register, a), outcome(epoll.modify, b, 1), outcome(epoll.unregister, b)]
     seen += [outcome(epoll.register, 150), outcome(epoll.poll, 0, 0), outcome(select.epoll, 0)]
