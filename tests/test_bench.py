@@ -2,16 +2,19 @@
 
 import importlib
 import json
+import os
 import pkgutil
 import subprocess
 import sys
 from io import StringIO
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from rich.console import Console
 
 import tests.bench
-from tests.bench import design, heartbeats, requests
+from tests.bench import design, heartbeats, release, requests
 from tests.bench.failover import QUIET_S, gap_after
 from tests.bench.machine import ROOT
 from tests.bench.results import Comparison, Section, table
@@ -64,6 +67,24 @@ def test_the_table_lists_each_metric_once_with_missed_targets_and_skipped_parts(
     assert "≥ 9,000 MISSED" in shown
     assert "Left out: the peer: no_such_module is not installed" in shown
     assert json.loads(json.dumps(section.as_json()))["lines"][-1]["met"] is False
+
+
+def test_a_release_replaces_the_package_but_not_the_measuring_code(tmp_path) -> None:
+    (tmp_path / "probe.py").write_text(
+        "from importlib.util import find_spec\n"
+        "def files(*names): return [find_spec(name).origin for name in names]"
+    )
+    probe = SimpleNamespace(__module__="probe", __name__="files")
+    section = Section("Part")
+    with release.versions(section, "HEAD") as paths:
+        for name, path in paths.items():
+            with_probe = f"{path}{os.pathsep}{tmp_path}"
+            package, bench = release.call(with_probe, probe, "clusterlab", "tests.bench")
+            assert (Path(package).parents[1] == ROOT) is (name == release.OURS)
+            assert Path(bench).parents[2] == ROOT
+    with release.versions(section, "no-such-release") as paths:
+        assert list(paths) == [release.OURS]
+    assert "Not compared with no-such-release" in section.notes[-1]
 
 
 def test_the_outage_is_the_longest_gap_that_ends_after_the_kill() -> None:

@@ -45,7 +45,7 @@ def lab_server(
     begin = "import pathlib, sys; from clusterlab.workspace.my_labs import open_lab; "
     begin += "open_lab(pathlib.Path(sys.argv[1]), port=0, browser=False)"
     command = [sys.executable, "-c", begin, str(notebook)]
-    with started(folder, command, PYTHONPATH=str(ROOT), **environment) as found:
+    with started(folder, command, **{"PYTHONPATH": str(ROOT), **environment}) as found:
         yield found
 
 

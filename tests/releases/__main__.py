@@ -30,9 +30,9 @@ def _extract(files: tarfile.TarFile, folder: str) -> None:
 
 
 @contextmanager
-def checkout(release: str) -> Iterator[Path]:
-    """Extract a release, named by its tag or commit, into a temporary directory."""
-    git = ["git", "archive", release]
+def checkout(release: str, *only: str) -> Iterator[Path]:
+    """Extract a release (a tag or commit), or `only` some folders, into a temporary directory."""
+    git = ["git", "archive", release, *only]
     packed = subprocess.run(git, stdout=subprocess.PIPE, check=False, cwd=HERE.parents[1]).stdout
     if not packed:
         sys.exit("Name a tag or commit of this repository, for example RELEASE=b263d25.")

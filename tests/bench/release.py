@@ -1,0 +1,60 @@
+"""Run the same measurement with this checkout and with the latest release.
+
+The measuring code always comes from this checkout, so it may use only what both versions have:
+
+    with versions(section) as paths:
+        runs = {name: partial(call, path, cpu_s, 1000) for name, path in paths.items()}
+        times = plan.interleave("part", 3, runs)
+    section.add("label", "s", times[OURS], RELEASE, times.get(RELEASE, ()))
+
+For a measurement in JupyterLab, start it with `lab_server(folder, PYTHONPATH=path)`.
+"""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from tests.bench.machine import ROOT
+from tests.bench.results import Section
+from tests.releases.__main__ import checkout
+from tests.releases.versions import RELEASES
+
+OURS, RELEASE = "ours", RELEASES[-1]
+
+
+@contextmanager
+def versions(section: Section, release: str = RELEASE) -> Iterator[dict[str, str]]:
+    """A context with the PYTHONPATH of `OURS` and of the release, by name.
+
+    If this copy of the project lacks the release's commit, a note in `section` says so.
+    """
+    if not is_in_history(release):
+        section.notes.append(f"Not compared with {release}, which isn't in the git history here.")
+        yield {OURS: str(ROOT)}
+        return
+    with checkout(release, "clusterlab") as folder:
+        yield {OURS: str(ROOT), release: os.pathsep.join([str(folder), str(ROOT)])}
+
+
+def is_in_history(release: str) -> bool:
+    """Whether git has this commit. A shallow clone or a download doesn't."""
+    command = ["git", "cat-file", "-e", f"{release}^{{commit}}"]
+    try:
+        return subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0
+    except FileNotFoundError:
+        return False
+
+
+def call(path: str, function: Callable[..., Any], *arguments: Any) -> Any:
+    """Call a module's function in a new process with this PYTHONPATH. All values must be JSON."""
+    code = (
+        f"import json, sys; from {function.__module__} import {function.__name__} as function; "
+        "print('\\n' + json.dumps(function(*json.loads(sys.argv[1]))))"
+    )
+    command = [sys.executable, "-P", "-c", code, json.dumps(arguments)]
+    printed = subprocess.check_output(command, env=os.environ | {"PYTHONPATH": path}, text=True)
+    return json.loads(printed.splitlines()[-1])
