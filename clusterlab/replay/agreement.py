@@ -146,11 +146,14 @@ def saves_match(
 ) -> bool:
     """Whether a step saves the recorded values, some of which may be patches to `disk`.
 
-    If the disk is unknown, a patch agrees with any value that already contains its changes.
+    If the disk is unknown, a patch agrees with any value that already contains its changes. If the
+    step saves a patch too, the two patches are compared.
     """
     base = values if disk is None else disk
     applied = {
-        name: apply_change(base.get(name), value) if type(value) is Patch else value
+        name: apply_change(base.get(name), value)
+        if type(value) is Patch and type(values.get(name)) is not Patch
+        else value
         for name, value in recorded.items()
     }
     # Old traces leave out a change to an equal value, such as a reordered dict.

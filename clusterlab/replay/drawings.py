@@ -6,8 +6,10 @@ recorded steps are executed again when a view needs the figures, or when the tra
 
 import threading
 import time
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable
+from operator import attrgetter
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.display.draw import Figure, Log
@@ -79,7 +81,7 @@ class Drawings:
         """The figures have been computed for all events before this sequence number."""
         self._peers: list[NodeId] = []
         self._reconstruction = Reconstruction(
-            trace, only=lambda node: declaring_class(node) is not None
+            trace, only=lambda node: declaring_class(node) is not None, in_place=True
         )
         self._declared: dict[NodeId, list[FigureJson]] = {}
         self._converted: Converted = {}
@@ -128,6 +130,8 @@ class Drawings:
                     else:
                         figures = _figures_of(tracker.node, self._converted)
                     self._update(event, figures, tracker.clock)
+                    if tracker._changes_in_place:  # the figures may change with the node's fields
+                        self._converted.pop(tracker.node.id, None)
                 self.reached = self._reconstruction.count
                 if budget_s is not None and time.perf_counter() - began > budget_s:
                     return
@@ -143,13 +147,22 @@ class Drawings:
                 self.follow(end, budget_s)
             return dict(self._shown) if self.reached >= end else {}
 
-    def window(self, start: int = 0) -> dict[str, Any]:
+    def window(self, start: int = 0, end: int | None = None) -> dict[str, Any]:
         """Return the changes that are needed to draw the run from event `start` on, as JSON."""
         with self._lock:
             before = {change.node: change for change in self.changes if change.seq < start}
-            after = [change for change in self.changes if change.seq >= start]
-            changes = [*sorted(before.values()), *after]
-            return {"peers": self.peers, "reached": self.reached, "changes": changes}
+            after = self.between(start, end)
+            changes = [*sorted(before.values()), *after["changes"]]
+            return {"peers": self.peers, "reached": after["reached"], "changes": changes}
+
+    def between(self, start: int, end: int | None) -> dict[str, Any]:
+        """Return the known changes from event `start` up to `end`, as JSON."""
+        with self._lock:
+            reached = self.reached if end is None else min(end, self.reached)
+            first, last = (
+                bisect_left(self.changes, seq, key=attrgetter("seq")) for seq in (start, reached)
+            )
+            return {"reached": reached, "changes": self.changes[first:last]}
 
     def since(self, count: int) -> dict[str, Any]:
         """Return the changes after the first `count`, as JSON."""

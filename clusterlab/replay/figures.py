@@ -16,7 +16,7 @@ from zlib import crc32
 from clusterlab.core.display import draw
 from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
-from clusterlab.core.values import sort_key
+from clusterlab.core.values import is_immutable, sort_key
 
 FigureJson: TypeAlias = dict[str, Any]
 """A figure as JSON. `SCHEMAS` lists the fields of each kind."""
@@ -177,7 +177,8 @@ def _cell(entry: Any, log: draw.Log) -> list[Any] | None:
     if isinstance(entry, tuple) and not (log.term or log.label or log.writer):
         if type(entry) is tuple and {int, str}.issuperset(map(type, entry)):
             return _flat_cell(entry)  # `drawing` often builds such tuples afresh.
-        return _default_cell(_SameObject(entry))  # Tuples are shared from one step to the next.
+        if is_immutable(entry):  # Such tuples are shared from one step to the next.
+            return _default_cell(_SameObject(entry))
     return _new_cell(entry, log)
 
 

@@ -9,6 +9,7 @@ detected at the node's next write. From then on, only that node's durable fields
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
@@ -38,6 +39,7 @@ from clusterlab.core.trace_events import AnyEvent, SaveEvent
 from clusterlab.core.values import Splice
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.in_place import InPlaceSteps
 from clusterlab.replay.recorded_host import RecordedHost
 from clusterlab.replay.replay import replay
 
@@ -72,6 +74,21 @@ class _NodeTracker(RecordedHost):
     saves: dict[int, Mapping[str, Any]] = field(default_factory=dict)
     """Disk writes that the trace hasn't confirmed yet, keyed by the step's sequence number."""
     diverged: bool = False
+    _in_place: InPlaceSteps = field(default_factory=InPlaceSteps, init=False, compare=False)
+
+    @property
+    def _changes_in_place(self) -> bool:
+        """Whether later steps may modify `node`, instead of replacing it."""
+        return self.node is not None and self._in_place.owns(self.node)
+
+    def _copy(self) -> "_NodeTracker":
+        """Return an independent copy. The values on a disk are replaced, but never modified."""
+        new = copy(self)
+        new.disk, new.flushed, new.saves = dict(self.disk), copy(self.flushed), dict(self.saves)
+        new._in_place = InPlaceSteps()
+        if self.node is not None and self._changes_in_place:
+            new.node = self.node.copy()
+        return new
 
     def known_state(self, seq: int, name: NodeId) -> NodeState:
         """Return the known state of the node after event `seq`."""
@@ -91,6 +108,8 @@ class Reconstruction:
         choices: The options that each step chose, keyed by sequence number. Pass this if a replay
             has already determined the choices.
         only: Selects the nodes whose steps are executed. By default, all nodes are selected.
+        in_place: Whether a step may modify a node that `trackers` has yielded. This is much faster
+            for large nodes, but the caller must not keep such a node or any of its fields.
     """
 
     def __init__(
@@ -99,6 +118,8 @@ class Reconstruction:
         nodes: Iterable[Node] = (),
         choices: Mapping[int, Sequence[int]] | None = None,
         only: Callable[[Node], bool] = lambda _: True,
+        *,
+        in_place: bool = False,
     ) -> None:
         self.trace = trace
         self.count = 0
@@ -106,7 +127,29 @@ class Reconstruction:
         self._given = tuple(nodes)
         self._choices = choices or {}
         self._only = only
+        self._in_place = in_place
         self._trackers: dict[NodeId, _NodeTracker] = {}
+        self._reported: dict[NodeId, None] = {}
+        """The nodes that have been yielded, in the order of their first appearance."""
+
+    def copy(self) -> "Reconstruction":
+        """Return a reconstruction that continues independently from the same event."""
+        new = copy(self)
+        new._trackers = {name: tracker._copy() for name, tracker in self._trackers.items()}
+        new._reported = dict(self._reported)
+        return new
+
+    def recap(self) -> Iterator[NodeState]:
+        """Yield the current state of each node that has been yielded before.
+
+        If only a node's disk is known, its last complete state comes first.
+        """
+        for name in self._reported:
+            node = self._trackers[name].node
+            state = self._trackers[name].known_state(self.count - 1, name)
+            if node is not None and not state.whole:
+                yield state._replace(fields=node.state(), marks=node.marks(), whole=True)
+            yield state
 
     def until(self, end: int) -> Iterator[NodeState]:
         """Process the events before `end`, and yield each updated node state."""
@@ -127,6 +170,7 @@ class Reconstruction:
             if event.node is not None:
                 tracker = self._trackers.setdefault(event.node, _NodeTracker())
                 if self._apply_event(event, tracker):
+                    self._reported[event.node] = None
                     yield event, tracker
 
     def _apply_event(self, event: AnyEvent, tracker: _NodeTracker) -> bool:
@@ -160,6 +204,7 @@ class Reconstruction:
             tracker.diverged = True
         return tracker.node is None or tracker.diverged
 
+    @skipping_breakpoints()
     def _step(self, event: AnyEvent, tracker: _NodeTracker) -> bool:
         if tracker.node is None or tracker.is_crashed or tracker.diverged:
             return False
@@ -167,10 +212,18 @@ class Reconstruction:
         if after and after[0].kind == "error" and after[0].cause == event.seq:
             return True  # The step failed. It may have been aborted in an infinite loop.
         now_ms, script = clock_at(event, tracker.clock), self._choices.get(event.seq, ())
-        env = ScriptEnv(now_ms, script, tracker._jumped_ms)
-        result = _run(tracker.node, event, env)
-        if env.options and not script:
-            result = self._infer_choices(event, tracker.node, env, result)
+        result = None
+        if self._in_place:
+            saved = after[0].data["values"] if after and after[0].kind == "save" else {}
+            env = ScriptEnv(now_ms, (), tracker._jumped_ms)
+            result = tracker._in_place.try_step(tracker.node, _input_of(event), env, saved)
+        if result is None:
+            node = tracker._in_place.undo(tracker.node)
+            env = ScriptEnv(now_ms, script, tracker._jumped_ms)
+            result = _run(node, event, env)
+            if env.options:
+                tracker._in_place.note_choice()
+                result = result if script else self._infer_choices(event, node, env, result)
         tracker.node = result.node
         for effect in result.effects:
             if isinstance(effect, Save):
@@ -242,16 +295,17 @@ def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple
     return states
 
 
-@skipping_breakpoints()
+def _input_of(event: AnyEvent) -> Event:
+    """Return the event that the handler of a recorded step receives."""
+    if event.kind == "deliver":
+        return Deliver(event.data["src"], event.data["msg"])
+    return Fire(event.data["timer"]) if event.kind == "fire" else Start()
+
+
 def _run(node: Node, event: AnyEvent, env: ScriptEnv) -> Step:
     """Run one recorded step. If the step fails, the node is unchanged."""
-    step_event: Event = Start()
-    if event.kind == "deliver":
-        step_event = Deliver(event.data["src"], event.data["msg"])
-    elif event.kind == "fire":
-        step_event = Fire(event.data["timer"])
     try:
-        return step(node, step_event, env)
+        return step(node, _input_of(event), env)
     except NodeError:
         return Step(node, ())
 

@@ -8,8 +8,9 @@ the same program. For a similar approach, see "Validating Traces of Distributed 
 TLA+ Specifications" (Cirstea, Kuppe, Loillier and Merz 2024).
 
 A trace doesn't record the results of `choose`, so replay tries every option and keeps each state
-that is consistent with the trace, up to CANDIDATES_MAX states. A random timer delay only has to be
-within its range. If the events were scheduled explicitly, delays aren't checked at all.
+that is consistent with the trace, up to CANDIDATES_MAX states. If it had to drop some and then
+finds a mismatch, it starts over with a higher limit. A random timer delay only has to be within its
+range. If the events were scheduled explicitly, delays aren't checked at all.
 
 A node's clock is computed from the event's time and any earlier skew faults. In every engine, the
 clock is constant during a step.
@@ -63,11 +64,14 @@ from clusterlab.replay.agreement import (
     track_timers,
 )
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.in_place import InPlaceSteps
 from clusterlab.replay.old_versions import as_recorded
 from clusterlab.replay.recorded_host import RecordedHost
 
 CANDIDATES_MAX = 64
 """The maximum number of possible states to track for a node whose choices are unknown."""
+RETRY_CANDIDATES_MAX = 256
+"""The limit for a second attempt. The users of a design start with one choice among this many."""
 SCRIPTS_MAX = 4_096
 """The maximum number of choice sequences to try for one step."""
 
@@ -198,10 +202,13 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
     for node in nodes:
         replayed = _NodeReplay(node, index, trace._choices or {})
         disagreement = replayed.run()
+        if disagreement is not None and replayed.has_dropped_candidates:
+            replayed = _NodeReplay(node, index, trace._choices or {}, RETRY_CANDIDATES_MAX)
+            disagreement = replayed.run()
         if disagreement is not None:
             result.disagreements.append(disagreement)
         result.steps[node.id] = replayed.steps
-        result.nodes[node.id] = replayed.candidates[0].node
+        result.nodes[node.id] = replayed.candidates[0].node.copy()
         result.disks[node.id] = replayed.host.disk
         result.timers[node.id] = frozenset(replayed.pending)
         result.choices.update(replayed.candidates[0].chosen())
@@ -250,18 +257,25 @@ class _NodeReplay:
     """The state of one node during a replay: candidates, disk, timers and clock."""
 
     def __init__(
-        self, node: Node, index: TraceIndex, known_choices: Mapping[int, tuple[int, ...]]
+        self,
+        node: Node,
+        index: TraceIndex,
+        known_choices: Mapping[int, tuple[int, ...]],
+        candidates_max: int = CANDIDATES_MAX,
     ) -> None:
         self.id = node.id
         self.known_choices = known_choices
         self.index = index
         self.candidates = [_Candidate(node.copy())]
+        self.candidates_max = candidates_max
+        self.has_dropped_candidates = False
         self.host = RecordedHost(node.saved())
         self.written = node.saved()  # like the host's disk, but without later corruption
         self.pending: set[Timer] = set()
         self.last_status: Mapping[str, Any] | None = None
         self.steps = 0
         self.choice_count = 0
+        self.in_place = InPlaceSteps()
 
     def run(self) -> Disagreement | None:
         """Replay all of the node's events. Return the first disagreement, or None if all match."""
@@ -326,8 +340,9 @@ class _NodeReplay:
         matched: list[tuple[_Candidate, _Attempt]] = []
         best: _Attempt | None = None
         self.choice_count, known = 0, self.known_choices.get(begin.seq)
+        in_place = self._attempt_in_place(event, now, recorded)
         for candidate in self.candidates:
-            for attempt in self._attempts(candidate.node, event, now, recorded, known):
+            for attempt in in_place or self._attempts(candidate.node, event, now, recorded, known):
                 if attempt.matches:
                     matched.append((candidate, attempt))
                 elif best is None or attempt.matched > best.matched:
@@ -337,16 +352,19 @@ class _NodeReplay:
                 for item in matched:
                     distinct.setdefault(item[1].node.frozen_key(), item)
                 matched = [*distinct.values()]
-            if len(matched) > CANDIDATES_MAX:
+            if len(matched) > self.candidates_max:
+                self.has_dropped_candidates = True
                 break
         if not matched:
             assert best is not None
             return self._disagreement(begin, best)
         _, first = matched[0]
+        if first.choices:
+            self.in_place.note_choice()
         self.candidates = [
             candidate.after_step(attempt.node, begin.seq, attempt.choices)
             for candidate, attempt in matched
-        ][:CANDIDATES_MAX]
+        ][: self.candidates_max]
         self.pending = first.pending
         for effect in first.effects:
             if isinstance(effect, Save):
@@ -362,14 +380,26 @@ class _NodeReplay:
 
     def _disk_changes(self, save: Save, recorded: list[AnyEvent]) -> dict[str, Any]:
         """Return the fields on the disk after a save. A patch doesn't repair a damaged field."""
-        changes: Mapping[str, Any] = next(
-            (e.data["values"] for e in recorded if e.kind == "save"), {}
-        )
+        changes = _saved_in(recorded)
         return {
             name: apply_change(self.host.disk.get(name), value)
             for name, value in save.values.items()
             if not (type(changes.get(name)) is Patch and self.host.disk.get(name) == Damaged())
         }
+
+    def _attempt_in_place(
+        self, event: Event, now_ms: int, recorded: list[AnyEvent]
+    ) -> list[_Attempt]:
+        """Return the only possible result of a step, or nothing if `_attempts` has to run it."""
+        if len(self.candidates) > 1 or any(e.kind in ("kill", "error") for e in recorded):
+            return []
+        (candidate,) = self.candidates
+        env = ScriptEnv(now_ms, (), self.host._jumped_ms)
+        result = self.in_place.try_step(candidate.node, event, env, _saved_in(recorded))
+        attempts = [] if result is None else [self._compare(*result, recorded, None)]
+        if not attempts or not attempts[0].matches:
+            self.candidates = [candidate._replace(node=self.in_place.undo(candidate.node))]
+        return attempts
 
     def _attempts(
         self,
@@ -483,8 +513,18 @@ class _NodeReplay:
                 ". The trace doesn't record the results of `choose`, and none of the "
                 f"{self.choice_count} possible combinations matches"
             )
+        if self.has_dropped_candidates:
+            text += (
+                f". Its earlier choices allowed more than {self.candidates_max} states, and the "
+                "replay may have dropped the right one"
+            )
         recorded = None if event is None else event.describe()
         return Disagreement(event or begin, recorded, actual, text + ".")
+
+
+def _saved_in(recorded: list[AnyEvent]) -> Mapping[str, Any]:
+    """Return the disk write among the recorded outputs of a step."""
+    return next((e.data["values"] for e in recorded if e.kind == "save"), {})
 
 
 module_aliases(__name__, T="replay.choices:T", shows="core.effects:local_time")

@@ -56,7 +56,8 @@ def find_chapters(trace: Trace, script: Script) -> tuple[Chapter, ...]:
     Raises:
         TraceError: A chapter is malformed, or no event matches its anchor.
     """
-    events = list(_events_with_keywords(trace))
+    script = list(script)
+    events = list(_events_with_keywords(trace)) if script else []
     chapters: list[Chapter] = []
     start = 0
     for number, entry in enumerate(script, 1):

@@ -24,10 +24,11 @@ from clusterlab.views.arrangements import AUTO, LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter
 from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.damage import describe_damage
-from clusterlab.views.fallback import StaticFallback, after_each_cell, when_run_again
+from clusterlab.views.fallback import StaticFallback, after_each_cell, is_attended, when_run_again
 from clusterlab.views.feed import Feed
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.hiding import Hidden
+from clusterlab.views.loading import FIRST_EVENTS, batch
 from clusterlab.views.page import replay_message, run_id, save, script, style
 from clusterlab.views.state import State, describe_state
 from clusterlab.views.values import FieldHistory
@@ -204,13 +205,14 @@ class ClusterView(ResponsiveWidget):
         self._state.add_nodes(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
         return self._state.add_all(trace.events[self._state.count :])
 
-    def _recorded(self) -> dict[str, Any]:
+    def _recorded(self, *, in_batches: bool = False) -> dict[str, Any]:
         message = replay_message(
             self._trace,
             finding=self._finding,
             layout=self._layout,
             drawings=self._drawings,
             chapters=self._chapters,
+            in_batches=in_batches,
         )
         unfold = [*message["unfold"], *self._unfold]
         return {**message, "run": run_id(self._trace), "unfold": unfold}
@@ -222,10 +224,15 @@ class ClusterView(ResponsiveWidget):
             self._feed.handle_message(content)
         elif content.get("do") == "ready" and content["view"] not in self._answered:
             self._answered.add(content["view"])
-            self._past = self._past or self._recorded()
+            self._past = self._past or self._recorded(in_batches=True)
             self._publish({**self._past, "to": content["view"], "fresh": content["fresh"]})
         elif content.get("do") == "values":
             self._publish(self._values.answer(content))
+        elif content.get("do") == "batch":
+            answer = batch(content, self._drawings, self._values)
+            self._publish(answer)
+            if answer["prepared"]:
+                self._fallback.refresh()  # the static image can now include the figures
 
     def __repr__(self) -> str:
         return self.summary()
@@ -251,8 +258,10 @@ class ClusterView(ResponsiveWidget):
             state = self._state_after(self._given)
             damage = (f"{headline}." for headline, _ in describe_damage(self._given))
             summary = escape(" ".join([describe_state(state), *damage]))
+            is_loading = self._feed is None and len(self._given) > FIRST_EVENTS and is_attended()
+            budget_s = 0.0 if is_loading else 1.0  # nobody should wait for an image that is hidden
             still = cluster_svg(
-                state, self._layout, self._given, self._drawings, budget_s=1.0, hidden=self._hidden
+                state, self._layout, self._given, self._drawings, budget_s, hidden=self._hidden
             )
             svg = b64encode(still.encode()).decode()
         captions = "".join(f"<li>{escape(chapter.text)}</li>" for chapter in self._chapters or ())

@@ -9,6 +9,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from clusterlab._runtime.background import IN_BROWSER
+
 TOGGLE_CSS = """<style>
 .jp-OutputArea-child:has(WIDGETS)
 + .jp-OutputArea-child:has(.cl-still),
@@ -68,6 +70,18 @@ class StaticFallback:
     def _html(self) -> dict[str, str]:
         html = f'<div class="cl-still">{TOGGLE_CSS}{self._render()}</div>'
         return {**self._text, "text/html": html}
+
+
+def is_attended() -> bool:
+    """Whether a person runs the current cell, rather than a tool such as nbconvert.
+
+    Only a front end that shows widgets to a person offers to answer `input()`.
+    """
+    from IPython.core.getipython import get_ipython  # noqa: PLC0415 - only notebooks get here
+
+    shell: Any = get_ipython()
+    parent = (shell.get_parent() if hasattr(shell, "get_parent") else None) or {}
+    return IN_BROWSER or bool(parent.get("content", {}).get("allow_stdin"))
 
 
 def after_each_cell(call: Callable[[], None]) -> Callable[[], None]:

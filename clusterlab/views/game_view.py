@@ -24,7 +24,7 @@ class GameView(ClusterView):
         with suppress(ValueError):
             self._game.listeners.remove(self._refresh)
 
-    def _recorded(self) -> dict[str, Any]:
+    def _recorded(self, *, in_batches: bool = False) -> dict[str, Any]:  # noqa: ARG002 - it is short
         return position_message(self._game)
 
     def _refresh(self) -> None:

@@ -19,11 +19,12 @@ from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import is_external
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrangements
-from clusterlab.views.chapters import Chapter, automatic_chapters, find_chapters
+from clusterlab.views.chapters import Chapter, automatic_chapters, end_of_step, find_chapters
 from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.damage import damage_message
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.hiding import NOTHING_HIDDEN, Hidden
+from clusterlab.views.loading import FIGURES_WITH_EVENTS_S, FIRST_EVENTS
 from clusterlab.views.palette import for_browser
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State, describe_state
@@ -65,11 +66,18 @@ def style(*names: str) -> str:
 
 
 def history_message(
-    before: State, trace: Trace, start: int, end: int, layout: LayoutName = AUTO
+    before: State,
+    trace: Trace,
+    start: int,
+    end: int,
+    layout: LayoutName = AUTO,
+    *,
+    sent: int | None = None,
 ) -> dict[str, Any]:
     """Return the message that initializes a view with the events from `start` to `end`.
 
-    `before` is the cluster's state after the first `start` events.
+    `before` is the cluster's state after the first `start` events. If `sent` is given, the message
+    has only the events before that one, and the others must follow.
     """
     state = State(before.servers, before.clients)
     servers = trace.meta.get("servers")
@@ -84,7 +92,7 @@ def history_message(
         "roles": list(before.roles),
         "types": list(before.types),
         "base": records_json(before.base()),
-        "records": records_json(trace.events[start:end]),
+        "records": records_json(trace.events[start : end if sent is None else sent]),
         "left_out": start,
         "damage": damage_message(trace),
         "automatic": layout == AUTO,
@@ -117,31 +125,39 @@ def replay_message(
     drawings: Drawings | None = None,
     *,
     chapters: Sequence[Chapter] | None = None,
+    in_batches: bool = False,
 ) -> dict[str, Any]:
     """Return the message that initializes a replay of a trace's latest `limit` events.
 
     If `chapters` is None, the replay uses the chapters stored in the trace, or automatic chapters
-    if the trace has none.
+    if the trace has none. With `in_batches`, the message has only the beginning of a long run, and
+    the view asks for the rest (see `loading.py`).
     """
     end = len(trace)
     start = max(0, end - limit)
     before = State(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
     before.add_all(trace.events[:start])
-    drawings = drawings or Drawings(trace)
-    drawings.follow(end)
-    shown = {
-        **history_message(before, trace, start, end, layout),
-        "drawings": drawings.window(start),
-        "live": False,
-        "start": "play",
-        "unfold": ["diagram"],
-    }
     if chapters is None:
         chapters = find_chapters(trace, trace.meta.get("chapters", ()))
         is_guided = bool(chapters or finding)
         chapters = chapters if is_guided else automatic_chapters(trace)
     else:
         is_guided = bool(chapters or finding)
+    is_whole = not in_batches or end <= FIRST_EVENTS
+    opens_at = end if finding else next((seq for seq, *_ in chapters if seq >= start), start)
+    sent = end if is_whole else min(end, end_of_step(trace, opens_at + FIRST_EVENTS))
+    drawings = drawings or Drawings(trace)
+    drawings.follow(sent, None if is_whole else FIGURES_WITH_EVENTS_S)
+    shown = {
+        **history_message(before, trace, start, end, layout, sent=sent),
+        "drawings": drawings.window(start, sent),
+        "live": False,
+        "start": "play",
+        "unfold": ["diagram"],
+    }
+    if not is_whole:
+        to_ms = max(event.at_ms for event in trace.events[start:end])
+        shown["rest"] = {"events": sent, "end": end, "to_ms": round(to_ms, 3)}
     shown["chapters"] = [
         # The browser has no records of operations being submitted, so use the step's next event.
         {"seq": seq + (seq < end and is_external(trace[seq])), "text": text}

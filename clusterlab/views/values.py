@@ -1,25 +1,25 @@
 """The fields of every node at each moment of a run, as short strings for the state panel.
 
 The panel requests a window of the run, and receives the values at the start of the window and every
-change within the window. A log is sent as numbered cells. A field counts as a log if it is a
-sequence of entries that each have a number, such as an epoch. The sequence may contain None for
-missing entries. A dict that maps slots to such entries also counts as a log. `Node.marks` says how
-far a log is committed or applied.
+change within the window. Both are computed when they are requested, from the nearest checkpoint.
+
+A log is sent as numbered cells. A field counts as a log if it is a sequence of entries that each
+have a number, such as an epoch. The sequence may contain None for missing entries. A dict that maps
+slots to such entries also counts as a log. `Node.marks` says how far a log is committed or applied.
 """
 
 import threading
 import time
-from bisect import bisect_left
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import is_dataclass
 from itertools import islice
-from operator import attrgetter
 from reprlib import Repr
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
+from clusterlab.replay.checkpoints import Checkpoints
 from clusterlab.replay.figures import term_of as number_in
 from clusterlab.replay.reconstruct import NodeState, Reconstruction
 from clusterlab.views.records import truncate
@@ -73,13 +73,16 @@ class FieldHistory:
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
-        self._walk = Reconstruction(trace)
-        self._changes: list[FieldChange] = []
-        self._now: dict[NodeId, dict[str, Any]] = {}
-        self._logs: dict[tuple[NodeId, str], LogValue | None] = {}
-        self._marks: dict[NodeId, Mapping[str, Mapping[str, int]]] = {}
-        self._states: dict[NodeId, str] = {}
+        self._checkpoints = Checkpoints(trace)
+        self._reader: _Reader | None = None
+        """The reader of the latest window, which the next window may continue."""
         self._lock = threading.Lock()
+
+    def prepare(self, end: int, budget_s: float) -> bool:
+        """Work on the checkpoints before event `end`, and return whether they are complete."""
+        with self._lock:
+            self._checkpoints.follow(end, budget_s)
+            return self._checkpoints.reached >= min(end, len(self._trace))
 
     def window(
         self, start: int, end: int, budget_s: float | None = BUDGET_S, *, base: bool = True
@@ -91,24 +94,28 @@ class FieldHistory:
         the previous window.
         """
         with self._lock:
-            self._follow(end, budget_s)
-            reached = self._walk.count
-            first = bisect_left(self._changes, start, key=attrgetter("seq"))
-            last = bisect_left(self._changes, end, key=attrgetter("seq"))
-            ready = reached >= start
-            before = self._changes[:first] if ready and base else []
-            values: dict[NodeId, FieldChange] = {}
-            for change in before:
-                values[change.node] = _joined(values.get(change.node), change)
+            reader = self._reader_at(start, budget_s)
+            before = reader.current() if reader and base else []
+            changes = reader.read(end, budget_s) if reader else []
+            reached = reader.count if reader else self._checkpoints.reached
             return {
                 "from": start,
                 "until": min(end, reached),
                 "reached": reached,
                 "of": len(self._trace),
                 "kinds": self._kinds(),
-                "base": [_shortened(change) for change in values.values()],
-                "changes": self._changes[first:last] if ready else [],
+                "base": before,
+                "changes": changes,
             }
+
+    def _reader_at(self, start: int, budget_s: float | None) -> "_Reader | None":
+        """Return a reader just before event `start`, or None if it can't get there yet."""
+        if self._reader is None or self._reader.count != start:
+            self._checkpoints.follow(start, budget_s)
+            if self._checkpoints.reached < start:
+                return None
+            self._reader = _Reader(self._checkpoints.at(start))
+        return self._reader
 
     def answer(self, request: Mapping[str, Any]) -> dict[str, JSON]:
         """Build the reply to a view's request for a window."""
@@ -122,14 +129,14 @@ class FieldHistory:
 
         The result starts at event `start` and contains at most SAVED_MAX changes.
         """
-        end, count = start, 0
-        while end < len(self._trace) and count <= SAVED_MAX:
-            count += len(self.window(end, end + SAVED_MAX, None, base=False)["changes"])
-            end += SAVED_MAX
-        window = self.window(start, end, None)
-        kept = window["changes"][:SAVED_MAX]
-        until = window["until"] if len(kept) == len(window["changes"]) else kept[-1].seq + 1
-        return {**window, "changes": kept, "until": until}
+        first = window = self.window(start, start, None)
+        changes: list[FieldChange] = []
+        while start <= window["until"] < len(self._trace) and len(changes) <= SAVED_MAX:
+            window = self.window(window["until"], window["until"] + SAVED_MAX, None, base=False)
+            changes += window["changes"]
+        kept = changes[:SAVED_MAX]
+        until = window["until"] if len(kept) == len(changes) else kept[-1].seq + 1
+        return {**window, "from": start, "base": first["base"], "changes": kept, "until": until}
 
     def _kinds(self) -> dict[str, str]:
         """Return where each field is stored: `disk` or `memory`."""
@@ -137,42 +144,82 @@ class FieldHistory:
         for node in self._trace.nodes:
             kinds |= dict.fromkeys(node._durable, "disk")
             kinds |= dict.fromkeys(node._volatile, "memory")
-        for fields in self._now.values():
+        for fields in self._reader.fields.values() if self._reader else ():
             for name in fields:
                 kinds.setdefault(name, "disk")  # only saved fields are known here
         return kinds
 
-    def _follow(self, end: int, budget_s: float | None) -> None:
-        start_s = time.perf_counter()
-        steps = self._walk.until(end)
-        while chunk := list(islice(steps, CHUNK)):
-            self._changes += [
-                change for seen in chunk if (change := self._change(seen)) is not None
-            ]
-            if budget_s is not None and time.perf_counter() - start_s > budget_s:
-                return
 
-    def _change(self, seen: NodeState) -> FieldChange | None:
-        """Return how a node has changed since its last step, or None if it hasn't."""
-        old = self._now.get(seen.node, {})
-        new = dict(seen.fields)
-        changed: dict[str, JSON] = {}
-        for name, value in new.items():
+class _Reader:
+    """Follows a reconstruction, and formats the changes to the nodes' fields."""
+
+    def __init__(self, walk: Reconstruction) -> None:
+        self._walk = walk
+        self.fields: dict[NodeId, Mapping[str, Any]] = {}
+        self._logs: dict[tuple[NodeId, str], LogValue | None] = {}
+        self._marks: dict[NodeId, Mapping[str, Mapping[str, int]]] = {}
+        self._states: dict[NodeId, str] = {}
+        for seen in walk.recap():
+            self._update(seen)
+
+    @property
+    def count(self) -> int:
+        """The number of events that have been read."""
+        return self._walk.count
+
+    def current(self) -> list[FieldChange]:
+        """Return all fields of every node, with only the newest cells of each log."""
+
+        def formatted(node: NodeId) -> dict[str, JSON]:
+            return {
+                name: _newest_cells(log) if (log := self._logs[node, name]) else format_value(value)
+                for name, value in self.fields[node].items()
+            }
+
+        return [
+            FieldChange(self.count - 1, node, formatted(node), self._marks[node] or None, state)
+            for node, state in self._states.items()
+        ]
+
+    def read(self, end: int, budget_s: float | None) -> list[FieldChange]:
+        """Return the changes up to event `end`, or as far as the budget allows."""
+        start_s = time.perf_counter()
+        steps = map(self._change, self._walk.until(end))
+        changes: list[FieldChange] = []
+        while chunk := list(islice(steps, CHUNK)):
+            changes += filter(None, chunk)
+            if budget_s is not None and time.perf_counter() - start_s > budget_s:
+                break
+        return changes
+
+    def _update(self, seen: NodeState) -> dict[str, LogValue | None]:
+        """Remember a node's state. Return the changed fields, each with the log that it held."""
+        old = self.fields.get(seen.node, {})
+        changed = {}
+        for name, value in seen.fields.items():
             before = old.get(name, _NOTHING)
             if before is _NOTHING or not _is_same(before, value):
                 start = seen.marks.get(name, {}).get("start", 0)
-                old_log = None if before is _NOTHING else self._logs[seen.node, name]
-                log = self._logs[seen.node, name] = as_log(value, start, old_log)
-                changed[name] = format_value(value) if log is None else _new_cells(old_log, log)
-        changed |= {name: None for name in old if name not in new}
-        marks = None if seen.marks == self._marks.get(seen.node, {}) else _plain(seen.marks)
-        state = "dead" if seen.dead else "up" if seen.whole else "disk"
-        same = not changed and marks is None and state == self._states.get(seen.node)
-        self._now[seen.node], self._marks[seen.node] = new, seen.marks
-        self._states[seen.node] = state
-        if same:
+                changed[name] = None if before is _NOTHING else self._logs[seen.node, name]
+                self._logs[seen.node, name] = as_log(value, start, changed[name])
+        self.fields[seen.node], self._marks[seen.node] = seen.fields, _plain(seen.marks)
+        self._states[seen.node] = "dead" if seen.dead else "up" if seen.whole else "disk"
+        return changed
+
+    def _change(self, seen: NodeState) -> FieldChange | None:
+        """Return how a node has changed since its last step, or None if it hasn't."""
+        node = seen.node
+        old, old_marks = self.fields.get(node, {}), self._marks.get(node, {})
+        old_state = self._states.get(node)
+        changed: dict[str, JSON] = {}
+        for name, old_log in self._update(seen).items():
+            log = self._logs[node, name]
+            changed[name] = _new_cells(old_log, log) if log else format_value(seen.fields[name])
+        changed |= {name: None for name in old if name not in seen.fields}
+        marks = None if self._marks[node] == old_marks else self._marks[node]
+        if not changed and marks is None and self._states[node] == old_state:
             return None
-        return FieldChange(seen.seq, seen.node, changed, marks, state)
+        return FieldChange(seen.seq, node, changed, marks, self._states[node])
 
 
 _NOTHING = object()
@@ -246,6 +293,13 @@ def _new_cells(old: LogValue | None, new: LogValue) -> JSON:
     }
 
 
+def _newest_cells(log: LogValue) -> JSON:
+    """Convert a log to JSON, with at most CELLS_MAX cells."""
+    hidden = max(0, len(log.entries) - CELLS_MAX)
+    cells = _new_cells(None, log._replace(entries=log.entries[hidden:]))
+    return {**cells, "hidden": hidden} if hidden else cells
+
+
 def _cell(entry: Any) -> JSON:
     return (
         None if entry is None else [number_of(entry), truncate(_full_repr.repr(entry), FULL_LENGTH)]
@@ -258,28 +312,3 @@ def _plain(marks: Mapping[str, Mapping[str, int]]) -> dict[str, dict[str, int]]:
         field: {word: count for word, count in field_marks.items() if word != "start"}
         for field, field_marks in marks.items()
     }
-
-
-def _joined(old: FieldChange | None, new: FieldChange) -> FieldChange:
-    if old is None:
-        return new
-    fields = dict(old.fields)
-    for name, value in new.fields.items():
-        before = fields.get(name)
-        if isinstance(value, dict) and isinstance(before, dict) and value["keep"]:
-            cells = before["cells"][: value["keep"]] + value["cells"]
-            fields[name] = {**value, "keep": 0, "cells": cells}
-        else:
-            fields[name] = value
-    marks = old.marks if new.marks is None else new.marks
-    return FieldChange(new.seq, new.node, fields, marks, new.state)
-
-
-def _shortened(change: FieldChange) -> FieldChange:
-    """Drop all but the newest cells from the logs in a change."""
-    fields = dict(change.fields)
-    for name, value in fields.items():
-        if isinstance(value, dict) and len(value["cells"]) > CELLS_MAX:
-            hidden = len(value["cells"]) - CELLS_MAX
-            fields[name] = {**value, "hidden": hidden, "cells": value["cells"][hidden:]}
-    return change._replace(fields=fields)

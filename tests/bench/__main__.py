@@ -33,6 +33,7 @@ PARTS = {
     "challenges": "challenges",
     "lab": "lab",
     "views": "views",
+    "replays": "replays",
     "sliders": "explorables",
     "game": "game",
     "install": "install",

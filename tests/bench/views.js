@@ -50,6 +50,27 @@ window.bench = (() => {
         return view.cursor.seq;
       });
     },
+    // Returns the time if the kernel has prepared the whole recording, and otherwise false.
+    prepared: () => (latest().loader?.prepared ?? true) && wall(),
+    // Opens the state table and jumps to each of these fractions of the run. Returns how long each jump took, in ms.
+    jumps: async (shares) => {
+      const view = latest();
+      const table = view.panels[0];
+      const took = [];
+      const isShown = () => table.values.has(view.cursor.seq) && !table.body.hidden && !table.later;
+      view.seek(0);
+      view.folds.set("state", true);
+      for (const share of [0, ...shares]) {
+        const from = wall();
+        view.seek(share);
+        do await new Promise(requestAnimationFrame);
+        while (!isShown());
+        took.push((await new Promise(painted)) - from);
+        await new Promise((done) => setTimeout(done, 1000));
+      }
+      view.folds.set("state", false);
+      return took.slice(1);
+    },
     // Begins to record the times of clicks.
     clicks: () => {
       window.bench.clicked = [];

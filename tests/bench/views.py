@@ -1,4 +1,4 @@
-"""Benchmark of views in JupyterLab: frame rate, latency, opening, scrubbing and clicks."""
+"""Benchmark of views in JupyterLab: frame rate, latency and clicks."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from tests.bench.machine import BenchPlan, exit_time
 from tests.bench.notebook import write_notebook
@@ -19,18 +19,17 @@ if TYPE_CHECKING:
     from playwright.sync_api import Page
 
 SCRIPT = Path(__file__).with_suffix(".js")
-FRAMES_PER_S, LATENCY_MS, OPEN_S, SCRUB_PER_S, CLICK_MS = 58.8, 100, 1, 30, 100
+FRAMES_PER_S, LATENCY_MS, CLICK_MS = 58.8, 100, 100
 """The targets; 60 frames a second are sometimes counted as 59."""
 LIMIT_MS = 60_000
 LOADS = tuple(itertools.product((5, 50), (100, 500, 2000)))
 """The running clusters: the number of nodes, and the events per second."""
 QUICK_LOADS = ((50, 100),)
-LENGTHS = (10_000, 100_000)
 Frames = Sequence[tuple[float, int]]
 
 
 def measure(plan: BenchPlan) -> Section:
-    """Measure running clusters, recorded runs and kills by click, all in one JupyterLab."""
+    """Measure running clusters and kills by click, all in one JupyterLab."""
     section = Section("Views: JupyterLab in headless Chromium")
     if section.skip_if_missing("jupyterlab", "playwright"):
         return section
@@ -46,9 +45,6 @@ def measure(plan: BenchPlan) -> Section:
             for nodes, rate in QUICK_LOADS if plan.quick else LOADS:
                 plan.on_progress(f"views: {rate} events/s, {nodes} nodes")
                 _measure_live(section, page, folder, nodes, rate, 2 if plan.quick else 10)
-            for events in LENGTHS[:1] if plan.quick else LENGTHS:
-                plan.on_progress(f"views: a recorded run of {events:,} events")
-                _measure_replay(section, page, folder, events, 1 if plan.quick else 5)
             if not section.skip_if_missing("ray", label="clicks"):
                 plan.on_progress("views: clicks that kill")
                 took_ms = _measure_kills(page, 1 if plan.quick else 5)
@@ -61,7 +57,7 @@ def measure(plan: BenchPlan) -> Section:
     return section
 
 
-def _show(page: Page, code: str) -> None:
+def show_view(page: Page, code: str) -> None:
     """Run a cell that shows a view, and scroll to it."""
     from tests.labs.jupyter import add_cell
 
@@ -78,7 +74,7 @@ def _measure_live(
     """Measure the frame rate and the latency for a cluster with this rate of events."""
     from tests.labs.jupyter import run_cell
 
-    _show(page, f"watched = event_generator.WatchedCluster({nodes}, {rate}); watched.view")
+    show_view(page, f"watched = event_generator.WatchedCluster({nodes}, {rate}); watched.view")
     page.wait_for_timeout(3000)  # until the frame rate is steady and the links are full
     frames = page.evaluate(f"bench.watch({seconds})")
     flying = page.evaluate("bench.flying()")
@@ -88,7 +84,7 @@ def _measure_live(
     label = f"{nodes} nodes, {rate:,} events/s"
     if flying > 100:
         label += f", {flying:,} messages in flight"
-    section.add(f"{label}: frames", "1/s", _per_second(frames), target=f"≥ {FRAMES_PER_S}")
+    section.add(f"{label}: frames", "1/s", frames_per_second(frames), target=f"≥ {FRAMES_PER_S}")
     section.add("  event to screen, median", "ms", statistics.median(delays))
     p95 = statistics.quantiles(delays, n=20)[-1]
     section.add("  event to screen, p95", "ms", p95, target=f"≤ {LATENCY_MS}")
@@ -115,30 +111,9 @@ def _samples(path: Path) -> list[tuple[float, int]]:
     return [(float(at_ms), int(count)) for at_ms, count in rows]
 
 
-def _per_second(frames: Frames) -> float:
+def frames_per_second(frames: Frames) -> float:
     took_s = (frames[-1][0] - frames[0][0]) / 1000
     return (len(frames) - 1) / took_s if took_s else 0.0  # a busy machine may draw one frame
-
-
-def _measure_replay(
-    section: Section, page: Page, folder: Path, events: int, seconds: float
-) -> None:
-    """Measure the time until a recorded run is shown, and the frame rate while scrubbing."""
-    from tests.labs.jupyter import run_cell
-
-    requested = folder / "asked.txt"
-    made = run_cell(page, f"trace = event_generator.trace_of({events}); len(trace)")
-    page.evaluate("bench.opening()")
-    _show(page, f"view = event_generator.show_timed(trace, {str(requested)!r}); view")
-    shown_ms: float = page.evaluate("bench.opened")
-    took_s = (shown_ms - float(requested.read_text())) / 1000
-    page.wait_for_timeout(500)
-    scrubbed: list[Any] = page.evaluate(f"bench.scrub({seconds})")
-    run_cell(page, "view.close(); 1")
-    target = f"≤ {OPEN_S}" if events == LENGTHS[0] else ""  # the longer run has none
-    section.add(f"a run of {int(made):,} events: to its first frame", "s", took_s, target=target)
-    smooth = f"≥ {SCRUB_PER_S}"
-    section.add("  frames while scrubbing", "1/s", _per_second(scrubbed), target=smooth)
 
 
 def _measure_kills(page: Page, kills: int) -> list[float]:
@@ -148,7 +123,7 @@ def _measure_kills(page: Page, kills: int) -> list[float]:
     from tests.labs.jupyter import run_cell
 
     run_cell(page, "live = clusterlab.Cluster(clusterlab.Raft.group(5), engine='live'); 1")
-    _show(page, "clusterlab.watch(live)")
+    show_view(page, "clusterlab.watch(live)")
     page.evaluate("bench.clicks()")
     took = []
     for number in range(kills):

@@ -86,6 +86,5 @@ def test_a_design_and_its_trace_give_the_same_results(path, module_beside):
     assert readings.design_run(shop.DESIGN, shop.run()) == expected
     trace = Trace.load(path.with_name("trace.jsonl.gz"))
     assert readings.history(History.of(trace)).items() <= expected.items()
-    # The release couldn't replay the users either, because they make too many random choices.
-    replayed = replay(trace, [node for node in shop.DESIGN.nodes() if node.id != "users"])
+    replayed = replay(trace, shop.DESIGN.nodes())
     assert replayed.ok, replayed.explain()

@@ -254,6 +254,30 @@ def test_choices_are_inferred_from_later_outputs() -> None:
     assert "doesn't record the results of `choose`" in str(wrong)
 
 
+class Lottery(Node):
+    """A node that draws a number at the start, and reveals it only later."""
+
+    tickets: int
+    drawn: int = volatile(0)
+
+    def on_start(self) -> None:
+        self.drawn = self.choose(range(self.tickets))
+        self.set_timer(Tick(0), 10)
+
+    def on_tick(self, t: Tick) -> None:
+        self.note("drawn", self.drawn)
+
+
+@pytest.mark.parametrize(("tickets", "ok"), [(256, True), (300, False)])
+def test_a_hidden_choice_among_many_options_is_found_or_the_limit_is_reported(tickets, ok) -> None:
+    sim = Simulation([Lottery("a", tickets=tickets)])
+    sim.run(20)
+    last_ticket = changed(sim.trace, sim.trace.notes("drawn")[0].seq, data=tickets - 1)
+    found = replay(last_ticket, sim.trace.nodes)
+    assert found.ok is ok
+    assert ("may have dropped the right one" in str(found)) is not ok
+
+
 class Diary(Node):
     entries: tuple[Put, ...] = durable(())
 

@@ -341,6 +341,11 @@ def _is_large(value: Any) -> bool:
     ) > TRACKING_THRESHOLD
 
 
+def has_large_container(value: Any) -> bool:
+    """Whether a value is or contains a list, dict or set that a tracker would track."""
+    return _largest_size(value, set()) > 0
+
+
 def _largest_size(value: Any, searched: set[int]) -> int:
     """Return the size of the largest large container in a value, or 0 if there is none."""
     if _is_large(value):

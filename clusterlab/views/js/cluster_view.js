@@ -10,6 +10,7 @@ import { guardNotebook } from "./focus.js";
 import { keepInView } from "./follow_output.js";
 import { connectToKernel } from "./kernel_connection.js";
 import { keyPressed } from "./keys.js";
+import { Loader } from "./loader.js";
 import { ChartCursor } from "./panels/charts.js";
 import { Status, sidesFor } from "./panels/controls.js";
 import { changesOf } from "./panels/detail.js";
@@ -117,6 +118,7 @@ class ClusterView {
       apply: (state, r) => state.apply(r, this.announce),
       copy: (state) => state.copy(),
     });
+    this.loader = new Loader(this);
     this.search = null;
     this.anchor = null;
     this.model = this.states.at(0);
@@ -201,6 +203,7 @@ class ClusterView {
   // Close the components that belong to the current run.
   end() {
     this.leaveCursor?.();
+    this.loader?.close();
     this.stage?.close();
     this.charts?.close();
     for (const panel of this.panels) panel.destroy();
@@ -371,6 +374,7 @@ class ClusterView {
   show(atMs, count, aloud) {
     const { timeline } = this;
     this.announce = aloud ? (key, text) => this.status.announce(key, text) : null;
+    this.loader.postponed = null;
     count = timeline.endOfStep(count);
     if (!aloud && count !== timeline.count) this.status.forgetEvents();
     timeline.count = count;
@@ -398,6 +402,7 @@ class ClusterView {
 
   // Move the cursor to just after an event and its effects.
   goTo(seq) {
+    if (!this.loader.has(seq)) return this.loader.postpone(seq, () => this.goTo(seq));
     const count = this.timeline.seek(seq);
     this.clock.hold(this.timeline.due[count - 1] ?? this.timeline.from);
     this.show(this.clock.shown, count, false);

@@ -47,6 +47,7 @@ export function buildComponents(view, past) {
   const scene = html("div", { class: "cl-scene" }, view.stage.element, view.game?.list);
   if (view.live) view.dock = new Dock(view, scene);
   view.statusPlace = html("div", { class: "cl-said" }, view.status.element);
+  view.loading = html("span", { class: "cl-caption cl-loading", hidden: true });
   view.diagramPart = html(
     "div",
     { class: "cl-diagram" },
@@ -71,6 +72,7 @@ export function buildComponents(view, past) {
       { class: "cl-bar cl-folds" },
       ...view.folds.buttons,
       view.statusPlace,
+      view.loading,
       view.dock?.reopen,
       view.help.button,
     ),
@@ -123,6 +125,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.toolbar.partitionButtons.update(view.model);
   view.toolbar.element.hidden = !view.live;
   view.noticed.update(view.notice);
+  view.loader.describeIn(view.loading);
   view.pastNote.update(view.dock?.place !== "side"); // the side panel has the note in its title
   view.bar.update(view.model, view.stage, view.live);
   view.legend.nodes.hidden = Boolean(view.game); // its list names every message

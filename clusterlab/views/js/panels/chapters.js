@@ -77,7 +77,9 @@ export class ChapterPanel {
 
   // Show a chapter. With `animate`, play the events that lead up to it.
   open(index, animate = false) {
-    const { timeline, clock, model } = this.view;
+    const { timeline, clock, model, loader } = this.view;
+    const { seq } = this.chapters[index];
+    if (!loader.has(seq)) return loader.postpone(seq, () => this.open(index));
     const count = this.countOf(index);
     const at = timeline.due[count - 1] ?? timeline.from;
     // Stop a little after the event, so that the messages it sent are clear of their sender.
@@ -111,11 +113,11 @@ export class ChapterPanel {
 
   // Called in each frame: continue the animation, or follow the cursor if another control has moved it.
   update() {
-    const { timeline } = this.view;
+    const { timeline, loader } = this.view;
     if (this.position !== this.cursorKey()) {
       this.travel = null;
       this.position = this.cursorKey();
-      this.index = this.chapters.findLastIndex(({ seq }) => timeline.seek(seq) <= timeline.count);
+      this.index = this.chapters.findLastIndex(({ seq }) => loader.has(seq) && timeline.seek(seq) <= timeline.count);
     } else if (this.travel) {
       const { from, to, count, duration, began } = this.travel;
       const done = Math.min(1, (performance.now() - began) / duration);

@@ -124,7 +124,7 @@ export class StatePanel {
     const names = [...nodes.keys()].filter((name) => this.clients.checked || !this.view.model.nodes.get(name)?.client);
     this.offer(names);
     const shown = names.map((name) => ({ name, ...nodes.get(name) }));
-    this.newest = Math.max(-1, ...shown.map((node) => node.seq));
+    this.newest = Math.max(this.values.from, ...shown.map((node) => node.seq)); // older changes aren't marked
     const fields = Object.keys(this.values.kinds).filter((field) => shown.some((node) => node.fields.has(field)));
     const logs = fields.filter((field) => shown.some((node) => node.fields.get(field)?.log));
     morph(

@@ -88,7 +88,7 @@ export class Model {
     copy.roles = [...this.roles];
     copy.links = new Map(this.links);
     copy.flying = new Map(twins([...this.flying.values()]).map((m) => [m.seq, m]));
-    copy.falling = twins(this.falling);
+    copy.falling = twins(this.falling.filter((m) => m.until > this.now));
     copy.arrived = [];
     copy.version++;
     return copy;

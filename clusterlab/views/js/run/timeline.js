@@ -12,6 +12,7 @@ export class Timeline {
     this.due = []; // when each record is shown; never before an earlier record, which may be its cause
     this.dropped = 0; // how many old records have been discarded
     this.count = 0; // the number of records up to the cursor
+    this.expectedTo = 0; // when a recording ends, as long as some of its records are missing
     this.folds = new Set();
     this.lastOnLink = new Map();
   }
@@ -50,7 +51,7 @@ export class Timeline {
   }
 
   get to() {
-    return this.due[this.due.length - 1] ?? 0;
+    return Math.max(this.due[this.due.length - 1] ?? 0, this.expectedTo);
   }
 
   // Return the number of records up to a time.
@@ -133,7 +134,8 @@ export class Checkpoints {
   // Return the state after the first `count` records. The next call mutates the same object.
   at(count) {
     const mark = Math.min(Math.floor(count / CHECKPOINT_EVERY), this.kept.length - 1);
-    if (count < this.count || mark * CHECKPOINT_EVERY > this.count) {
+    // Playback passes through a checkpoint without using it, so that no record goes unannounced.
+    if (count < this.count || (mark - 1) * CHECKPOINT_EVERY > this.count) {
       this.state = this.fold.copy(this.kept[mark]);
       this.count = mark * CHECKPOINT_EVERY;
     }
@@ -143,6 +145,16 @@ export class Checkpoints {
       if (this.count === this.kept.length * CHECKPOINT_EVERY) this.kept.push(this.fold.copy(this.state));
     }
     return this.state;
+  }
+
+  // Compute the checkpoints for all records so far, so that no later jump has to.
+  prepare() {
+    const { records } = this.timeline;
+    for (let end = this.kept.length * CHECKPOINT_EVERY; end <= records.length; end += CHECKPOINT_EVERY) {
+      const state = this.fold.copy(this.kept.at(-1));
+      for (let i = end - CHECKPOINT_EVERY; i < end; i++) this.fold.apply(state, records[i]);
+      this.kept.push(this.fold.copy(state));
+    }
   }
 
   // Discard the oldest records, and start from the state that they produced.

@@ -1,7 +1,9 @@
 // The values of all fields at any point of a run, computed from initial values and later changes. They are fetched from
 // the kernel on demand, one window at a time, or read from a saved page.
 
-const EVENTS_PER_REQUEST = 4000; // how many events each request covers
+const EVENTS_PER_REQUEST = 4000; // how many events a request covers if it continues a running cluster's window
+const EVENTS_AROUND = 400; // how many events before and after the cursor any other request covers
+const EVENTS_FROM_START = 2000; // up to here, a window begins at the start, so that it has every earlier value
 const RETRY_MS = 250;
 const CHANGES_MAX = 20000; // beyond this, a new window is started instead of extending the current one
 
@@ -42,17 +44,12 @@ export class FieldValues {
   // Request the values at `seq` if they are missing. Only one request is in flight at a time.
   want(seq) {
     if (this.has(seq) || !this.kernel || this.asked) return;
+    const ahead = this.view.live ? EVENTS_PER_REQUEST : EVENTS_AROUND;
     const onwards =
-      seq >= this.until && seq < this.until + EVENTS_PER_REQUEST && this.until > 0 && this.changes.length < CHANGES_MAX;
-    const from = onwards ? this.until : Math.max(0, seq + 1 - EVENTS_PER_REQUEST / 2);
+      seq >= this.until && seq < this.until + ahead && this.until > 0 && this.changes.length < CHANGES_MAX;
+    const from = onwards ? this.until : seq < EVENTS_FROM_START ? 0 : seq - EVENTS_AROUND;
     this.asked = { from, onwards };
-    this.view.channel.send({
-      do: "values",
-      view: this.view.id,
-      from,
-      until: Math.max(from + EVENTS_PER_REQUEST, seq + 1),
-      onwards,
-    });
+    this.view.channel.send({ do: "values", view: this.view.id, from, until: seq + 1 + ahead, onwards });
   }
 
   receive(content) {
@@ -62,13 +59,13 @@ export class FieldValues {
     this.progress = content.of ? content.reached / content.of : 1;
     const ready = content.reached >= from;
     if (ready) this.take(content, onwards);
-    // Poll a growing run after a short delay. If the kernel is still replaying a long run, retry immediately.
+    // Poll a growing run after a short delay. Otherwise, the next request may follow immediately.
     this.asking = setTimeout(
       () => {
         this.asked = null;
         this.heard();
       },
-      ready ? RETRY_MS : 0,
+      ready && this.view.past.live ? RETRY_MS : 0,
     );
     if (ready) this.heard();
   }

@@ -9,7 +9,8 @@ const WIDTH_STEP = 120; // px; a table grows in steps, because each step moves t
 const CHANGES_KEPT = 20000; // per node; a running cluster drops older changes
 
 class FigureHistory {
-  constructor(drawings) {
+  constructor(drawings, live) {
+    this.live = live;
     this.peers = drawings?.peers ?? []; // the servers that are drawn in rows
     this.reached = 0; // the figures are known for the events before this one
     this.changes = new Map(); // name -> [seq, figures], in order
@@ -31,7 +32,7 @@ class FigureHistory {
       const own = this.changes.get(name);
       if (own.length && own[own.length - 1][0] >= seq) continue;
       own.push([seq, figures]);
-      if (own.length > CHANGES_KEPT) own.splice(0, CHANGES_KEPT / 2);
+      if (this.live && own.length > CHANGES_KEPT) own.splice(0, CHANGES_KEPT / 2);
       this.measure(name, figures);
       this.onlyArrows &&= figures.every(({ kind }) => kind === "arrow");
       for (const { kind, to } of figures) if (kind === "arrow") this.arrows.set(`${name}\u0000${to}`, [name, to]);
@@ -99,7 +100,7 @@ const figureHistories = new WeakMap();
 
 // The figures of a run, given the message that began it.
 export function figureHistoryOf(past) {
-  if (!figureHistories.has(past)) figureHistories.set(past, new FigureHistory(past.drawings));
+  if (!figureHistories.has(past)) figureHistories.set(past, new FigureHistory(past.drawings, past.live));
   return figureHistories.get(past);
 }
 

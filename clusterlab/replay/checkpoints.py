@@ -1,0 +1,50 @@
+"""Copies of all nodes at regular intervals of a run, from which any moment is quick to reach."""
+
+import time
+from collections import deque
+
+from clusterlab.core.trace import Trace
+from clusterlab.replay.reconstruct import Reconstruction
+
+SPACING = 250
+"""The initial number of events between two checkpoints."""
+CHECKPOINTS_MAX = 128
+"""With more checkpoints than this, every other one is dropped to save memory."""
+
+
+class Checkpoints:
+    """The checkpoints of a trace that may be growing, computed on demand."""
+
+    def __init__(self, trace: Trace) -> None:
+        self._walk = Reconstruction(trace, in_place=True)
+        self._kept = [self._walk.copy()]
+        self._spacing = SPACING
+
+    @property
+    def reached(self) -> int:
+        """The number of events that have been processed."""
+        return self._walk.count
+
+    def follow(self, end: int, budget_s: float | None = None) -> None:
+        """Compute the checkpoints up to event `end`, or as far as the budget allows."""
+        began = time.perf_counter()
+        end = min(end, len(self._walk.trace))
+        while self.reached < end:
+            _advance(self._walk, min(end, (self.reached // SPACING + 1) * SPACING))
+            if self.reached == len(self._kept) * self._spacing:
+                self._kept.append(self._walk.copy())
+            if len(self._kept) > CHECKPOINTS_MAX:
+                self._kept, self._spacing = self._kept[::2], 2 * self._spacing
+            if budget_s is not None and time.perf_counter() - began > budget_s:
+                return
+
+    def at(self, count: int) -> Reconstruction:
+        """Return a new reconstruction that has processed the first `count` events."""
+        nearest = self._kept[min(count // self._spacing, len(self._kept) - 1)]
+        walk = (self._walk if count >= self.reached else nearest).copy()
+        _advance(walk, count)
+        return walk
+
+
+def _advance(walk: Reconstruction, end: int) -> None:
+    deque(walk.trackers(end), maxlen=0)

@@ -1,0 +1,106 @@
+"""Rerun the recorded steps of a large node without copying the node before each of them.
+
+`step` copies a node, so that the step can be tried again with other choices. If the node's state
+grows with every write, those copies take quadratic time. So a large node that makes no choices is
+modified in place, as in the simulator. In the rare case that its previous state is needed after
+all, that state is computed again from an earlier copy.
+"""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from clusterlab._runtime.debugging import unobserved
+from clusterlab.core.effects import as_effects
+from clusterlab.core.errors import NodeError
+from clusterlab.core.node import Deliver, Event, Fire, Node, Save, Step, handle_event
+from clusterlab.core.values import Patch, copy_value, equal
+from clusterlab.core.values.tracking import Tracker, has_large_container
+from clusterlab.replay.choices import ScriptEnv
+
+CALM_STEPS = 64
+"""How many steps without a choice a node takes between two checks of its size."""
+UNDO_STEPS_MAX = 1_000
+"""The node is copied after this many steps, which limits the work of `undo`."""
+
+
+class InPlaceSteps:
+    """Takes the steps of one node in place, whenever that saves time."""
+
+    def __init__(self) -> None:
+        self._tracker: Tracker | None = None
+        self._origin: Node | None = None
+        self._taken: list[tuple[Event, int, int]] = []
+        """The steps since `_origin`, each with the node's time and its clock's jumps, in ms."""
+        self._calm_steps = 0
+
+    def owns(self, node: Node) -> bool:
+        """Whether the next step will modify this node."""
+        return self._tracker is not None and self._tracker.node is node
+
+    def note_choice(self) -> None:
+        """Note that a step made a choice, so that the node goes on being copied for a while."""
+        self._calm_steps = 0
+
+    def try_step(
+        self, node: Node, event: Event, env: ScriptEnv, saved: Mapping[str, Any]
+    ) -> Step | None:
+        """Take a step in place. `saved` is the disk write that the trace has for this step.
+
+        Only a node that this method has returned is ever modified. The result is None if the node
+        is small, or if the step makes a choice or fails. Call `step` on `undo(node)` in that case.
+        """
+        if not self.owns(node):
+            self._calm_steps += 1
+            self._tracker = None
+            if self._calm_steps % CALM_STEPS or not _is_large(node):
+                return None
+            self._tracker, self._origin, self._taken = Tracker(node.copy()), node, []
+        elif len(self._taken) >= UNDO_STEPS_MAX:
+            self._origin, self._taken = node.copy(), []
+        assert self._tracker is not None
+        self._taken.append((event, env.now_ms, env._jumped_ms()))
+        try:
+            result = _run(self._tracker, event, env)
+        except NodeError:
+            return None
+        return None if env.options else _without_other_patches(result, saved)
+
+    def undo(self, node: Node) -> Node:
+        """Return the node as it was before the latest call to `try_step`."""
+        if not self.owns(node):
+            return node
+        assert self._origin is not None
+        tracker, self._tracker = Tracker(self._origin.copy()), None
+        with unobserved(), suppress(NodeError):  # a handler may depend on a global variable
+            for event, now_ms, jumped_ms in self._taken[:-1]:
+                _run(tracker, event, ScriptEnv(now_ms, (), jumped_ms))
+        restored: Node = tracker.node.copy()
+        return restored
+
+
+def _is_large(node: Node) -> bool:
+    return any(has_large_container(vars(node)[name]) for name in node._durable + node._volatile)
+
+
+def _run(tracker: Tracker, event: Event, env: ScriptEnv) -> Step:
+    if isinstance(event, Deliver):
+        outbox = handle_event(tracker.node, event.src, event.msg, env, tracker)
+    else:
+        timer = event.timer if isinstance(event, Fire) else None
+        outbox = handle_event(tracker.node, None, timer, env, tracker)
+    return Step(tracker.node, tuple(as_effects(outbox)))
+
+
+def _without_other_patches(result: Step, saved: Mapping[str, Any]) -> Step:
+    """Replace each patch that isn't in the trace by the field's whole value, as `step` saves it."""
+    node, effects = result
+    if not effects or not isinstance(effects[0], Save):
+        return result
+    values = {
+        name: copy_value(vars(node)[name])
+        if type(change) is Patch and not equal(change, saved.get(name))
+        else change
+        for name, change in effects[0].values.items()
+    }
+    return Step(node, (Save(values), *effects[1:]))

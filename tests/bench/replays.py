@@ -1,0 +1,134 @@
+"""Benchmark of recorded runs: opening and seeking in JupyterLab, and replaying a long log."""
+
+from __future__ import annotations
+
+import tempfile
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from clusterlab import Client, Cluster, Put, Raft, Trace
+from clusterlab.replay.drawings import Drawings
+from clusterlab.replay.replay import replay
+from clusterlab.views.values import FieldHistory
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.notebook import write_notebook
+from tests.bench.release import OURS, RELEASE, call, versions
+from tests.bench.results import Section
+from tests.bench.views import LIMIT_MS, SCRIPT, frames_per_second, show_view
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
+
+OPEN_TARGETS = {100: "", 10_000: "≤ 0.3", 100_000: "≤ 1.5"}
+"""The lengths of the runs, in events. The shortest one shows what any widget costs."""
+JUMPS = (0.95, 0.3, 0.7, 0.1, 1.0, 0.5)
+"""The fractions of a run to which the cursor jumps."""
+WRITES = 270
+"""The length of the shorter log. The trace of the longer one has just under 100,000 events."""
+GROWTH_TARGET = "≤ 12"
+
+Row = tuple[str, str, str]
+"""The label, unit and target of a line in the report."""
+
+
+def measure(plan: BenchPlan) -> Section:
+    """Measure this checkout and the latest release in turns."""
+    section = Section("Replays")
+    with versions(section) as paths:
+        if not section.skip_if_missing("jupyterlab", "playwright", label="JupyterLab"):
+            runs = {name: partial(_measure_views, plan, path) for name, path in paths.items()}
+            _add_rows(section, plan.interleave("replays", 1 if plan.quick else 3, runs))
+        runs = {name: partial(_measure_log, path) for name, path in paths.items()}
+        _add_rows(section, plan.interleave("a long log", 1 if plan.quick else 3, runs))
+    section.notes.append(
+        "First frame: from the call of `show` in JupyterLab. Jump: until the cluster, its figures "
+        "and the state table are painted. Log: three Raft servers, and a new key in every write."
+    )
+    return section
+
+
+def _add_rows(section: Section, rounds: dict[str, list[dict[Row, float]]]) -> None:
+    for row in rounds[OURS][0]:
+        label, unit, target = row
+        ours, peer = ([found[row] for found in rounds.get(name, ())] for name in (OURS, RELEASE))
+        section.add(label, unit, ours, RELEASE, peer, target)
+
+
+def _measure_views(plan: BenchPlan, path: str) -> dict[Row, float]:
+    from tests.labs.jupyter import browser_page, lab_server
+    from tests.labs.view_controls import open_notebook
+
+    found: dict[Row, float] = {}
+    with tempfile.TemporaryDirectory() as name, browser_page() as page:
+        folder = Path(name)
+        write_notebook(folder, "import clusterlab\nfrom tests.bench import event_generator")
+        with lab_server(folder, PYTHONPATH=path) as (url, _):
+            open_notebook(page, url)
+            page.evaluate(SCRIPT.read_text(encoding="utf-8"))
+            _measure_view(page, folder, 100, 0)  # the first view loads the widget libraries
+            for events in [*OPEN_TARGETS][: 2 if plan.quick else None]:
+                found |= _measure_view(page, folder, events, 1 if plan.quick else 3)
+    return found
+
+
+def _measure_view(page: Page, folder: Path, events: int, scrub_s: float) -> dict[Row, float]:
+    """Open a recorded run, wait until it is prepared, and then scrub and jump."""
+    from tests.labs.jupyter import run_cell
+
+    requested, run = folder / "asked.txt", f"{events:,} events"
+    run_cell(page, f"trace = event_generator.trace_of({events}); len(trace)")
+    page.evaluate("bench.opening()")
+    show_view(page, f"view = event_generator.show_timed(trace, {str(requested)!r}); view")
+    asked_ms = float(requested.read_text())
+    opened_s = (page.evaluate("bench.opened") - asked_ms) / 1000
+    found = {(f"{run}: first frame", "s", OPEN_TARGETS[events]): opened_s}
+    if OPEN_TARGETS[events]:
+        prepared_ms = page.wait_for_function("bench.prepared()", timeout=3 * LIMIT_MS).json_value()
+        found[f"{run}: prepared", "s", ""] = (prepared_ms - asked_ms) / 1000
+        page.wait_for_timeout(500)
+        frames = page.evaluate(f"bench.scrub({scrub_s})")
+        found[f"{run}: frames while scrubbing", "1/s", "≥ 30"] = frames_per_second(frames)
+        jumps_ms = page.evaluate("shares => bench.jumps(shares)", JUMPS)
+        found[f"{run}: slowest of {len(JUMPS)} jumps", "s", "≤ 0.3"] = max(jumps_ms) / 1000
+    run_cell(page, "view.close(); 1")
+    return found
+
+
+def _measure_log(path: str) -> dict[Row, float]:
+    short, long = call(path, replay_times_s, WRITES, 10 * WRITES)
+    found = {}
+    for work in long:
+        found[f"{10 * WRITES:,} writes: {work}", "CPU s", ""] = long[work]
+        growth = long[work] / short[work]
+        found[f"{work}, relative to {WRITES} writes", "times", GROWTH_TARGET] = growth
+    return found
+
+
+def replay_times_s(*lengths: int) -> list[dict[str, float]]:
+    """The CPU time of each way to replay a log, for each of these numbers of writes."""
+    times = []
+    for writes in lengths:
+        trace, repeats = _log_of(writes), max(lengths) // writes // 2 or 1
+        end = len(trace)
+        works = {
+            "replay()": lambda t=trace: replay(t, t.nodes),
+            "figures": lambda t=trace, end=end: Drawings(t).follow(end),
+            "state table": lambda t=trace, end=end: FieldHistory(t).window(end, end, None),
+        }
+        times.append(
+            {
+                name: sum(timed(work)[1] for _ in range(repeats)) / repeats
+                for name, work in works.items()
+            }
+        )
+    return times
+
+
+def _log_of(writes: int) -> Trace:
+    with Cluster(Raft.group(3), engine="sim") as cluster:
+        workload = tuple(Put(f"key{number}", number) for number in range(writes))
+        cluster.add_client(Client("c1", servers=cluster.servers, workload=workload))
+        while len(cluster.history.ok()) < writes:
+            cluster.run(writes)
+        return cluster.trace
