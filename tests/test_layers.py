@@ -57,7 +57,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "maelstrom": CHECKERS | {"_runtime", "protocols", "fuzz", "views"},
     "exercises": RUNS | {"runner", "views", "workspace"},
     "interviews": RUNS | {"views", "workspace", "exercises"},
-    "problems": RUNS | {"views", "workspace"},
+    "problems": RUNS | {"views", "workspace", "interviews"},
     "notebook": RUNS | {"views", "workspace", "exercises", "problems"},
     "project": RUNS | {"runner", "views", "exercises"},
     "hunts": {"core", "check", "fuzz"},

@@ -3,80 +3,150 @@
 from __future__ import annotations
 
 import argparse
-import secrets
 import shlex
+from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from rich.console import Console
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from clusterlab.problems.exams.exam import Exam
 
 SUMMARY = "write printable exams, and quizzes for Moodle and Canvas"
 SEED_LENGTH_MIN = 12
 """A shorter seed gets a warning, because a student could try all of them."""
+_SETTINGS = ("minutes", "variants", "difficulty", "title", "edition", "seed")
+
+
+class _Given(argparse.Action):
+    """Stores an option, and notes that it takes precedence over the exam file."""
+
+    def __call__(
+        self, _parser: object, options: argparse.Namespace, value: object, *_: object
+    ) -> None:  # type: ignore[override]
+        setattr(options, self.dest, value)
+        options.given = {**options.given, self.dest: value}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
+    parser.set_defaults(given={})
     parser.add_argument("folder", type=Path, help="a new folder for the files")
     parser.add_argument(
+        "--from",
+        dest="file",
+        type=Path,
+        metavar="FILE",
+        help="a file that describes the exam, such as an edited copy of teachers/exam.toml",
+    )
+    setting = partial(parser.add_argument, action=_Given)
+    setting(
         "--topics",
         nargs="+",
         default=[],
         metavar="TOPIC",
-        help="topics, kinds or lab numbers, as in `clusterlab practice --list` (default: all)",
+        help="topics, kinds or lab numbers, as in `clusterlab practice --list`, or core for the "
+        "core course (default: all)",
     )
-    parser.add_argument(
+    setting(
         "--minutes", type=int, default=60, metavar="M", help="the exam's duration (default: 60)"
     )
-    parser.add_argument(
+    setting(
         "--variants", type=int, default=2, metavar="N", help="the number of variants (default: 2)"
     )
-    parser.add_argument(
+    setting(
         "--difficulty",
         type=str.lower,
         default="mixed",
         help="easy, medium, hard or mixed (the default)",
     )
-    parser.add_argument("--title", default="Distributed systems", help="the heading of each exam")
+    setting("--title", default="Distributed systems", help="the heading of each exam")
+    setting("--seed", help="the secret that determines the problems (default: a new, random one)")
+    setting(
+        "--edition",
+        type=int,
+        metavar="E",
+        help="the edition of the problems (default: the latest, or with --seed, the first)",
+    )
     parser.add_argument(
-        "--seed", help="the secret that determines the problems (default: a new, random one)"
+        "--check",
+        nargs="+",
+        metavar="WORD",
+        help="check a student's answer to the exam in the folder, instead of writing an exam. Give "
+        "the variant, the problem and the answer, as in `--check 2 7b A C D`",
     )
 
 
 def run(options: argparse.Namespace) -> int:
-    """Write the exam."""
+    """Write the exam, or check an answer."""
     from clusterlab._runtime.waiting import ProgressLine
-    from clusterlab.histories.verdict import pluralize
-    from clusterlab.problems.exams.exam import make_exam
-    from clusterlab.problems.exams.folder import STUDENTS, TEACHERS, require_new, write_exam
+    from clusterlab.problems.exams.exam import generate
+    from clusterlab.problems.exams.exam_file import read_plan
+    from clusterlab.problems.exams.folder import require_new, write_exam
 
+    console, line = (
+        Console(highlight=False, markup=False, emoji=False, soft_wrap=True),
+        ProgressLine(),
+    )
+    if options.check:
+        from clusterlab.problems.exams.marking import check_answer
+
+        is_correct, verdict = check_answer(
+            options.folder, options.check, lambda done: line.show(f"Generated {done} variants.")
+        )
+        line.clear()
+        console.print(verdict)
+        return 0 if is_correct else 1
     require_new(options.folder)
-    seed = options.seed or secrets.token_hex(12)
-    settings = {
-        name: getattr(options, name) for name in ("minutes", "variants", "difficulty", "title")
-    }
-    line = ProgressLine()
-    exam = make_exam(
-        seed,
-        options.topics,
-        on_progress=lambda done: line.show(f"Generated {done} of {options.variants} variants."),
-        **settings,
-    )
+    plan = read_plan(options.file, options.given)
+    exam = generate(plan, lambda done: line.show(f"Generated {done} of {plan.variants} variants."))
     line.clear()
-    flags = [f"--{name}={value}" for name, value in {**settings, "seed": seed}.items()]
-    topics = ["--topics", *options.topics] if options.topics else []
-    write_exam(
-        exam, options.folder, shlex.join(["clusterlab", "exam", "NEW-FOLDER", *flags, *topics])
-    )
-    console = Console(highlight=False, markup=False, soft_wrap=True)
-    console.print(
-        f"Wrote {pluralize(options.variants, 'variant')} with "
-        f"{pluralize(len(exam.slots), 'problem')} "
-        f"each, estimated at {sum(slot.minutes for slot in exam.slots)} minutes.\n"
-        f"Open the exams in {options.folder / STUDENTS} in a browser, and print them.\n"
-        f"Keep {options.folder / TEACHERS} secret. It has the answer keys, the seed and "
-        "the quizzes "
-        "for Moodle and Canvas."
-    )
-    if len(seed) < SEED_LENGTH_MIN:
-        console.print("This seed is short enough to guess. For a real exam, leave out --seed.")
+    write_exam(exam, options.folder, _command(options, exam))
+    console.print("\n".join(_report(options, exam)))
     return 0
+
+
+def _command(options: argparse.Namespace, exam: Exam) -> str:
+    """Return the command that writes the same exam again."""
+    from clusterlab.problems.exams.folder import EXAM_FILE
+
+    if options.file:
+        return f"clusterlab exam NEW-FOLDER --from={Path(EXAM_FILE).name}"
+    values = vars(options) | {"seed": exam.plan.seed, "edition": exam.plan.edition}
+    flags = [f"--{name}={values[name]}" for name in _SETTINGS]
+    topics = ["--topics", *options.topics] if options.topics else []
+    return shlex.join(["clusterlab", "exam", "NEW-FOLDER", *flags, *topics])
+
+
+def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
+    from clusterlab.histories.verdict import pluralize
+    from clusterlab.problems.exams.folder import EXAM_FILE, STUDENTS, TEACHERS
+    from clusterlab.problems.kinds import EDITION
+
+    plan, folder = exam.plan, options.folder
+    minutes = sum(problem.minutes for problem in plan.problems)
+    yield (
+        f"Wrote {pluralize(plan.variants, 'variant')} with "
+        f"{pluralize(len(plan.problems), 'problem')} each, worth "
+        f"{pluralize(sum(item.points for item in exam.items), 'point')} and estimated at "
+        f"{pluralize(minutes, 'minute')}.\n"
+        f"Open the exams in {folder / STUDENTS} in a browser, and print them.\n"
+        f"Keep {folder / TEACHERS} secret. It has the answer keys, the seed and the quizzes for "
+        "Moodle and Canvas.\n"
+        "To replace problems, set points or add your own questions, edit a copy of "
+        f"{folder / EXAM_FILE}, and pass it to --from."
+    )
+    if minutes > plan.minutes:
+        yield f"The exam allows only {plan.minutes} minutes. Remove a problem, or allow more time."
+    if len({slot.kind.name for slot in exam.slots}) < len(exam.slots) and not options.file:
+        yield "Some kinds of problems appear more than once. For more variety, add topics."
+    if plan.edition < EDITION and "edition" not in options.given:
+        yield (
+            f"These problems are from edition {plan.edition}. For a new exam with every kind of "
+            f"problem, add --edition {EDITION}."
+        )
+    if len(plan.seed) < SEED_LENGTH_MIN:
+        yield "This seed is short enough to guess. For a real exam, leave out the seed."

@@ -60,7 +60,7 @@ class _Input:
     def read(self) -> Answer:
         """Return the answer. Raise ScenarioError if it is missing or has the wrong form."""
         if self.part.form == "selection":
-            return self.part.parse(" ".join(box.description for box in self.controls if box.value))
+            return self.part.parse(",".join(box.description for box in self.controls if box.value))
         if self.controls[0].value is None:
             raise ScenarioError("Choose one option.")
         return self.part.parse(self.controls[0].value)
@@ -152,7 +152,9 @@ class PracticeCard:
         return self._turn.heading if self._turn else " ".join(self.session.summary())
 
 
-def practice(*topics: str, count: int | None = None, seed: str = "") -> PracticeCard:
+def practice(
+    *topics: str, count: int | None = None, seed: str = "", edition: int | None = None
+) -> PracticeCard:
     """Solve generated problems, with feedback and a worked solution for each.
 
     Kinds that you get wrong come back, and kinds that you get right become harder.
@@ -162,8 +164,10 @@ def practice(*topics: str, count: int | None = None, seed: str = "") -> Practice
             `"15"`. The default is all of them. `"self-test"` starts the self-test instead.
         count: The number of problems. By default, there is always another one.
         seed: Any text. The same seed and the same progress give the same problems.
+        edition: The edition of the problems. The default is the latest, or with a seed, the first
+            that has these topics.
 
     Raises:
-        ScenarioError: A topic doesn't exist, or the count is less than 1.
+        ScenarioError: A topic or the edition doesn't exist, or the count is less than 1.
     """
-    return PracticeCard(start_session(topics, count, str(seed)))
+    return PracticeCard(start_session(topics, count, str(seed), edition))

@@ -113,6 +113,34 @@ class Table(Figure):
             yield stroke(f"M0 {height + 1}H{sum(widths):.0f}", INK)
 
 
+def log_table(logs: Mapping[str, tuple[int, ...]]) -> Table:
+    """Return Raft logs, each given as the terms of its entries."""
+    length = max(map(len, logs.values()))
+    rows = ((name, *map(str, log), *[""] * (length - len(log))) for name, log in logs.items())
+    return Table(("index", *map(str, range(1, length + 1))), tuple(rows), has_boxes=True)
+
+
+@dataclass(frozen=True)
+class Stack(Figure):
+    """Tables, one above the other."""
+
+    tables: tuple[Table, ...]
+
+    def text(self) -> str:
+        """Return the tables with an empty line between them."""
+        return "\n\n".join(table.text() for table in self.tables)
+
+    def _size(self) -> tuple[float, float]:
+        widths, heights = zip(*(table._size() for table in self.tables), strict=True)
+        return max(widths), sum(heights) + 8 * (len(heights) - 1)
+
+    def _shapes(self) -> Iterator[str]:
+        top = 0.0
+        for table in self.tables:
+            yield element("g", "".join(table._shapes()), transform=f"translate(0 {top:.0f})")
+            top += table._size()[1] + 8
+
+
 class Event(NamedTuple):
     """An event of a space-time diagram. A receive event names the event that sent its message."""
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.histories.verdict import pluralize
-from clusterlab.problems.kinds import select_kinds
+from clusterlab.problems.kinds import edition_for, select_kinds
 from clusterlab.problems.problem import DIFFICULTIES, Answer, Kind, Part, Problem
 from clusterlab.workspace import progress
 
@@ -28,12 +28,19 @@ class Session:
         names: Topics, kinds or lab numbers. The default is all kinds.
         count: The number of problems, or None for no limit.
         seed: Selects the problems. By default, they are new every time.
+        edition: The edition of the problems. `edition_for` gives the default.
     """
 
-    def __init__(self, names: Iterable[str] = (), count: int | None = None, seed: str = "") -> None:
+    def __init__(
+        self,
+        names: Sequence[str] = (),
+        count: int | None = None,
+        seed: str = "",
+        edition: int | None = None,
+    ) -> None:
         if count is not None and (type(count) is not int or count < 1):
             raise ScenarioError(f"The count must be a whole number of at least 1, not {count!r}.")
-        self.kinds, self.count = select_kinds(names), count
+        self.kinds, self.count = select_kinds(names, edition_for(names, seed, edition)), count
         self._seed = seed or secrets.token_hex(8)
         self._kind = self.kinds[0]
         self.results: list[bool] = []
@@ -72,6 +79,8 @@ def feedback(part: Part, answer: Answer | None) -> str:
         return f"The answer is {part.key}."
     if part.is_correct(answer):
         return f"✓ Correct: {part.format(answer)}."
+    if part.objection:
+        return f"✗ {part.objection(answer)} A correct answer is {part.format(part.accepted[0])}."
     misconception = part.misconception_behind(answer)
     cause = f" Your answer fits a common misconception: {misconception}" if misconception else ""
     return f"✗ You answered {part.format(answer)}, but the answer is {part.key}.{cause}"

@@ -1,18 +1,18 @@
 """A problem, its parts and their answers, and the description of a kind of problem."""
 
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.problems import typed_answers
 from clusterlab.problems.figures import Figure
 
 Answer: TypeAlias = tuple[str, ...]
 Form: TypeAlias = Literal["choice", "selection", "labels", "integers", "number"]
 """How a part is answered: with one option, several options, a sequence of one-letter labels, a
-sequence of integers, or a decimal number."""
+sequence of integers, or a percentage above 1."""
 
 DIFFICULTIES = ("easy", "medium", "hard")
 ANSWER_LENGTH_MAX = 200
@@ -37,13 +37,21 @@ class Part:
     prompt: str
     form: Form
     accepted: tuple[Answer, ...]
-    """Every correct answer. A selection is listed in the order of the options."""
+    """Every correct answer, with a selection in the order of the options. For a counterexample,
+    this is only one of the shortest runs."""
     options: tuple[str, ...] = ()
     """The options of a choice or a selection, or the labels that a sequence may use."""
     mistakes: Mapping[Answer, Misconception] = field(default_factory=dict)
     """The wrong answers that misconceptions lead to."""
     summary: str = ""
     """How the answer key states the correct answers, if listing them would be unclear."""
+    names: tuple[str, ...] = ()
+    """What each integer of a sequence belongs to, if the prompt says so."""
+    points: int = 2
+    objection: Callable[[Answer], str] | None = field(default=None, compare=False)
+    """Returns what is wrong with an answer that `accepted` doesn't list, or "" if nothing is."""
+    online: "Part | None" = None
+    """Replaces this part on learning platforms, which can only compare answers with a list."""
 
     def mistaken_as(self, *mistakes: tuple[Iterable[object], Misconception]) -> "Part":
         """Return this part with those of the mistakes that lead to a wrong answer."""
@@ -52,56 +60,65 @@ class Part:
             answer = tuple(map(str, tokens))
             if answer and not self.is_correct(answer):
                 wrong.setdefault(answer, misconception)
-        return Part(self.prompt, self.form, self.accepted, self.options, wrong, self.summary)
+        return replace(self, mistakes=wrong)
 
     def parse(self, text: str) -> Answer:
-        """Read a typed answer. Case, separators and brackets don't matter.
+        """Read a typed answer.
 
         Raises:
-            ScenarioError: The text doesn't have this part's form. The message says what to type.
+            ScenarioError: The text is unreadable or ambiguous. The message says what to type.
         """
-        if len(text) <= ANSWER_LENGTH_MAX and (answer := self._tokens(text.strip().casefold())):
-            return answer
-        raise ScenarioError(self.instruction)
+        answer = self._read(typed_answers.normalize(text)) if len(text) <= ANSWER_LENGTH_MAX else ()
+        if not answer or self._is_too_rounded(answer):
+            raise ScenarioError(self.instruction)
+        return answer
+
+    @property
+    def is_one_integer(self) -> bool:
+        """Whether the answer is a single whole number."""
+        return self.form == "integers" and len(self.accepted[0]) == 1
 
     @property
     def instruction(self) -> str:
         """How to type an answer."""
-        options = ", ".join(self.options)
+        if self.is_one_integer:
+            return "Type a whole number."
+        options, count = ", ".join(self.options), f"{len(self.names)} " if self.names else ""
         return {
             "choice": f"Choose one option, or type its number from 1 to {len(self.options)}.",
             "selection": f"Choose one or more of these: {options}.",
             "labels": f"Type letters from {options}, each at most once and separated by spaces.",
-            "integers": "Type whole numbers, separated by spaces if there are several.",
-            "number": "Type a number with two decimals, such as 97.25.",
+            "integers": f"Type {count}whole numbers, separated by spaces.",
+            "number": "Type a percentage with two decimals, such as 97.25.",
         }[self.form]
 
-    def _tokens(self, text: str) -> Answer:
-        """Return the answer that lowercase text stands for, or () if it has the wrong form."""
-        known = {option.casefold(): option for option in self.options}
-        words = [word for word in re.findall(r"[^\s,;()\[\]{}<>→]+", text) if word != "and"]
+    def _read(self, text: str) -> Answer:
         match self.form:
             case "choice":
-                known |= {str(number): option for number, option in enumerate(self.options, 1)}
-                return (known[text],) if text in known else ()
+                return typed_answers.read_choice(text, self.options)
             case "selection":
-                chosen = [option for name, option in known.items() if name in words]
-                return tuple(chosen) if set(words) <= known.keys() else ()
+                return typed_answers.read_selection(text, self.options)
             case "labels":
-                letters = re.findall(r"\w", "".join(words))
-                is_valid = set(letters) <= known.keys() and len(set(letters)) == len(letters)
-                return tuple(known[letter] for letter in letters) if is_valid else ()
+                return typed_answers.read_labels(text, self.options)
+            case "integers" if self.is_one_integer:
+                return typed_answers.read_integer(text, self.prompt)
             case "integers":
-                words = [word.replace("\N{MINUS SIGN}", "-") for word in words]
-                is_valid = all(re.fullmatch(r"[-+]?\d+", word) for word in words)
-                return tuple(str(int(word)) for word in words) if is_valid else ()
+                return typed_answers.read_integers(text, self.prompt, self.names)
             case "number":
-                number = re.fullmatch(r"(\d+(?:[.,]\d+)?)\s*%?", text)
-                return (number[1].replace(",", "."),) if number else ()
+                return typed_answers.read_percentage(text)
+
+    def _is_too_rounded(self, answer: Answer) -> bool:
+        """Whether a percentage has too few decimals to tell if it is the correct one."""
+        if self.form != "number" or self.is_correct(answer):
+            return False
+        decimals = len(answer[0].partition(".")[2])
+        error = abs(float(answer[0]) - float(self.accepted[0][0]))
+        return decimals < 2 and error <= 0.501 / 10**decimals
 
     def is_correct(self, answer: Answer) -> bool:
         """Whether an answer is one of the correct ones."""
-        return any(self._matches(answer, correct) for correct in self.accepted)
+        is_listed = any(self._matches(answer, correct) for correct in self.accepted)
+        return is_listed or (self.objection is not None and not self.objection(answer))
 
     def misconception_behind(self, answer: Answer) -> Misconception | None:
         """Return the misconception that leads to an answer, if there is a known one."""
@@ -140,9 +157,9 @@ def selection(prompt: str, options: Sequence[str], correct: Sequence[str]) -> Pa
     return Part(f"{prompt} Mark all that apply.", "selection", (answer,), tuple(options))
 
 
-def integers(prompt: str, *correct: int) -> Part:
+def integers(prompt: str, *correct: int, names: Sequence[str] = ()) -> Part:
     """Return a part whose answer is one integer or a sequence of them."""
-    return Part(prompt, "integers", (tuple(map(str, correct)),))
+    return Part(prompt, "integers", (tuple(map(str, correct)),), names=tuple(names))
 
 
 @dataclass(frozen=True)
@@ -156,6 +173,11 @@ class Problem:
     """The paragraphs of the worked solution."""
     facts: Mapping[str, Any] = field(default_factory=dict, compare=False)
     """What the text states in addition to the figure, so that tests can solve the problem too."""
+
+    @property
+    def has_diagnosis(self) -> bool:
+        """Whether some part has a known misconception, or is a run that the checker executes."""
+        return any(part.mistakes or part.online for part in self.parts)
 
 
 @dataclass(frozen=True)
@@ -172,6 +194,10 @@ class Kind:
         draw: Takes a random generator, a difficulty from 0 to 2 and one of the `outcomes`. Returns
             a problem with that outcome, or None if this attempt didn't produce one.
         outcomes: The classes of answers, which are drawn equally often so that guessing fails.
+        edition: The first edition that has this kind. A seed must always give the same problem, so
+            to change a kind's statement, add a kind with the same name and a new edition.
+        explain: What the exam asks the student to explain, if showing the work isn't enough.
+        reasoning_points: The points for the explanation.
     """
 
     name: str
@@ -182,12 +208,15 @@ class Kind:
     reasoning: str
     draw: Callable[[Random, int, Any], Problem | None]
     outcomes: Sequence[Any] = (None,)
+    edition: int = 1
+    explain: str = ""
+    reasoning_points: int = 2
 
     def generate(self, difficulty: int, seed: str) -> Problem:
-        """Return the problem for a seed. A misconception gets at least one of its parts wrong."""
+        """Return the problem for a seed. It can name the mistake behind some wrong answer."""
         random = Random(f"{self.name}/{difficulty}/{seed}")
         outcome = random.choice(self.outcomes)
         while True:
             problem = self.draw(random, difficulty, outcome)
-            if problem is not None and any(part.mistakes for part in problem.parts):
+            if problem is not None and problem.has_diagnosis:
                 return problem

@@ -80,11 +80,13 @@ class SelfTest(Session):
         return [f"{score} Last time, it was {len(self._earlier)}.", advice, *reviews]
 
 
-def start_session(names: Iterable[str], count: int | None = None, seed: str = "") -> Session:
+def start_session(
+    names: Iterable[str], count: int | None = None, seed: str = "", edition: int | None = None
+) -> Session:
     """Return the self-test if it is named, and otherwise a practice session."""
     wanted = [str(name).lower().replace("_", "-") for name in names]
     if NAME not in wanted:
-        return Session(wanted, count, seed)
+        return Session(wanted, count, seed, edition)
     if len(wanted) > 1 or count is not None:
         raise ScenarioError(
             "The self-test has fixed questions. Leave out the topics and the count."

@@ -11,7 +11,8 @@ spaces. A `Code` string is kept exactly as written.
 
 import re
 import tomllib
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from types import UnionType
@@ -37,15 +38,70 @@ Code = NewType("Code", str)
 Schema = TypeVar("Schema")
 _WITHOUT_SECONDS = re.compile(r"(=\s*\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d)(?![:\d])")
 _TOML_TYPES: dict[type, str] = {str: "a string", list: "an array", dict: "a table"}
+_QUOTING = (
+    "Write each setting as name = value. Put text in straight quotes, or between ''' and ''' if it "
+    "has several lines or backslashes."
+)
+_BRACKETS = " Start each item with double brackets, as in [[name]]."
 
 
 class ContentError(ScenarioError):
     """A mistake in a content file. The message names the file and the entry."""
 
+    _mistake: tuple[Path, str, str] | None = None
+    """The arguments of `content_error`."""
+
 
 def content_error(path: Path, entry: str, problem: str) -> ContentError:
     """Build the error for a problem in one entry of a file, such as `fencing.level`."""
-    return ContentError(f"{path}: {entry}: {problem}" if entry else f"{path}: {problem}")
+    error = ContentError(f"{path}: {entry}: {problem}" if entry else f"{path}: {problem}")
+    error._mistake = path, entry, problem
+    return error
+
+
+@contextmanager
+def errors_with_lines() -> Iterator[None]:
+    """Add the line number to any ContentError, for files that are written by hand."""
+    try:
+        yield
+    except ContentError as error:
+        if error._mistake is None or isinstance(error.__cause__, OSError | UnicodeError):
+            raise
+        path, entry, problem = error._mistake
+        if isinstance(error.__cause__, tomllib.TOMLDecodeError):
+            is_duplicate = problem.startswith("duplicate")
+            entry, remedy = "?", "Remove or rename one of the two." if is_duplicate else _QUOTING
+            problem = f"{problem.rstrip('.')}. {remedy}"
+        else:
+            unknown = re.match(r"unknown key '(.+?)'", problem)
+            remedy = _BRACKETS if problem.startswith("expected an array, but found {") else ""
+            problem = f"{entry}: {problem}{remedy}".removeprefix(": ")
+            entry += f".{unknown[1]}" if unknown else ""
+        raise ContentError(f"{path}, line {_line_of(path, entry)}: {problem}") from None
+
+
+def _line_of(path: Path, entry: str) -> int:
+    """Return the line on which an entry starts, or else the first statement that is invalid.
+
+    tomllib reports no positions, so this looks for the last valid prefix without the entry.
+    """
+    lines = read_text(path).split("\n")
+    keys = [
+        int(n) - 1 if n else key
+        for key, n in re.findall(r"([^.# ][^.#]*?)(?= #|\.|$)|#(\d+)", entry)
+    ]
+    found = 1
+    for number, line in enumerate(lines, 1):
+        if line.strip()[:1] in ("", "#"):
+            continue
+        with suppress(tomllib.TOMLDecodeError):
+            value: Any = _parse("\n".join(lines[: number - 1]))
+            with suppress(LookupError, TypeError):
+                for key in keys:
+                    value = value[key]
+                break
+            found = number
+    return found
 
 
 def load(path: Path, schema: type[Schema]) -> Schema:

@@ -1,15 +1,18 @@
-"""An exam as a QTI 1.2 package for Canvas: a question group for each part of each slot."""
+"""An exam as a QTI 1.2 package for Canvas: a question group for each part of each problem."""
 
 from decimal import Decimal
 from io import BytesIO
 from xml.etree.ElementTree import Element
 from zipfile import ZipFile, ZipInfo
 
-from clusterlab.problems.exams.exam import POINTS_PER_PART, Exam
+from clusterlab.problems.exams.exam import Exam, Pool
+from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.online import (
     add,
+    as_html,
     common_mistakes,
     image_of,
+    online_parts,
     paragraphs,
     printable,
     question,
@@ -17,6 +20,7 @@ from clusterlab.problems.exams.online import (
     statement,
     xml_file,
 )
+from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.problem import TOLERANCE, Part, Problem
 
 _QUIZ, _FIGURES, _RESPONSE = "quiz.xml", "figures", "response1"
@@ -35,59 +39,89 @@ def canvas_zip(exam: Exam) -> bytes:
     """Return the package to import into a course."""
     name = f"clusterlab_{exam.code(0)}"
     root = Element("questestinterop", xmlns="http://www.imsglobal.org/xsd/ims_qtiasiv1p2")
-    assessment = add(root, "assessment", ident=name, title=printable(exam.title))
+    assessment = add(root, "assessment", ident=name, title=printable(exam.plan.title))
     groups = add(assessment, "section", ident="root_section")
     figures: dict[str, bytes] = {}
-    for index, slot in enumerate(exam.slots):
-        problems = [variant[index] for variant in exam.variants]
-        images = [image_of(problem.figure) if problem.figure else None for problem in problems]
-        figures |= {f"{_FIGURES}/{image.name}": image.content for image in images if image}
-        for position in range(len(problems[0].parts)):
-            label = f"{index + 1}{chr(ord('a') + position)}"
-            title = f"{label} {slot.kind.title}"
-            group = add(groups, "section", ident=f"{name}_{label}", title=title)
-            add(group, "selection_ordering/selection/selection_number", "1")
-            for number, (problem, image) in enumerate(zip(problems, images, strict=True), 1):
-                item = add(group, "item", ident=f"{name}_{label}_{number}", title=title)
-                _fill_item(item, problem, position, statement(problem, image, _FIGURES))
+    if exam.plan.instructions:
+        item = _add_item(groups, f"{name}_0", "Instructions", "text_only_question", 0)
+        _add_html(add(item, "presentation"), markdown_html(exam.plan.instructions, as_html))
+    for number, entry in enumerate(exam.items, 1):
+        if isinstance(entry, Pool):
+            figures |= _add_pool(groups, name, number, entry)
+        else:
+            _add_essay(groups, f"{name}_{number}", f"{number} {printable(entry.title)}", entry)
     manifest = _manifest(name, list(figures))
     return _zip({"imsmanifest.xml": xml_file(manifest), _QUIZ: xml_file(root), **figures})
 
 
-def _fill_item(item: Element, problem: Problem, position: int, situation: str) -> None:
-    """Write one part so that it stands alone, because each group draws its own variant."""
-    part = problem.parts[position]
+def _add_pool(groups: Element, name: str, number: int, pool: Pool) -> dict[str, bytes]:
+    """Add a group for each part. Return the files of the figures."""
+    images = [image_of(problem.figure) if problem.figure else None for problem in pool.problems]
+    for position, points in enumerate(pool.shares[:-1]):
+        label = f"{number}{chr(ord('a') + position)}"
+        title = f"{label} {pool.title}"
+        group = add(groups, "section", ident=f"{name}_{label}", title=title)
+        selection = add(group, "selection_ordering/selection")
+        add(selection, "selection_number", "1")
+        add(selection, "selection_extension/points_per_item", str(points))
+        for variant, (problem, image) in enumerate(zip(pool.problems, images, strict=True), 1):
+            part, _ = online_parts(pool, problem)[position]
+            kind = _QUESTION_TYPES["number" if part.is_one_integer else part.form]
+            item = _add_item(group, f"{name}_{label}_{variant}", title, kind, points)
+            _fill_item(item, problem, part, position, statement(problem, image, _FIGURES))
+    return {f"{_FIGURES}/{image.name}": image.content for image in images if image}
+
+
+def _add_item(parent: Element, ident: str, title: str, kind: str, points: int) -> Element:
+    item = add(parent, "item", ident=ident, title=title)
     metadata = add(item, "itemmetadata/qtimetadata")
-    for label, entry in (
-        ("question_type", _QUESTION_TYPES[part.form]),
-        ("points_possible", str(POINTS_PER_PART)),
-    ):
+    for label, entry in (("question_type", kind), ("points_possible", str(points))):
         field = add(metadata, "qtimetadatafield")
         add(field, "fieldlabel", label)
         add(field, "fieldentry", entry)
+    return item
+
+
+def _add_rules(item: Element) -> Element:
+    rules = add(item, "resprocessing")
+    add(rules, "outcomes/decvar", varname="SCORE", vartype="Decimal", minvalue="0", maxvalue="100")
+    return rules
+
+
+def _add_essay(parent: Element, ident: str, title: str, entry: OpenQuestion) -> None:
+    item = _add_item(parent, ident, title, "essay_question", entry.points)
+    presentation = add(item, "presentation")
+    _add_html(presentation, markdown_html(entry.question, as_html))
+    _add_blank(presentation, "String")
+    rules = _add_rules(item)
+    add(_add_feedback(item, rules, _ALWAYS, markdown_html(entry.marking, as_html)), "other")
+    add(add(rules, "respcondition", **{"continue": "No"}), "conditionvar/other")
+
+
+def _fill_item(item: Element, problem: Problem, part: Part, position: int, situation: str) -> None:
+    """Write one part so that it stands alone, because each group draws its own variant."""
     decisions = [
         f"First decide this for yourself: {earlier.prompt} ({' / '.join(earlier.options)})"
         for earlier in problem.parts[:position]
-        if earlier.form == "choice"
+        if earlier.form == "choice" and part.form == "labels"
     ]
     presentation = add(item, "presentation")
     _add_html(presentation, situation + paragraphs([*decisions, question(part)]))
     _add_response(presentation, part)
 
-    rules = add(item, "resprocessing")
-    add(rules, "outcomes/decvar", varname="SCORE", vartype="Decimal", minvalue="0", maxvalue="100")
-    add(_add_feedback(item, rules, _ALWAYS, list(problem.solution)), "other")
+    rules = _add_rules(item)
+    add(_add_feedback(item, rules, _ALWAYS, paragraphs(problem.solution)), "other")
     if part.form == "choice":
         for (option,), misconception in part.mistakes.items():
             ident = _ident(part, option)
-            condition = _add_feedback(item, rules, f"{ident}_fb", [str(misconception)])
+            condition = _add_feedback(item, rules, f"{ident}_fb", paragraphs([str(misconception)]))
             add(condition, "varequal", ident, respident=_RESPONSE)
     rule = add(rules, "respcondition", **{"continue": "No"})
     _add_correct_answers(add(rule, "conditionvar"), part)
     add(rule, "setvar", "100", varname="SCORE", action="Set")
     # Canvas gives full points for every typed answer that a rule mentions, even a wrong one.
     if part.form != "choice" and part.mistakes:
-        add(_add_feedback(item, rules, _IF_WRONG, common_mistakes(part)), "other")
+        add(_add_feedback(item, rules, _IF_WRONG, paragraphs(common_mistakes(part))), "other")
 
 
 def _add_html(parent: Element, html: str) -> None:
@@ -107,16 +141,19 @@ def _add_response(presentation: Element, part: Part) -> None:
             label = add(choices, "response_label", ident=_ident(part, option))
             add(label, "material/mattext", option, texttype="text/plain")
     else:
-        response = add(presentation, "response_str", ident=_RESPONSE, rcardinality="Single")
-        blank = add(
-            response, "render_fib", fibtype="Decimal" if part.form == "number" else "String"
+        _add_blank(
+            presentation, "Decimal" if part.form == "number" or part.is_one_integer else "String"
         )
-        add(blank, "response_label", ident="answer1")
 
 
-def _add_feedback(item: Element, rules: Element, ident: str, texts: list[str]) -> Element:
+def _add_blank(presentation: Element, kind: str) -> None:
+    response = add(presentation, "response_str", ident=_RESPONSE, rcardinality="Single")
+    add(add(response, "render_fib", fibtype=kind), "response_label", ident="answer1")
+
+
+def _add_feedback(item: Element, rules: Element, ident: str, html: str) -> Element:
     """Add feedback and the rule that shows it. Return the rule's empty condition."""
-    _add_html(add(add(item, "itemfeedback", ident=ident), "flow_mat"), paragraphs(texts))
+    _add_html(add(add(item, "itemfeedback", ident=ident), "flow_mat"), html)
     rule = add(rules, "respcondition", **{"continue": "Yes"})
     condition = add(rule, "conditionvar")
     add(rule, "displayfeedback", feedbacktype="Response", linkrefid=ident)
@@ -133,17 +170,19 @@ def _add_correct_answers(condition: Element, part: Part) -> None:
             for option in part.options:
                 test = "varequal" if option in correct else "not/varequal"
                 add(every, test, _ident(part, option), respident=_RESPONSE)
-        case "number":
-            exact, margin = Decimal(correct[0]), Decimal(str(TOLERANCE))
+        case _ if part.form == "number" or part.is_one_integer:
+            exact, margin = (
+                Decimal(correct[0]),
+                Decimal(str(0 if part.is_one_integer else TOLERANCE)),
+            )
             either = add(condition, "or")
             add(either, "varequal", str(exact), respident=_RESPONSE)
             between = add(either, "and")
             add(between, "vargte", str(exact - margin), respident=_RESPONSE)
             add(between, "varlte", str(exact + margin), respident=_RESPONSE)
-        case "labels" | "integers":
-            either = add(condition, "or")
-            for typed in spellings(part, part.accepted):
-                add(either, "varequal", typed, respident=_RESPONSE, case="No")
+        case _:  # Canvas reads these as alternatives, and New Quizzes ignores them inside an <or>
+            for typed in spellings(part.accepted):
+                add(condition, "varequal", typed, respident=_RESPONSE, case="No")
 
 
 def _manifest(name: str, figures: list[str]) -> Element:

@@ -1,111 +1,108 @@
-"""Choose an exam's problems, and generate variants of equal difficulty from a secret seed."""
+"""Generate an exam's variants, all of equal difficulty, from a secret seed."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
-from itertools import count, cycle, zip_longest
-from random import Random
 from typing import NamedTuple
 
-from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.lookup import check_name
-from clusterlab.problems.kinds import select_kinds
-from clusterlab.problems.problem import DIFFICULTIES, Kind, Problem
+from clusterlab.problems.exams.plan import (
+    MINUTES,
+    MIXED,
+    TITLE,
+    VARIANTS,
+    OpenQuestion,
+    Plan,
+    Slot,
+    fill,
+)
+from clusterlab.problems.kinds import edition_for
+from clusterlab.problems.problem import Problem
 
-MINUTES_MAX = 300
-VARIANTS_MAX = 500
-POINTS_PER_PART = 2
-REASONING_POINTS = 2
-"""The points for a problem's written explanation. Learning platforms award only the parts."""
-MIXED = "mixed"
 ATTEMPTS_FOR_NEW_PROBLEM = 10
 """How often a problem that has appeared before is replaced. Small kinds run out of new ones."""
 
 
-class Slot(NamedTuple):
-    """A position in the exam. Every variant has a problem of this kind and difficulty there."""
+class Pool(NamedTuple):
+    """A slot with its problem in each variant."""
 
-    kind: Kind
-    difficulty: int
+    slot: Slot
+    problems: tuple[Problem, ...]
 
     @property
-    def minutes(self) -> int:
-        """The estimated time to solve the problem and write down the reasoning."""
-        return self.kind.minutes + self.difficulty + 1
+    def title(self) -> str:
+        """The heading of the problem."""
+        return self.slot.kind.title
+
+    @property
+    def shares(self) -> tuple[int, ...]:
+        """The points for each part, and then for the reasoning."""
+        return self.slot.points_for(self.problems[0])
+
+    @property
+    def points(self) -> int:
+        """The points on paper. Learning platforms award none for the reasoning."""
+        return sum(self.shares)
 
 
 @dataclass(frozen=True)
 class Exam:
     """An exam. Each variant has one problem for each slot."""
 
-    title: str
-    minutes: int
-    slots: tuple[Slot, ...]
+    plan: Plan
     variants: tuple[tuple[Problem, ...], ...]
+
+    @property
+    def slots(self) -> list[Slot]:
+        """The plan without its open questions."""
+        return [entry for entry in self.plan.problems if isinstance(entry, Slot)]
+
+    @property
+    def items(self) -> list[Pool | OpenQuestion]:
+        """The generated problems and the open questions, in the order of the exam."""
+        columns = zip(*self.variants, strict=True)
+        return [Pool(e, next(columns)) if isinstance(e, Slot) else e for e in self.plan.problems]
 
     def code(self, variant: int) -> str:
         """Return a short code that matches a variant to its key. It doesn't reveal the seed."""
-        shown = "".join(_statement(problem) for problem in self.variants[variant])
+        shown = ""
+        for item in self.items:
+            if isinstance(item, OpenQuestion):
+                shown += f"{item.question}{item.points}"
+            else:
+                usual = item.slot._replace(points=None).points_for(item.problems[0])
+                shown += _statement(item.problems[variant])
+                shown += "" if item.shares == usual else str(item.shares)
         return sha256(shown.encode()).hexdigest()[:6].upper()
 
 
-def points(problem: Problem) -> int:
-    """Return the points for a problem on paper."""
-    return POINTS_PER_PART * len(problem.parts) + REASONING_POINTS
+def generate(plan: Plan, on_progress: Callable[[int], None] = lambda _: None) -> Exam:
+    """Generate an exam. Asking for more variants leaves the earlier ones unchanged.
+
+    `on_progress` receives the number of finished variants.
+    """
+    slots = [entry for entry in plan.problems if isinstance(entry, Slot)]
+    seen: set[str] = set()
+    finished = []
+    for variant in range(plan.variants):
+        seed = f"{plan.seed}/{variant}"
+        finished.append(tuple(_new_problem(s, f"{seed}/{s.draw - 1}", seen) for s in slots))
+        on_progress(len(finished))
+    return Exam(plan, tuple(finished))
 
 
 def make_exam(
     seed: str,
-    topics: Iterable[str] = (),
-    minutes: int = 60,
-    variants: int = 2,
+    topics: Sequence[str] = (),
+    minutes: int = MINUTES,
+    variants: int = VARIANTS,
     difficulty: str = MIXED,
-    title: str = "Distributed systems",
-    on_progress: Callable[[int], None] = lambda _: None,
+    title: str = TITLE,
+    edition: int | None = None,
 ) -> Exam:
-    """Generate an exam. Asking for more variants leaves the earlier ones unchanged.
-
-    `on_progress` receives the number of finished variants.
-
-    Raises:
-        ScenarioError: A topic or the difficulty is unknown, or a number is out of range.
-    """
-    check_name(difficulty, (*DIFFICULTIES, MIXED), "difficulty")
-    for name, value, limit in (
-        ("minutes", minutes, MINUTES_MAX),
-        ("variants", variants, VARIANTS_MAX),
-    ):
-        if not 1 <= value <= limit:
-            raise ScenarioError(f"--{name} must be from 1 to {limit}, but it is {value}.")
-    slots = _plan(select_kinds(topics), minutes, difficulty, Random(f"plan/{seed}"))
-    seen: set[str] = set()
-    finished = []
-    for variant in range(variants):
-        seeds = (f"{seed}/{variant}/{number}" for number in count())
-        finished.append(tuple(_new_problem(slot, next(seeds), seen) for slot in slots))
-        on_progress(len(finished))
-    return Exam(title, minutes, slots, tuple(finished))
-
-
-def _plan(kinds: Sequence[Kind], minutes: int, difficulty: str, random: Random) -> tuple[Slot, ...]:
-    """Take a problem from each topic in turn, until the time is used up. Easy ones come first."""
-    by_topic: dict[str, list[Kind]] = {}
-    for kind in random.sample(kinds, len(kinds)):
-        by_topic.setdefault(kind.topic, []).append(kind)
-    order = [kind for row in zip_longest(*by_topic.values()) for kind in row if kind]
-    slots: list[Slot] = []
-    skipped = 0
-    for kind in cycle(order):
-        repeats = sum(slot.kind is kind for slot in slots)
-        mixed = (1, 0, 2)[(order.index(kind) + repeats) % 3]
-        slot = Slot(kind, mixed if difficulty == MIXED else DIFFICULTIES.index(difficulty))
-        if sum(chosen.minutes for chosen in slots) + slot.minutes <= minutes:
-            slots.append(slot)
-        elif (skipped := skipped + 1) == len(order):
-            break
-    if not slots:
-        raise ScenarioError(f"No problem fits into {minutes} minutes. Allow at least 10.")
-    return tuple(sorted(slots, key=lambda slot: slot.difficulty))
+    """Generate an exam whose problems are chosen from topics."""
+    edition = edition_for(topics, seed, edition)
+    slots = fill(minutes, topics, difficulty, seed, edition)
+    return generate(Plan(seed, edition, slots, title, minutes, variants))
 
 
 def _new_problem(slot: Slot, seed: str, seen: set[str]) -> Problem:

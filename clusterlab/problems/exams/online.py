@@ -1,18 +1,21 @@
 """What the exports to Moodle and Canvas share: spellings of answers, HTML, figures and XML."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from hashlib import sha256
+from itertools import islice, product
 from typing import NamedTuple
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from clusterlab.problems.figures import Figure, Table
+from clusterlab.problems.exams.exam import Pool
+from clusterlab.problems.figures import Figure, Stack, Table
 from clusterlab.problems.problem import Answer, Part, Problem
 from clusterlab.views.svg import element
 
 SPELLINGS_MAX = 800
 """How many strings a text field may list. Moodle reads them with one regular expression, which
 runs out of stack on a much longer list."""
+_SPELLINGS_EACH_MAX = 30
 _MARGIN = 8
 
 
@@ -50,6 +53,8 @@ def image_of(figure: Figure) -> Image:
 
 def _describe(figure: Figure) -> str:
     """Return alt text. It can't align columns, so each cell of a table names its own."""
+    if isinstance(figure, Stack):
+        return "; ".join(map(_describe, figure.tables))
     lines = figure.text().splitlines()
     if isinstance(figure, Table):
         rows = (zip(figure.header, row, strict=True) for row in figure.rows)
@@ -58,8 +63,8 @@ def _describe(figure: Figure) -> str:
 
 
 def as_html(text: str) -> str:
-    """Escape text for HTML, including the characters that mean something in Moodle's Cloze."""
-    return re.sub(r"""[&<>"{}~=%\\]""", lambda match: f"&#{ord(match[0])};", text)
+    """Escape text for HTML, including the characters of the platforms' own syntax."""
+    return re.sub(r"""[&<>"{}~=%@$\\]""", lambda match: f"&#{ord(match[0])};", text)
 
 
 def paragraphs(texts: Iterable[str]) -> str:
@@ -72,29 +77,42 @@ def printable(title: str) -> str:
     return re.sub(r"[\x00-\x20\ud800-\udfff\ufffe\uffff]+", " ", title).strip()
 
 
+def online_parts(pool: Pool, problem: Problem) -> list[tuple[Part, int]]:
+    """Return a problem's parts in a form that a platform can score, each with its points."""
+    return [(part.online or part, n) for part, n in zip(problem.parts, pool.shares, strict=False)]
+
+
 def question(part: Part) -> str:
     """Return a part's prompt, and how to type its answer."""
     hint = {
         "labels": "Type the letters with spaces between them.",
-        "integers": "Type whole numbers only, with spaces between them if there are several.",
-        "number": "Type only the number, without a percent sign.",
+        "integers": "Type whole numbers only, with spaces between them.",
+        "number": "Type only the number, with a decimal point and no percent sign, such as 97.25.",
     }.get(part.form)
+    hint = "Type only the number." if part.is_one_integer else hint
     return f"{part.prompt} {hint}" if hint else part.prompt
 
 
-def spellings(part: Part, answers: Sequence[Answer]) -> list[str]:
-    """Return the ordinary ways to type the answers, starting with the way that `question` asks for.
+def spellings(answers: Sequence[Answer], most: int = SPELLINGS_MAX) -> list[str]:
+    """Return the ordinary ways to type sequences, starting with the way that `question` asks for.
 
     The platforms compare whole strings, and ignore only case and surrounding spaces.
     """
-    styles = [("{}", " "), ("{}", ", "), ("{}", ",")]
-    if part.form == "labels":
-        styles.insert(1, ("{}", ""))
-    else:
-        styles += [(around, between) for around in ("({})", "[{}]") for _, between in styles]
-    fitting = styles[: max(1, SPELLINGS_MAX // len(answers))]
-    typed = (around.format(between.join(a)) for around, between in fitting for a in answers)
+    each = max(1, min(_SPELLINGS_EACH_MAX, most // len(answers)))
+    typed = (text for answer in answers for text in islice(_spellings(answer), each))
     return list(dict.fromkeys(typed))
+
+
+def _spellings(answer: Answer) -> Iterator[str]:
+    joined = [""] if all(len(token) == 1 for token in answer) else []
+    for between in (" ", ", ", "  ", ",", *joined, "; ", ";"):
+        yield between.join(answer)
+    for gap in range(1, len(answer)):  # a double space is hard to see
+        yield f"{' '.join(answer[:gap])}  {' '.join(answer[gap:])}"
+    for between in (" -> ", "->", " → ", " , ", ",  ", "   ", "-", " - "):
+        yield between.join(answer)
+    for around, between in product(("({})", "[{}]"), (", ", ",", " ")):
+        yield around.format(between.join(answer))
 
 
 def common_mistakes(part: Part) -> list[str]:

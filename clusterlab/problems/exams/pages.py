@@ -1,132 +1,229 @@
 """An exam and its answer key as HTML pages that print on A4 and US Letter."""
 
+import math
+import re
 from collections.abc import Iterable, Iterator
-from html import escape
+from html import escape, unescape
+from typing import NamedTuple
 
-from clusterlab.problems.exams.exam import POINTS_PER_PART, REASONING_POINTS, Exam, Slot, points
+from clusterlab.histories.verdict import pluralize
+from clusterlab.problems.exams.exam import Exam, Pool
+from clusterlab.problems.exams.markdown import markdown_html
+from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.problem import DIFFICULTIES, Part, Problem
 from clusterlab.views.svg import FONT
 
+ROOM_MM = 11
+"""The least room for writing that each point of an explanation gets."""
+PAGE_MM = 244
+"""The height of the text on US Letter, which is the shorter paper, less a little slack."""
+_LINE_MM, _LINE_LENGTH = 4.9, 96
+
 # The page size is left to the printer. The text is narrow enough for both sizes.
-_STYLE = """
-@page { margin: 16mm 18mm;
-  @bottom-center { content: "FOOTER · page " counter(page) " of " counter(pages);
-    font: 9pt FONT; } }
-body { max-width: 172mm; margin: 0 auto; color: #000; background: #fff; font: 10.5pt/1.35 FONT; }
-@media screen { body { padding: 2em 1em; } }
-h1 { margin: 0 0 .3em; font-size: 17pt; overflow-wrap: anywhere; }
-h2 { display: flex; justify-content: space-between; margin: 0 0 .3em; font-size: 11.5pt; }
-h2 span { font-weight: normal; }
-p, ul { margin: .35em 0; }
-section { margin-top: 4mm; padding-top: 3mm; border-top: .5pt solid; break-inside: avoid; }
-figure { margin: .5em 0; }
-.options { display: flex; flex-wrap: wrap; gap: .2em 1.8em; margin: .3em 0 .6em 1.6em; }
-.options span::before { content: ""; display: inline-block; width: .8em; height: .8em;
-  margin-right: .4em; border: .8pt solid; vertical-align: -.1em; }
-.choice span::before { border-radius: 50%; }
-.blank { display: inline-block; width: 55mm; height: 1.9em; border-bottom: .6pt solid; }
-.reasoning { height: 17mm; }
-table { margin: .6em 0; border-collapse: collapse; }
-td, th { padding: .2em .6em; border: .5pt solid; text-align: left; }
-""".replace("FONT", FONT)
+_STYLE = f"""
+@page {{ margin: 16mm 18mm;
+  @bottom-center {{ content: "FOOTER · page " counter(page) " of " counter(pages);
+    font: 9pt {FONT}; }} }}
+body {{ max-width: 172mm; margin: 0 auto; color: #000; background: #fff; font: 10pt/1.35 {FONT};
+  overflow-wrap: break-word; }}
+@media screen {{ body {{ padding: 2em 1em; }} }}
+h1 {{ margin: 0 0 .3em; font-size: 17pt; overflow-wrap: anywhere; }}
+h2 {{ display: flex; justify-content: space-between; gap: 1em; margin: 0 0 .3em; font-size: 11.5pt;
+  break-after: avoid; }}
+h2 span, small {{ font-size: 9pt; font-weight: normal; white-space: nowrap; }}
+p, ul, ol, h4, pre {{ margin: .35em 0; }}
+pre {{ white-space: pre-wrap; }}
+section {{ margin-top: 3mm; padding-top: 2mm; border-top: .5pt solid; break-inside: avoid; }}
+figure {{ margin: .4em 0; }}
+figure svg {{ display: block; zoom: .92; }}
+.page {{ display: flex; flex-direction: column; min-height: {PAGE_MM}mm; }}
+.page + .page {{ break-before: page; }}
+.page section {{ display: flex; flex-direction: column; }}
+.page section.long {{ break-inside: auto; }}
+.room {{ flex: 1 0 {ROOM_MM}mm; }}
+.options {{ display: flex; flex-wrap: wrap; gap: .2em 1.8em; margin: .3em 0 .5em 1.6em; }}
+.options span::before {{ content: ""; display: inline-block; width: .8em; height: .8em;
+  margin-right: .4em; border: .8pt solid; vertical-align: -.1em; }}
+.choice span::before {{ border-radius: 50%; }}
+.blank {{ display: inline-block; width: 55mm; height: 1.7em; border-bottom: .6pt solid; }}
+table {{ margin: .6em 0; border-collapse: collapse; }}
+td, th {{ padding: .2em .6em; border: .5pt solid; text-align: left; }}
+tr {{ break-inside: avoid; }}
+"""
 _BLANK = '<span class="blank"></span>'
+
+
+class _Block(NamedTuple):
+    """Something to print, and the points for what the student writes below it."""
+
+    html: str
+    room_points: int = 0
+
+    @property
+    def height_mm(self) -> float:
+        """An estimate of the height. If it is too low, the last block moves to an extra page."""
+        figures = sum(map(int, re.findall(r'viewBox="0 0 \d+ (\d+)', self.html))) * 0.92 * 25.4 / 96
+        html = re.sub("<svg.*?</svg>", "", self.html, flags=re.DOTALL)
+        height = figures + 6 + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
+        for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", html):
+            text = unescape(re.sub("<[^>]*>", "", paragraph.replace("</span>", " " * 6)))
+            lines = sum(math.ceil(len(line or " ") / _LINE_LENGTH) for line in text.splitlines())
+            height += _LINE_MM * lines + 2 * bool(lines)
+        return height
 
 
 def exam_page(exam: Exam, variant: int) -> str:
     """Return one variant as the students get it."""
-    problems = exam.variants[variant]
-    needs_calculator = any(part.form == "number" for problem in problems for part in problem.parts)
+    items, plan = exam.items, exam.plan
+    parts = [part for problem in exam.variants[variant] for part in problem.parts]
+    rules = (
+        f"You have {pluralize(plan.minutes, 'minute')} for {pluralize(len(items), 'problem')}, "
+        f"worth {pluralize(sum(item.points for item in items), 'point')} in all."
+    )
+    if parts:
+        rules += (
+            " A short answer earns all of its points or none, and any valid answer is accepted. "
+            "Reasoning can earn partial credit. Circles mean that you choose one option, and "
+            "squares that you mark all that apply."
+        )
+    if any(part.form == "number" for part in parts) or any(
+        slot.kind.name == "lease-drift" for slot in exam.slots
+    ):
+        rules += " You may use a calculator."
     head = (
-        f"<p>Name {_BLANK} &emsp; Student number {_BLANK}</p>"
-        f"<p>You have {exam.minutes} minutes for {len(problems)} "
-        f"{'problem' if len(problems) == 1 else 'problems'}, worth {sum(map(points, problems))} "
-        f"points in all. Each answer is worth {POINTS_PER_PART} points, and the reasoning for each "
-        f"problem is worth {REASONING_POINTS}. An answer earns all of its points or none, "
-        "and any valid answer is accepted. Circles mean that you choose one option, and "
-        "squares that you mark all that "
-        f"apply.{' You may use a calculator.' * needs_calculator}</p>"
+        f"{_heading(exam, variant, '')}<p>Name {_BLANK} &emsp; Student number {_BLANK}</p>"
+        f"<p>{rules}</p>{markdown_html(plan.instructions)}"
     )
-    sections = (
-        _section(number, slot.kind.title, problem, _questions(problem))
-        for number, (slot, problem) in enumerate(zip(exam.slots, problems, strict=True), 1)
-    )
-    return _page(exam, variant, "", [head, *sections])
+    blocks = [_Block(f"<header>{head}</header>")]
+    for number, item in enumerate(items, 1):
+        if isinstance(item, Pool):
+            block = _Block("".join(_questions(item, item.problems[variant])), item.shares[-1])
+        else:
+            block = _Block(markdown_html(item.question), item.points)
+        blocks.append(_with_room(number, item, block))
+    pages = (f'<div class="page">{"".join(page)}</div>' for page in _paginate(blocks))
+    return _document(exam, variant, "", pages)
+
+
+def _with_room(number: int, item: Pool | OpenQuestion, block: _Block) -> _Block:
+    """Add the heading and the room. A page's spare height is shared in proportion to the points."""
+    content = f"<div>{_title(number, item.title, item.points)}{block.html}</div>"
+    is_long = block._replace(html=content).height_mm > PAGE_MM
+    room = '<div class="room"></div>' * block.room_points
+    attributes = f' style="flex-grow: {block.room_points}"' + ' class="long"' * is_long
+    return block._replace(html=f"\n<section{attributes}>{content}{room}</section>")
+
+
+def _paginate(blocks: Iterable[_Block]) -> list[list[str]]:
+    pages: list[list[str]] = []
+    free = 0.0
+    for block in blocks:
+        if block.height_mm > free:
+            pages.append([])
+            free = PAGE_MM
+        pages[-1].append(block.html)
+        free -= block.height_mm
+    return pages
 
 
 def key_page(exam: Exam, variant: int) -> str:
     """Return the answers, the worked solutions and the marking scheme for one variant."""
-    numbered = list(enumerate(zip(exam.slots, exam.variants[variant], strict=True), 1))
-    rows = "".join(
-        f"<tr><td>{number}</td><td>{'<br>'.join(_answers(problem))}</td><td>{points(problem)}</td></tr>"
-        for number, (_, problem) in numbered
-    )
-    total = sum(map(points, exam.variants[variant]))
+    rows, sections = "", []
+    for number, item in enumerate(exam.items, 1):
+        if isinstance(item, Pool):
+            problem = item.problems[variant]
+            answers = "<br>".join(label + _key(part) for label, part, _ in _labeled(item, problem))
+            title = f"{item.title} ({DIFFICULTIES[item.slot.difficulty]})"
+            body = "".join(_solution(item, problem, f"{variant + 1} {number}"))
+            shares = " + ".join(map(str, item.shares))
+        else:
+            answers, title, shares = "See the marking scheme.", item.title, str(item.points)
+            body = f"{markdown_html(item.question)}<h4>Marking scheme</h4>"
+            body += markdown_html(item.marking)
+        rows += f"<tr><td>{number}</td><td>{answers}</td><td>{shares}</td></tr>"
+        sections.append(f"\n<section>{_title(number, title, item.points)}{body}</section>")
     head = (
-        f"<p>Give {POINTS_PER_PART} points for each correct answer, and none for a wrong or "
-        f"incomplete one. Give {REASONING_POINTS} points for reasoning that meets the problem's "
-        "criterion, even if a slip led to a wrong answer, and 1 point if it meets a part of it.</p>"
-        f"<table><tr><th>Problem</th><th>Answers</th><th>Points</th></tr>{rows}"
-        f"<tr><th colspan=2>Total</th><th>{total}</th></tr></table>"
+        f"{_heading(exam, variant, 'Answer key: ')}<p>A short answer earns all of its points or "
+        "none. Give the points for reasoning if it meets the problem's criterion, even if a slip "
+        "led to a wrong answer, and some of them if it meets a part of it. For a generated "
+        "problem, the table shows the points for each answer, and then for the reasoning.</p>"
+        f"<table><tr><th>Problem</th><th>Answers</th><th>Points</th></tr>{rows}<tr><th colspan=2>"
+        f"Total</th><th>{sum(item.points for item in exam.items)}</th></tr></table>"
     )
-    sections = (
-        _section(
-            number,
-            f"{slot.kind.title} ({DIFFICULTIES[slot.difficulty]})",
-            problem,
-            _solution(slot, problem),
-        )
-        for number, (slot, problem) in numbered
-    )
-    return _page(exam, variant, "Answer key: ", [head, *sections])
+    return _document(exam, variant, "Answer key: ", [head, *sections])
 
 
-def _page(exam: Exam, variant: int, prefix: str, body: Iterable[str]) -> str:
-    name = f"{prefix}Variant {variant + 1}, code {exam.code(variant)}"
+def _name(exam: Exam, variant: int, prefix: str) -> str:
+    return f"{prefix}Variant {variant + 1}, code {exam.code(variant)}"
+
+
+def _heading(exam: Exam, variant: int, prefix: str) -> str:
+    return f"<h1>{escape(exam.plan.title)}</h1><p><b>{_name(exam, variant, prefix)}</b></p>"
+
+
+def _document(exam: Exam, variant: int, prefix: str, body: Iterable[str]) -> str:
+    name = _name(exam, variant, prefix)
     return (
         f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{name}</title>'
-        f"<style>{_STYLE.replace('FOOTER', name)}</style>"
-        f"<h1>{escape(exam.title)}</h1><p><b>{name}</b></p>{''.join(body)}</html>\n"
+        f"<style>{_STYLE.replace('FOOTER', name)}</style>{''.join(body)}</html>\n"
     )
 
 
-def _section(number: int, title: str, problem: Problem, rest: Iterable[str]) -> str:
+def _title(number: int, title: str, points: int) -> str:
+    return f"<h2>{number}. {escape(title)}<span>{pluralize(points, 'point')}</span></h2>"
+
+
+def _situation(problem: Problem) -> str:
     figure = f"<figure>{problem.figure.svg()}</figure>" if problem.figure else ""
-    return (
-        f"\n<section><h2>{number}. {escape(title)}<span>{points(problem)} points</span></h2>"
-        f"<p>{escape(problem.text)}</p>{figure}{''.join(rest)}</section>"
-    )
+    return f"<p>{escape(problem.text)}</p>{figure}"
 
 
-def _labeled(problem: Problem) -> Iterator[tuple[str, Part]]:
-    for letter, part in zip("abc", problem.parts, strict=False):
-        yield f"({letter}) " if len(problem.parts) > 1 else "", part
+def _worth(points: int) -> str:
+    return f"<small>({pluralize(points, 'point')})</small>"
 
 
-def _answers(problem: Problem) -> Iterator[str]:
-    return (label + escape(part.key) for label, part in _labeled(problem))
+def _labeled(pool: Pool, problem: Problem) -> Iterator[tuple[str, Part, int]]:
+    for letter, part, points in zip("abc", problem.parts, pool.shares, strict=False):
+        yield f"({letter}) " if len(problem.parts) > 1 else "", part, points
 
 
-def _questions(problem: Problem) -> Iterator[str]:
-    for label, part in _labeled(problem):
-        yield f"<p><b>{label}</b>{escape(part.prompt)}</p>"
+def _key(part: Part) -> str:
+    return escape(part.key) + (" (± 0.01)" if part.form == "number" else "")
+
+
+def _questions(pool: Pool, problem: Problem) -> Iterator[str]:
+    yield _situation(problem)
+    for label, part, points in _labeled(pool, problem):
+        yield f"<p><b>{label}</b>{escape(part.prompt)} {_worth(points)}</p>"
         if part.form in ("choice", "selection"):
             options = "".join(f"<span>{escape(option)}</span>" for option in part.options)
             yield f'<div class="options {part.form}">{options}</div>'
         else:
             yield f"<p>Answer {_BLANK}</p>"
-    yield '<p class="reasoning">Reasoning:</p>'
+    if points := pool.shares[-1]:
+        request = pool.slot.kind.explain or "Show how you got your answer."
+        yield f"<p><b>Reasoning.</b> {escape(request)} {_worth(points)}</p>"
 
 
-def _solution(slot: Slot, problem: Problem) -> Iterator[str]:
-    for label, part in _labeled(problem):
-        yield f"<p>{label}{escape(part.prompt)} <b>{escape(part.key)}</b></p>"
+def _solution(pool: Pool, problem: Problem, position: str) -> Iterator[str]:
+    yield _situation(problem)
+    for label, part, _ in _labeled(pool, problem):
+        yield f"<p>{label}{escape(part.prompt)} <b>{_key(part)}</b></p>"
     yield from (f"<p>{escape(paragraph)}</p>" for paragraph in problem.solution)
-    yield f"<p><b>Criterion for the reasoning.</b> {escape(slot.kind.reasoning)}</p>"
-    yield "<p><b>Wrong answers, and the misconceptions that they suggest.</b></p><ul>"
-    for label, part in _labeled(problem):
-        for answer, misconception in part.mistakes.items():
-            yield (
-                f"<li>{label}{escape(part.format(answer))}: "
-                f"<i>{escape(misconception.name)}.</i></li>"
-            )
-    yield "</ul>"
+    if any(part.online for part in problem.parts):
+        yield (
+            "<p><b>To check another run,</b> type "
+            f"<code>clusterlab exam FOLDER --check {position}</code> and its letters.</p>"
+        )
+    if pool.shares[-1]:
+        kind = pool.slot.kind
+        request = f"<i>{escape(kind.explain)}</i> " if kind.explain else ""
+        yield f"<p><b>Criterion for the reasoning.</b> {request}{escape(kind.reasoning)}</p>"
+    mistakes = [
+        f"<li>{label}{escape(part.format(answer))}: <i>{escape(misconception.name)}.</i></li>"
+        for label, part, _ in _labeled(pool, problem)
+        for answer, misconception in part.mistakes.items()
+    ]
+    if mistakes:
+        yield "<p><b>Wrong answers, and the misconceptions that they suggest.</b></p>"
+        yield f"<ul>{''.join(mistakes)}</ul>"

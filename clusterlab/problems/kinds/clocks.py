@@ -138,6 +138,7 @@ def _lamport(random: Random, difficulty: int, _: None) -> Problem | None:
     part = integers(
         f"Give the timestamps of the events {join_with_and(asked)}, in that order.",
         *(times[name] for name in asked),
+        names=asked,
     ).mistaken_as(
         *(
             ([_mistaken_lamport(events, mistake)[name] for name in asked], mistake)
@@ -201,6 +202,7 @@ def _vector(random: Random, difficulty: int, is_ordered: bool) -> Problem | None
     vector = integers(
         f"Give the vector timestamp of event {last.name}, in the order P1, P2, P3.",
         *vectors[last.name],
+        names=PROCESSES,
     ).mistaken_as(
         *(
             (_mistaken_vectors(events, mistake)[last.name], mistake)

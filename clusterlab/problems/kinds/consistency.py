@@ -5,6 +5,8 @@ order. Such an order exists exactly if these groups can be sorted (Gibbons and K
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
 from itertools import combinations, pairwise, permutations
 from random import Random
 from typing import TypeAlias
@@ -32,6 +34,9 @@ LINEARIZABLE, SEQUENTIAL, NEITHER = (
     "neither",
 )
 WITH_WRITES = "With each read in that set, include the write of its value, if there is one."
+CONFLICT = (
+    "In that case, list only those that are needed, but count each read's write as needed too."
+)
 AT_INVOCATION = Misconception(
     "Operations take effect in the order in which they start",
     "An operation may take effect at any moment between its invocation and its response.",
@@ -186,7 +191,31 @@ def _evidence(prompt: str, history: History, precedes: Precedes) -> Part:
         conflicts = [*map(_names, _conflicts(history, precedes))]
         accepted = tuple(order for names in conflicts for order in permutations(names))
         summary = f"{join_with_or(map(' '.join, conflicts))}, in any order"
-    return Part(f"{prompt} {WITH_WRITES}", "labels", accepted, _names(history), summary=summary)
+    return Part(
+        f"{prompt} {WITH_WRITES}",
+        "labels",
+        accepted,
+        _names(history),
+        summary=summary,
+        objection=partial(_objection, history, precedes),
+    )
+
+
+def _objection(history: History, precedes: Precedes, answer: Answer) -> str:
+    """Say why an answer that isn't among the correct ones proves nothing."""
+    listed = [next(op for op in history if op.name == name) for name in answer]
+    if _has_order(history, precedes):
+        if len(listed) < len(history):
+            return "The history has a valid order, so the answer must list every operation."
+        for first, second in combinations(listed, 2):
+            if precedes(second, first):
+                return f"{second.name} must come before {first.name}."
+        return "In your order, some read doesn't return the value of the latest write before it."
+    if not {op.value for op in listed} <= {0, *(op.value for op in listed if op.is_write)}:
+        return "Your set has a read without the write of its value."
+    if _has_order(listed, precedes):
+        return "These operations have a valid order, so they don't show a violation."
+    return "These operations do show a violation, but some of them can be left out."
 
 
 def _linearizable(random: Random, difficulty: int, is_yes: bool) -> Problem | None:
@@ -272,7 +301,7 @@ def _explain_sequential(history: History, outcome: str) -> Iterator[str]:
         )
 
 
-KINDS = (
+_FIRST_EDITION = (
     Kind(
         "linearizability",
         "Linearizability",
@@ -292,5 +321,35 @@ KINDS = (
         "Distinguishes the real-time order from each client's own order, and says which one fails.",
         _sequential,
         (LINEARIZABLE, SEQUENTIAL, NEITHER),
+    ),
+)
+
+
+def _revised(kind: Kind, prompt: str) -> Kind:
+    """Return a kind with a plainer second question, and without obvious hard problems."""
+
+    def draw(random: Random, difficulty: int, outcome: object) -> Problem | None:
+        if (problem := kind.draw(random, difficulty, outcome)) is None:
+            return None
+        verdict, evidence = problem.parts
+        if difficulty == 2 and min(map(len, evidence.accepted)) == 2:
+            return None  # a read of 0 after a finished write
+        return replace(problem, parts=(verdict, replace(evidence, prompt=f"{prompt} {CONFLICT}")))
+
+    return replace(kind, draw=draw, edition=2)
+
+
+KINDS = (
+    *_FIRST_EDITION,
+    _revised(
+        _FIRST_EDITION[0],
+        "If yes, list all operations in an order in which they could have taken effect. If no, "
+        "list operations that have no such order, even when the others are ignored.",
+    ),
+    _revised(
+        _FIRST_EDITION[1],
+        "If a guarantee holds, list all operations in an order that satisfies it. If neither "
+        "holds, list operations that aren't sequentially consistent, even when the others are "
+        "ignored.",
     ),
 )

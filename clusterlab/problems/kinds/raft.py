@@ -5,7 +5,7 @@ from random import Random
 from typing import Any
 
 from clusterlab.core.display.sentences import join_with_and
-from clusterlab.problems.figures import Table
+from clusterlab.problems.figures import log_table
 from clusterlab.problems.kinds.raft_runs import Delivery, Log, RaftRun
 from clusterlab.problems.problem import Kind, Misconception, Problem, choice, integers, selection
 from clusterlab.problems.prose import agreeing, subject
@@ -54,12 +54,6 @@ REJECTS_CONFLICTS = Misconception(
 )
 
 
-def _figure(logs: Mapping[str, Log]) -> Table:
-    length = max(map(len, logs.values()))
-    rows = ((name, *map(str, log), *[""] * (length - len(log))) for name, log in logs.items())
-    return Table(("index", *map(str, range(1, length + 1))), tuple(rows), has_boxes=True)
-
-
 def _last(log: Log) -> tuple[int, int]:
     """The term and index of the last entry, which is what voters compare."""
     return log[-1], len(log)
@@ -104,7 +98,7 @@ def _election(random: Random, difficulty: int, _: None) -> Problem | None:
             "The figure shows the logs of a Raft cluster with five servers. The number in each box "
             f"is the entry's term.{crash} There is no leader. Any running server may become a "
             "candidate, in a term that is higher than any so far.",
-            _figure(logs),
+            log_table(logs),
             (
                 part.mistaken_as(
                     (by_length, LONGEST_LOG),
@@ -194,7 +188,7 @@ def _survival(random: Random, difficulty: int, _: None) -> Problem | None:
                 "in each box is the entry's term. All servers have just restarted, so there is no "
                 "leader, and no message is in flight. From now on, servers may crash and restart "
                 "and messages may be lost, but disks don't fail.",
-                _figure(logs),
+                log_table(logs),
                 (
                     part.mistaken_as(
                         ([on_majority], MAJORITY_IS_SAFE), ([on_all], NEEDS_EVERY_SERVER)
@@ -282,7 +276,7 @@ def _append(random: Random, difficulty: int, outcome: str) -> Problem | None:
         f"entry's term. It receives an AppendEntries message from the leader of term "
         f"{message.term}, with prevLogIndex = {index} and prevLogTerm = {message.prev_log_term}. "
         f"The message carries {carried}.",
-        _figure({"follower": before}),
+        log_table({"follower": before}),
         (reply.mistaken_as(*wrong_reply.get(case, ())), log.mistaken_as(*mistakes)),
         tuple(_explain_append(delivery, case)),
         {"index": index, "term": message.prev_log_term, "entries": entries},
