@@ -4,17 +4,26 @@ import math
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from itertools import combinations, pairwise, product
+from typing import ClassVar, NamedTuple, TypeAlias
 
 from clusterlab.views.svg import FONT, element, stroke, text_at
 
 INK = "currentColor"
 SIZE = 14
 CHARACTER_WIDTH = 8.4
+Point: TypeAlias = tuple[float, float]
+Segment: TypeAlias = tuple[Point, Point]
+_LABEL_OFFSETS = [(x, y) for x in (0, -9, 9, -14, 14) for y in (-17, 16)]
+_CLEARANCE = 12
+"""How far the middle of a one-letter label should be from any line."""
 
 
 class Figure(ABC):
     """A figure that can be drawn, or written as text with the same information."""
+
+    LEGEND: ClassVar[str] = ""
+    """How to read the text, if the problem describes the drawing."""
 
     @abstractmethod
     def text(self) -> str:
@@ -67,6 +76,22 @@ def _arrow(x: float, y: float, to_x: float, to_y: float, gap: float = 0) -> str:
     start = f"{x + gap * math.cos(angle):.1f} {y + gap * math.sin(angle):.1f}"
     head = f"M{before_end(0)}L{before_end(10, 0.35)}L{before_end(10, -0.35)}z"
     return stroke(f"M{start}L{before_end(5)}", INK, 1.3) + element("path", d=head, fill=INK)
+
+
+def _distance(point: Point, segment: Segment) -> float:
+    here, start, end = (complex(*p) for p in (point, *segment))
+    along = min(1, max(0, ((here - start) / (end - start)).real))
+    return abs(start + along * (end - start) - here)
+
+
+def _crossing(first: Segment, second: Segment) -> Point | None:
+    a, b, c, d = (complex(*p) for p in (*first, *second))
+    start, end = (c - a) / (b - a), (d - a) / (b - a)  # as if the first went from 0 to 1
+    if start.imag * end.imag >= 0:
+        return None
+    along = (start + (end - start) * start.imag / (start.imag - end.imag)).real
+    point = a + along * (b - a)
+    return (point.real, point.imag) if 0 < along < 1 else None
 
 
 @dataclass(frozen=True)
@@ -153,6 +178,7 @@ class Event(NamedTuple):
 class SpaceTime(Figure):
     """A space-time diagram, with its events in the order in which they happened."""
 
+    LEGEND = "In this text version, each line lists a process's events in order, and any cut."
     events: tuple[Event, ...]
     cut: Mapping[str, int] | None = None
     """For each process, the position in `events` before which its line is cut."""
@@ -194,22 +220,38 @@ class SpaceTime(Figure):
             yield _label(2, y, process, "start", 600) + stroke(f"M30 {y}H{end}", INK, 0.7)
         yield _label(end + 6, self._y(self.processes[-1]), "time", "start")
         points = {e.name: (self._x(n), self._y(e.process)) for n, e in enumerate(self.events)}
-        partners = {event.name: event.sent_by for event in self.events if event.sent_by}
-        partners |= {send: receive for receive, send in partners.items()}
+        arrows = [(points[e.sent_by], points[e.name]) for e in self.events if e.sent_by]
+        corners = self._cut_corners(arrows)
+        lines = [*arrows, *pairwise(corners)]
         for event in self.events:
             x, y = points[event.name]
-            is_below = points[partners.get(event.name, event.name)][1] < y  # away from its arrow
+            places = ((x + right, y + down) for right, down in _LABEL_OFFSETS)
+            place = max(places, key=lambda p: min([_CLEARANCE, *(_distance(p, s) for s in lines)]))
             yield _dot(x, y, is_filled=self.is_before_cut(event.name))
-            yield _label(x, y + (16 if is_below else -17), event.name, weight=600)
-            if event.sent_by:
-                yield _arrow(*points[event.sent_by], x, y, gap=5)
-        if self.cut is not None:
-            corners = (
-                f"{self._x(self.cut[process] - 0.5)} {self._y(process) + offset}"
+            yield _label(*place, event.name, weight=600)
+        for start, tip in arrows:
+            yield _arrow(*start, *tip, gap=5)
+        if corners:
+            yield stroke(f"M{'L'.join(f'{x} {y}' for x, y in corners)}", INK, 2.4, "7 5")
+
+    def _cut_corners(self, arrows: list[Segment]) -> list[Point]:
+        """Return the path of the cut, bent so that it avoids the places where arrows cross."""
+        if (cut := self.cut) is None:
+            return []
+        crossings = [point for pair in combinations(arrows, 2) if (point := _crossing(*pair))]
+        paths = (
+            [
+                (self._x(cut[process] - 0.5) + shift, self._y(process) + offset)
                 for process in self.processes
-                for offset in (-24, 24)
-            )
-            yield stroke(f"M{'L'.join(corners)}", INK, 2.4, "7 5")
+                for offset in (-above, below)
+            ]
+            for shift, (above, below) in product((0, -5, 5), ((26, 26), (18, 42), (42, 18)))
+        )
+
+        def clearance(path: list[Point]) -> float:
+            return min([9, *(_distance(p, part) for p in crossings for part in pairwise(path))])
+
+        return max(paths, key=clearance)
 
 
 class Interval(NamedTuple):
@@ -232,6 +274,7 @@ class Interval(NamedTuple):
 class Timeline(Figure):
     """The operations of several clients, on a time axis whose steps are consecutive integers."""
 
+    LEGEND = "In this text version, each row stands for a bar."
     operations: tuple[Interval, ...]
 
     def text(self) -> str:
@@ -267,6 +310,7 @@ class Timeline(Figure):
 class Ring(Figure):
     """A hash ring with the positions 0 to 99. Each server or key is a name with a position."""
 
+    LEGEND = "This text version lists the positions, which increase clockwise."
     servers: tuple[tuple[str, int], ...]
     keys: tuple[tuple[str, int], ...]
 
@@ -310,6 +354,7 @@ class Tier(NamedTuple):
 class Architecture(Figure):
     """Tiers that a request passes through, from left to right."""
 
+    LEGEND = "In this text version, each row stands for a tier."
     tiers: tuple[Tier, ...]
 
     def text(self) -> str:

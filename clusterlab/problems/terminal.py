@@ -18,6 +18,7 @@ def run(session: Session) -> None:
             console.print(f"\n{turn.heading}", style="bold")
             _print(console, [turn.problem.text])
             if turn.problem.figure is not None:
+                _print(console, filter(None, [turn.problem.figure.LEGEND]))
                 console.print(f"\n{turn.problem.figure.text()}", soft_wrap=True)
             answers = [_ask(console, part) for part in turn.problem.parts]
             _print(console, session.answer(turn.problem, answers))

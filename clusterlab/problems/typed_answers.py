@@ -16,7 +16,7 @@ _SYNONYMS = {
 }
 _NEGATIONS = {"not", "non", "no", "isn", "doesn", "never"}
 _FILLER = re.compile(
-    r"\b(?:and|then|before|to|only|both|the|order|(?:server|key|message|step|request|write)s?)\b"
+    r"\b(?:and|or|then|before|to|only|both|the|order|(?:server|key|message|step|request|write)s?)\b"
 )
 _NUMBER_WORDS = ("zero", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 _AROUND_A_NUMBER = "and then it is at most least up to node server machine entry millisecond"
@@ -41,7 +41,7 @@ def normalize(text: str) -> str:
 
 
 def _words(text: str) -> list[str]:
-    return [_SYNONYMS.get(word, word) for word in re.findall(r"\w+", text.casefold())]
+    return [_SYNONYMS.get(word, word) for word in re.findall(r"[^\W_]+", text.casefold())]
 
 
 def read_choice(text: str, options: Sequence[str]) -> tuple[str, ...]:

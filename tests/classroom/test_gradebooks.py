@@ -168,6 +168,50 @@ def test_canvas_groups_without_a_list_are_reported(grade):
     assert "named after groups: owls. " in grade.printed
 
 
+@pytest.mark.parametrize("roster", ["ID\n12\n13\n", "Name,ID\n王伟,12\nИван Петров,13\n"])
+def test_a_roster_without_comparable_names_suggests_no_groups(grade, roster):
+    graded = grade({"wangwei_12_501_a.py": RIGHT, "petrovivan_13_502_a.py": WRONG}, roster)
+    assert [row["points"] for row in graded] == ["5", "0"]
+    assert "groups" not in grade.printed
+
+
+@pytest.mark.parametrize(("listed", "folder"), [("501", "00501"), ("00501", "501")])
+def test_ids_match_without_their_leading_zeros(grade, listed, folder):
+    files = {f"submitted/{folder}/hw/a.py": RIGHT, "submitted/00777/hw/a.py": WRONG}
+    graded = grade(files, f"Name,ID\nAnn Lee,{listed}\nBo Ek,777\n")
+    assert [(row["ID"], row["points"]) for row in graded] == [(listed, "5"), ("777", "0")]
+
+
+def test_an_exact_id_takes_precedence_over_one_with_other_zeros(grade):
+    files = {"submitted/501/hw/a.py": RIGHT, "submitted/0501/hw/a.py": WRONG}
+    assert grade(files, "Name,ID\nAnn Lee,501\n")[0]["points"] == "5"
+
+
+def test_nbgraders_times_come_from_the_folder_of_this_assignment(grade):
+    times = {
+        "ada": "2030-01-20 20:00:00.000000 UTC",
+        "bo": "2030-02-05 20:00:00.000000 UTC\r\n",
+        "cy": "2030-02-05 20:00:00.123456 CET",
+        "di": "2030-02-05 20:00:00.000000 +03",
+        "ed": "2030-02-05 20:00:00",
+        "flo": "soon",
+    }
+    files = {"submitted/ada/hw2/timestamp.txt": times["bo"], "submitted/ada/hw2/b.py": "x = 1"}
+    for name, time in times.items():
+        files |= {f"submitted/{name}/hw1/a.py": RIGHT, f"submitted/{name}/hw1/timestamp.txt": time}
+    files["submitted/bo/hw1/mine/timestamp.txt"] = times["ada"]
+    graded = grade(files, extensions="ed = 2030-02-06T00:00:00")
+    assert [row["learner"] for row in graded if row["late"]] == ["bo", "cy", "di"]
+    assert "couldn't be checked for flo. " in grade.printed
+    assert "it was read as UTC" in grade.printed
+
+
+def test_an_extension_before_the_due_date_is_reported_and_excuses_nobody(grade):
+    files = {"leeann_LATE_12_501_a.py": RIGHT, "wual_13_502_a.py": RIGHT}
+    assert grade(files, extensions="12 = 2029-02-03T23:59:00")[0]["late"]
+    assert "ends on 2029-02-03 at 23:59, which is not after the due date" in grade.printed
+
+
 def test_one_partner_can_submit_for_the_other(grade):
     groups = "Name,Team\nMia Novak,1\nOmar Diaz,1\nAl Wu,2\nBo Ek,2\nCy Ng,2\n"
     graded = grade({"mia_novak.py": RIGHT, "al_wu.py": RIGHT, "bo_ek.py": WRONG}, groups=groups)

@@ -35,7 +35,9 @@ def read_moodle(content):
             names = re.split("(?<!/)/(?!/)", question.findtext("category/text"))
             pool = pools[tuple(name.replace("//", "/").strip() for name in names)] = []
             continue
-        assert question.get("type") == "cloze"
+        if question.get("type") != "cloze":
+            pool.append(question)
+            continue
         html, general = (
             question.findtext(f"{t}/text") for t in ("questiontext", "generalfeedback")
         )
@@ -70,7 +72,7 @@ def score_cloze(kind, body, general, response):
 def cloze_matches(kind, text, response):
     if kind == "NUMERICAL":
         value, tolerance = map(float, text.split(":"))
-        return abs(float(response) - value) <= tolerance
+        return abs(float(response.replace(",", "")) - value) <= tolerance
     if kind == "SHORTANSWER":
         pattern = ".*".join(map(re.escape, re.split(r"\*+", text)))
         return re.fullmatch(pattern, response.strip(), re.IGNORECASE)
@@ -90,6 +92,8 @@ def read_canvas(content):
         node.tag = node.tag.removeprefix("{http://www.imsglobal.org/xsd/ims_qtiasiv1p2}")
     groups = []
     for group in root.findall("assessment/section/section"):
+        points = group.findtext("selection_ordering/selection/selection_extension/points_per_item")
+        assert {qti_field(item, files).points for item in group.findall("item")} == {int(points)}
         assert group.findtext("selection_ordering/selection/selection_number") == "1"
         groups.append([qti_field(item, files) for item in group.findall("item")])
     return root.find("assessment"), groups
@@ -107,7 +111,10 @@ def score_qti(item, response):
     values |= {each.get("ident") for each in labels if each.findtext(".//mattext") in response}
     score, feedback = 0, ""
     for rule in item.iter("respcondition"):
-        if all(qti_holds(test, values) for test in rule.find("conditionvar")):
+        # Both of Canvas's importers read the typed answers below conditionvar as alternatives.
+        is_typed = item.find(".//render_fib[@fibtype='String']") is not None
+        assert not is_typed or rule.find("conditionvar/or") is None
+        if (any if is_typed else all)(qti_holds(t, values) for t in rule.find("conditionvar")):
             score = float(rule.findtext("setvar", score))
             for link in rule.findall("displayfeedback"):
                 shown = item.find(f"itemfeedback[@ident='{link.get('linkrefid')}']")

@@ -4,15 +4,23 @@ A solver returns the set of all correct answers for each part.
 """
 
 import math
-from itertools import combinations, permutations, product
+from bisect import bisect
+from fractions import Fraction
+from itertools import combinations, count, permutations, product
 
 import networkx as nx
 
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.histories import check_isolation, check_linearizability, check_sequential
+from clusterlab.protocols.client import Reply, Request
 from clusterlab.protocols.paxos import Ballot, Proposal, Proposer
+from clusterlab.protocols.primary_backup import PrimaryBackup, Witness, Witnessed
 from clusterlab.protocols.raft import Entry, Raft, RequestVote
+from clusterlab.protocols.records import PRIMARY, Record
+from clusterlab.protocols.shared_storage import Fenced, FencedStorage, ReadAll, Storage, WriteBlock
+from clusterlab.sim import Simulation
+from tests.problems.replays import verdict_of
 
 
 def only(*tokens):
@@ -282,6 +290,176 @@ def raft_append(figure, index, term, entries):
     return [only("accept"), only(*log)]
 
 
+# --- Clusters, split brain and fencing: the labs' protocols in the simulator ---
+
+
+def majority(figure, alone, growing):
+    sites = {site: (int(running), int(crashed)) for site, running, crashed in figure.rows}
+    names = tuple(f"{site}{n}" for site, counts in sites.items() for n in range(sum(counts)))
+    sim = Simulation([Raft(name, members=names) for name in names], record=False)
+    for site, (_, crashed) in sites.items():
+        for number in range(crashed):
+            sim.kill(f"{site}{number}")
+    sim.partition(*([n for n in names if n.startswith(alone) == side] for side in (True, False)))
+    sim.run(900)
+    sides = {n.startswith(alone) for n, role in sim.roles().items() if role == "leader"}
+    others = " and ".join(site for site in sites if site != alone)
+    where = [f"only in {alone if side else others}" for side in sides] or ["on neither side"]
+
+    def survives(added):
+        sizes = [sum(counts) + added * (site == growing) for site, counts in sites.items()]
+        return all(sum(sizes) - lost > sum(sizes) / 2 for lost in sizes)
+
+    return [only(*where), only(next(filter(survives, count())))]
+
+
+def fan_out(figure, workers, copies):
+    split, work, combine, percent = (int(row[1].strip("% ms")) for row in figure.rows)
+    rates = [min(Fraction(1, split + combine), Fraction(n, work)) for n in range(1, 500)]
+    late = (percent / 100) ** copies
+    terms = (
+        math.comb(workers, n) * late**n * (1 - late) ** (workers - n) for n in range(1, workers + 1)
+    )
+    return [only(rates.index(max(rates)) + 1), only(100 * sum(terms))]
+
+
+def run_pair(events, servers, reach):
+    """Return the writes that were acknowledged before the last event, and S1's log at the end."""
+    sim, blocked = Simulation([*servers, Storage("client")]), []
+
+    def settle():
+        while flying := [m for m in sim.pending()[0] if m.dst != "client"]:
+            src, dst = flying[0].src, flying[0].dst
+            (sim.drop if {src, dst} in blocked else sim.deliver)(src, dst)
+
+    sim.fire("S1", "PartnerSilent")
+    for event in events[:-1]:
+        settle()
+        if "fails" in event:
+            blocked += [{"S1", "S2"}, *({s, "w"} for s in ("S1", "S2") if s not in reach)]
+            sim.fire("S1", "PartnerSilent")
+        elif "times out" in event:
+            sim.fire("S2", "PartnerSilent")
+        else:
+            _, _, _, write, _, server = event.rstrip(".").split()
+            sim.force_deliver("client", server, Request(int(write[1]), Put(write, 1)), None)
+    settle()
+    replies = (event.data["msg"] for event in sim.trace.of("send"))
+    acknowledged = {f"w{m.serial}" for m in replies if isinstance(m, Reply)}
+    blocked.clear()
+    if sim.state("S2")["role"] == PRIMARY:
+        sim.fire("S2", "ReplicateDue")
+    settle()
+    return acknowledged, {f"w{record.serial}" for record in sim.state("S1")["log"]}
+
+
+def split_brain(figure, reach):
+    events, pairs = [event for _, event in figure.rows], (("S1", "S2"), ("S2", "S1"))
+    acknowledged, kept = run_pair(events, [PrimaryBackup(a, partner=b) for a, b in pairs], ())
+    witnessed, _ = run_pair(
+        events, [*(Witnessed(a, partner=b) for a, b in pairs), Witness("w")], reach
+    )
+    return [only(*sorted(acknowledged - kept)), only(*sorted(witnessed))]
+
+
+def fencing(figure):
+    sim = Simulation([FencedStorage("disk"), *map(Storage, ("Ann", "Bob", "Kim"))])
+    tokens, rejected = {}, []
+    for words in (event.rstrip(".").split() for _, event in figure.rows):
+        if "gets" in words:
+            tokens[words[words.index("gets") - 1]] = int(words[-1])
+            continue
+        name, _, client, action, *_, value = words
+        token = tokens[client]
+        request = ReadAll(token) if action == "reads" else WriteBlock(0, Record(int(value)), token)
+        sim.force_deliver(client, "disk", request, None)
+        rejected += [name] * isinstance(sim.trace.of("send")[-1].data["msg"], Fenced)
+    return [only(*rejected), only(sim.state("disk")["blocks"][0].epoch)]
+
+
+def lease_drift(figure, lease, rates, start, extremes):
+    """Let the clocks tick, one real millisecond at a time."""
+
+    def expiry(begin, rate):
+        return next(now for now in count(begin) if (now - begin) * rate >= 1000 * lease)
+
+    granted = int(figure.rows[1][0].split()[0])
+    overlap = len(range(expiry(granted, rates[1]), expiry(start, rates[0])))
+    cases = list(product(*extremes, (0, 500)))
+
+    def is_safe(ms):
+        return all(
+            Fraction(ms, own) <= Fraction(delay, 1000) + Fraction(lease, other)
+            for own, other, delay in cases
+        )
+
+    return [only(overlap), only(bisect(range(1, 2 * lease), False, key=lambda ms: not is_safe(ms)))]
+
+
+# --- CAP and two-phase commit: the kit's checker, and enumeration ---
+
+
+def cap_history(figure, down):
+    history, first, silent = [], None, []
+    for step, (name, server, operation, response) in enumerate(figure.rows):
+        call = Get("x") if operation == "read" else Put("x", int(operation.split()[1]))
+        begin, end = 2 * step, 2 * step + 1
+        if response == "never responds":
+            history.append(Operation(name, call, begin, invoke_seq=begin))
+            silent += [name] * (server != down)
+            continue
+        value = int(response.split()[1][:-1]) or None if operation == "read" else None
+        history.append(Operation(name, call, begin, end, "ok", value, begin, end))
+        if not first and not check_linearizability(history, KeyValue()).ok:
+            first = name
+    return [only(first or "none"), only(*silent or ["none"])]
+
+
+def cap_quorums(figure, total, running, served):
+    def choices(reads, writes, stale):
+        for r, w in product(range(1, total + 1), repeat=2):
+            overlap = set(range(r)) & set(range(total - w, total))
+            fit = (
+                size <= running[s]
+                for size, text in ((r, reads), (w, writes))
+                for s in running
+                if s in text
+            )
+            if all(fit) and (overlap or stale == "allowed"):
+                yield r, w
+
+    both = ("West East", "") if served == "reads" else ("", "West East")
+    return [
+        only(*(name for name, *needs in figure.rows if any(choices(*needs)))),
+        only(min(pair[served == "reads"] for pair in choices(*both, "forbidden"))),
+    ]
+
+
+def two_phase_commit(figure):
+    """List every state of the protocol, and keep those that fit what an observer sees."""
+    table = [(vote, decision) for _, vote, decision, _ in figure.rows]
+    running = [place for place, row in enumerate(figure.rows) if row[3] == "running"]
+    states = [
+        (disk, list(zip(votes, heard, strict=True)))
+        for votes in product(("-", "yes", "no"), repeat=len(table))
+        for disk in ("commit", "abort", "-")
+        if disk != "commit" or set(votes) == {"yes"}
+        for heard in product({"-", disk}, repeat=len(table))
+    ]
+    possible = {disk for disk, rows in states if all(rows[p] == table[p] for p in running)}
+    outcome = "neither: they must wait" if {"commit", "abort"} <= possible else None
+    outcome = outcome or ("commit" if "commit" in possible else "abort")
+    disks = (disk for disk, rows in states if rows == table)
+    order = ("commit", "abort", "no decision")
+    return [
+        only(outcome),
+        only(*sorted({d.replace("-", order[2]) for d in disks}, key=order.index)),
+    ]
+
+
 def solve(kind, problem):
     """Return the correct answers for each part of a problem."""
+    if kind.name.endswith("-counterexample"):
+        runs = problem.parts[0].accepted
+        return [{run for run in runs if verdict_of(run=run, **problem.facts) == "goes wrong"}]
     return globals()[kind.name.replace("-", "_")](problem.figure, **problem.facts)

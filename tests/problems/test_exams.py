@@ -3,13 +3,16 @@
 import re
 import shlex
 from html import escape
+from itertools import pairwise
+from xml.etree.ElementTree import fromstring
 
 import pytest
 
 from clusterlab.cli import USAGE, main
-from clusterlab.problems.exams.exam import make_exam, points
-from clusterlab.problems.exams.pages import exam_page, key_page
-from clusterlab.problems.kinds import KINDS
+from clusterlab.problems.exams.exam import make_exam
+from clusterlab.problems.exams.pages import ROOM_MM, exam_page, key_page
+from clusterlab.problems.exams.plan import fill
+from clusterlab.problems.kinds import CORE_LABS, EDITIONS
 from tests.browser import browser
 
 QUICK = ("clocks", "quorums", "sharding", "availability")
@@ -21,19 +24,27 @@ def files_in(folder):
 
 @pytest.fixture(scope="module")
 def every_kind():
-    exam = make_exam("a secret seed", minutes=120, variants=1)
-    assert {slot.kind.name for slot in exam.slots} == set(KINDS)
+    exam = make_exam("a secret seed", minutes=200, variants=1, edition=2)
+    assert {slot.kind.name for slot in exam.slots} == set(EDITIONS[2])
     return exam
 
 
 @pytest.mark.slow
 def test_a_seed_gives_the_same_exam_in_every_release_and_on_every_python(every_kind):
-    assert every_kind.code(0) == "16622C"
+    assert make_exam("a secret seed", minutes=120, variants=1).code(0) == "16622C"
+    assert every_kind.code(0) == "XXXXXX"
+
+
+def test_a_final_on_the_core_course_covers_every_lab_and_repeats_no_kind():
+    for seed in "abcde":
+        kinds = [slot.kind for slot in fill(70, ["core"], "mixed", seed, 2)]
+        assert {kind.lab for kind in kinds} == set(CORE_LABS)
+        assert len({kind.name for kind in kinds}) == len(kinds)
 
 
 def test_variants_have_equal_points_and_different_problems_and_fill_the_time():
     exam = make_exam("seed", QUICK, minutes=45, variants=5)
-    assert len({tuple(map(points, variant)) for variant in exam.variants}) == 1
+    assert len({tuple(len(p.parts) for p in variant) for variant in exam.variants}) == 1
     assert all(
         len({p.figure.text() + p.text for p in slot}) == 5
         for slot in zip(*exam.variants, strict=True)
@@ -68,6 +79,11 @@ def test_the_saved_command_writes_the_same_files_and_a_title_stays_text(tmp_path
         ("new --variants 501", "from 1 to 500"),
         ("new --topics rafts", "Did you mean raft"),
         ("new --difficulty tough", "Choose from"),
+        ("new --edition 9", "editions 1 to"),
+        ("new --edition 1 --topics cap", "Use edition 2"),
+        ("new --title \udcff", "isn't valid UTF-8"),
+        ("new --from missing.toml", "cannot read"),
+        ("old --check 1 1 yes", "Name the folder of an exam"),
         ("old", "already exists"),
         ("old/exam.html", "already exists"),
     ],
@@ -82,6 +98,32 @@ def test_bad_arguments_get_a_clear_error_and_change_nothing(
     assert main(["exam", *arguments.split()]) == USAGE
     assert message in " ".join(capsys.readouterr().err.split())
     assert files_in(tmp_path) == before
+
+
+def test_a_new_seed_is_saved_with_its_edition(tmp_path):
+    assert main(["exam", str(tmp_path), "--topics", "cap", "--minutes", "10"]) == 0
+    assert re.search(
+        r"--edition=2 --seed=\w{24}", (tmp_path / "teachers/seed.txt").read_text("utf-8")
+    )
+
+
+def test_no_arrow_or_cut_touches_the_label_of_an_event():
+    for seed in range(60):
+        svg = fromstring(EDITIONS[2]["consistent-cut"].generate(seed % 3, str(seed)).figure.svg())
+        labels = [
+            (float(t.get("x")), float(t.get("y")) - 5)
+            for t in svg.findall("{*}text")
+            if len(t.text) == 1
+        ]
+        for path in (p for p in svg.findall("{*}path") if p.get("stroke-width") in ("1.3", "2.4")):
+            corners = [complex(*map(float, c.split())) for c in path.get("d")[1:].split("L")]
+            points = [a + (b - a) * n / 60 for a, b in pairwise(corners) for n in range(61)]
+            assert not [
+                (x, y)
+                for x, y in labels
+                for p in points
+                if abs(p.real - x) < 6 and abs(p.imag - y) < 7
+            ], seed
 
 
 OVERLAPS = """() => [...document.querySelectorAll("svg")].flatMap((svg) => {
@@ -107,3 +149,7 @@ def test_every_problem_fits_on_a_page_and_no_labels_overlap(every_kind):
             heights = page.locator("section").evaluate_all("all => all.map(s => s.offsetHeight)")
             assert max(heights) < letter_height
             assert page.evaluate(OVERLAPS) == []
+            sheets = page.locator(".page").evaluate_all("all => all.map(p => p.offsetHeight)")
+            assert max(sheets, default=0) < letter_height
+            rooms = page.locator(".room").evaluate_all("all => all.map(r => r.offsetHeight)")
+            assert min(rooms, default=99) >= ROOM_MM * 96 // 25.4

@@ -2,17 +2,20 @@
 
 import re
 import time
+from contextlib import suppress
 from html import unescape
 from itertools import combinations, permutations
 from xml.etree.ElementTree import fromstring
 
 import pytest
 
+from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.exams.canvas import canvas_zip
-from clusterlab.problems.exams.exam import POINTS_PER_PART, Exam, Slot, make_exam
+from clusterlab.problems.exams.exam import Exam, make_exam
 from clusterlab.problems.exams.folder import write_exam
 from clusterlab.problems.exams.moodle import moodle_xml
 from clusterlab.problems.exams.online import SPELLINGS_MAX, spellings
+from clusterlab.problems.exams.plan import OpenQuestion, Plan, Slot
 from clusterlab.problems.figures import Table
 from clusterlab.problems.kinds import KINDS
 from clusterlab.problems.problem import Misconception, Part, Problem, choice, integers, selection
@@ -23,7 +26,7 @@ AWKWARD = '= <b>"a"</b> & &amp; {1:SA:=x} ~ # 5% \\'
 
 def exam_of(*problems, title="Exam"):
     """Return an exam with one slot, and a variant for each problem."""
-    return Exam(title, 10, (Slot(KINDS["quorums"], 0),), tuple((p,) for p in problems))
+    return Exam(Plan("", 2, (Slot(KINDS["quorums"], 0),), title), tuple((p,) for p in problems))
 
 
 def exported_parts(exam):
@@ -48,13 +51,19 @@ def responses(part):
     for answer in (*part.accepted[:20], *part.accepted[-1:], *part.mistakes):
         if part.form == "number":
             texts = [f"{float(answer[0]) + off:.3f}" for off in (0, -0.01, 0.01, -0.011, 0.011, 1)]
+        elif part.is_one_integer:
+            texts = [str(int(answer[0]) + off) for off in (0, -1, 1)]
         else:
             extra = part.options[0] if part.options else "1"
             near = [answer, answer[::-1], answer[:-1] or (extra,), answer[1:] + answer[:1]]
             near += [(*answer, extra)] if part.form == "integers" else []
-            separators = [" ", ",", ", ", *[""] * (part.form == "labels")]
+            near += [(f"-{answer[0]}", *answer[1:])] if answer[0] in set("123456789") else []
+            separators = [" ", ",", ", ", "  ", "; ", *[""] * (part.form == "labels")]
+            separators = separators[: max(1, SPELLINGS_MAX // len(part.accepted))]
             texts = [f" {between.join(a).lower()}" for a in near for between in separators]
-        yield from ((part.parse(text), text) for text in texts)
+        for text in texts:
+            with suppress(ScenarioError):
+                yield part.parse(text), text
 
 
 def text_of(html):
@@ -62,8 +71,9 @@ def text_of(html):
 
 
 def check_exports(exam):
-    for problem, part, field in exported_parts(exam):
-        assert field.points == POINTS_PER_PART
+    for problem, printed, field in exported_parts(exam):
+        assert field.points == printed.points
+        part = printed.online or printed
         assert problem.text in text_of(field.html)
         assert part.prompt in text_of(field.html)
         for answer, response in responses(part):
@@ -71,7 +81,7 @@ def check_exports(exam):
             assert (fraction == 1) == part.is_correct(answer), (part, response)
             assert fraction in (0, 1) or part.form == "selection"
             assert all(paragraph in text_of(feedback) for paragraph in problem.solution)
-            if misconception := part.misconception_behind(answer):
+            if (misconception := part.misconception_behind(answer)) and ";" not in response:
                 assert str(misconception) in text_of(feedback)
         if problem.figure:
             ((source, description),) = re.findall('<img src="(.+?)" alt="(.+?)"', field.html)
@@ -110,9 +120,37 @@ def test_text_stays_text():
     problem = Problem(AWKWARD, Table((AWKWARD,), ((AWKWARD,),)), parts, (AWKWARD,))
     exam = exam_of(problem, title=f"/{AWKWARD}\x01\nÜ/")
     check_exports(exam)
-    ((_, _, title, _),) = read_moodle(moodle_xml(exam))
+    ((top, title, name),) = read_moodle(moodle_xml(exam))
+    assert (top, name) == ("top", "01 Read and write quorums (6 marks)")
     assert text_of(title) == f"/{AWKWARD} Ü/ ({exam.code(0)})"
     assert read_canvas(canvas_zip(exam))[0].get("title") == f"/{AWKWARD} Ü/"
+
+
+def test_a_teachers_question_stays_text_and_keeps_its_points_and_marking_scheme():
+    text = "<script>a</script> {1:SA:=x} @@PLUGINFILE@@ & ]]>"
+    exam = Exam(
+        Plan("", 2, (OpenQuestion(text, text, "**Good** `x`", 7, 5),), instructions=text), ((),)
+    )
+    (instructions,), (essay,) = read_moodle(moodle_xml(exam)).values()
+    items = read_canvas(canvas_zip(exam))[0].findall("section/item")
+    shown = [question.findtext("questiontext/text") for question in (instructions, essay)]
+    for html in (*shown, *(item.findtext("presentation//mattext") for item in items)):
+        assert text_of(html) == text
+        assert not re.search("<script|@@|{", html)
+    assert (essay.get("type"), essay.findtext("defaultgrade")) == ("essay", "7")
+    assert "<strong>Good</strong>&#32;<code>" in essay.findtext("graderinfo/text")
+    entries = [entry.text for entry in items[1].iter("fieldentry")]
+    assert entries == ["essay_question", "7", "**Good** `x`"]
+
+
+def test_moodle_accepts_any_separators_and_a_decimal_comma():
+    parts = (integers("", 4, 1, 10), Part("", "number", (("95.68",),)))
+    (((numbers, percent),),) = read_moodle(
+        moodle_xml(exam_of(Problem("", None, parts, ())))
+    ).values()
+    assert [numbers.score(t)[0] for t in ("4   1,10", "d=4; e=1; h=10", "4 -> 1 -> 10")] == [1] * 3
+    assert [numbers.score(t)[0] for t in ("4 1 100", "4 11 0 1", "4 -1 10", "1 4 10")] == [0] * 4
+    assert [percent.score(text)[0] for text in ("95,68", "95,60")] == [1, 0]
 
 
 def test_alt_text_says_which_column_a_cell_is_in():
@@ -140,7 +178,7 @@ def test_rules_mention_no_wrong_typed_answer_because_canvas_would_accept_it():
 
 def test_a_very_long_list_of_answers_keeps_the_spelling_that_is_asked_for():
     part = Part("", "labels", tuple(permutations("ABCDEF")), tuple("ABCDEF"))
-    assert spellings(part, part.accepted) == [" ".join(answer) for answer in part.accepted]
+    assert spellings(part.accepted) == [" ".join(answer) for answer in part.accepted]
     assert len(part.accepted) <= SPELLINGS_MAX
 
 

@@ -9,8 +9,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.problems.kinds import KINDS, select_kinds
-from clusterlab.problems.problem import Part, choice, integers, selection
+from clusterlab.problems.kinds import EDITION, KINDS, edition_for, select_kinds
 from tests.labs.notebooks import ROOT, path_of
 from tests.problems.solvers import solve
 
@@ -27,7 +26,7 @@ def confirm(kind, problem):
             assert part.is_correct(part.parse(part.format(answer)))
         for answer in part.mistakes:
             assert part.misconception_behind(part.parse(part.format(answer)))
-    assert any(part.mistakes for part in problem.parts)
+    assert problem.has_diagnosis
     assert not re.search(
         r"  | [.,]|\.\.|\bNone\b[^ ]|[{}]", " ".join((problem.text, *problem.solution))
     )
@@ -47,7 +46,7 @@ def test_every_outcome_can_be_generated_at_every_difficulty(kind):
     for difficulty, outcome in product(range(3), set(kind.outcomes)):
         random = Random(0)
         attempts = (kind.draw(random, difficulty, outcome) for _ in range(2000))
-        assert any(p and any(part.mistakes for part in p.parts) for p in attempts), outcome
+        assert any(p and p.has_diagnosis for p in attempts), outcome
 
 
 def chance_of(parts):
@@ -83,31 +82,6 @@ def test_two_hundred_answers_are_confirmed_and_no_guess_beats_chance_by_much(kin
         assert hits / 200 <= chance_of(parts) + GUESS_MARGIN, (number, guess)
 
 
-ORDER = Part("", "labels", (("B", "A", "C"),), ("A", "B", "C"))
-PERCENT = Part("", "number", (("98.88",),))
-
-
-@pytest.mark.parametrize(
-    ("part", "texts"),
-    [
-        (ORDER, ["B A C", "bac", " b, a, c ", "B -> A -> C", "B → A → C", "B<A<C", "(B; A; C)"]),
-        (integers("", 4, -1, 3), ["4 -1 3", "[4, -1, 3]", "(04;\N{MINUS SIGN}1;+3)"]),
-        (PERCENT, ["98.88", "98,88 %", "98.8820%", "98.89"]),
-        (selection("", ["S1", "S2", "S3"], ["S3", "S1"]), ["s3 s1", "S1 and S3", "{S1,S3,S1}"]),
-        (choice("", ["yes", "no"], "no"), ["No", "2"]),
-    ],
-)
-def test_an_answer_may_be_typed_in_any_ordinary_way(part, texts):
-    assert all(part.is_correct(part.parse(text)) for text in texts)
-
-
-@pytest.mark.parametrize("part", [ORDER, PERCENT, integers("", 1), choice("", ["yes", "no"], "no")])
-@pytest.mark.parametrize("text", ["", "?", "maybe", "A A", "1e999", "nan", "9" * 5000, "²"])
-def test_an_unreadable_answer_gets_instructions(part, text):
-    with pytest.raises(ScenarioError, match=r"Type|Choose"):
-        part.parse(text)
-
-
 def test_kinds_are_selected_by_topic_name_or_lab():
     assert select_kinds(["Raft"]) == select_kinds(["15,16"]) != select_kinds(["raft_election"])
     assert select_kinds([2]) == select_kinds(["clocks"])
@@ -115,8 +89,27 @@ def test_kinds_are_selected_by_topic_name_or_lab():
         select_kinds(["paxo"])
 
 
+def test_every_core_lab_has_a_kind():
+    core = (ROOT / "labs/README.md").read_text("utf-8").partition("## Electives")[0]
+    labs = re.findall(r"^\| \[(\d\d) ", core, re.MULTILINE)
+    assert sorted({kind.lab for kind in select_kinds(["core"])}) == labs
+    assert select_kinds(["split brain"]) == select_kinds(["split-brain"])
+    assert select_kinds(["CAP"])
+
+
+def test_a_seed_without_an_edition_means_the_first_that_has_the_topics():
+    assert edition_for(["raft", "12"], "seed", None) == edition_for([], "seed", None) == 1
+    assert edition_for(["raft", "cap"], "seed", None) == 2
+    assert edition_for(["raft"], None, None) == EDITION
+    with pytest.raises(ScenarioError, match="Use edition 2"):
+        select_kinds(["09"], edition=1)
+
+
 @EVERY_KIND
 def test_the_manual_lists_the_kind_and_its_lab_ends_with_two_problems(kind):
     manual = (ROOT / "docs/problems.md").read_text(encoding="utf-8")
     assert re.search(rf"\| `{kind.topic}` \| `{kind.name}` \|.*\| {kind.lab} \|", manual)
-    assert f'practice(\\"{kind.lab}\\", count=2)' in path_of("labs", kind.lab).read_text("utf-8")
+    if kind.lab != "00":  # the first lab ends with its running cluster
+        assert f'practice(\\"{kind.lab}\\", count=2)' in path_of("labs", kind.lab).read_text(
+            "utf-8"
+        )

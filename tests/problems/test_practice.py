@@ -45,7 +45,7 @@ def test_the_card_asks_for_a_readable_answer_and_then_names_the_misconception():
     card = practice("lamport-clocks", count=1, seed="a")
     (entry,) = card.inputs
     card.check()
-    assert "Type whole numbers" in card.feedback
+    assert "Type 3 whole numbers" in card.feedback
     answer, misconception = next(iter(entry.part.mistakes.items()))
     entry.controls[0].value = ", ".join(answer)
     card.check()

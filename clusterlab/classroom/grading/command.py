@@ -88,7 +88,8 @@ def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Ro
     groups = Roster(path) if (path := getattr(options, "groups", None)) else None
     tasks: Sequence[Task]
     if assignment:
-        class_ = read_class(options.folder, roster, assignment.needs, groups)
+        graded = [task.name for task in assignment.tasks]
+        class_ = read_class(options.folder, roster, assignment.needs, groups, graded)
         works, warnings = mark_late(class_.works, assignment, roster)
         everyone = [Student(work.learner, work.id) for work in works]
         class_.works[:] = [work._replace(class_list=everyone) for work in works]

@@ -72,10 +72,12 @@ def _add_pool(groups: Element, name: str, number: int, pool: Pool) -> dict[str, 
     return {f"{_FIGURES}/{image.name}": image.content for image in images if image}
 
 
-def _add_item(parent: Element, ident: str, title: str, kind: str, points: int) -> Element:
+def _add_item(
+    parent: Element, ident: str, title: str, kind: str, points: int, **more: str
+) -> Element:
     item = add(parent, "item", ident=ident, title=title)
     metadata = add(item, "itemmetadata/qtimetadata")
-    for label, entry in (("question_type", kind), ("points_possible", str(points))):
+    for label, entry in {"question_type": kind, "points_possible": str(points), **more}.items():
         field = add(metadata, "qtimetadatafield")
         add(field, "fieldlabel", label)
         add(field, "fieldentry", entry)
@@ -89,7 +91,9 @@ def _add_rules(item: Element) -> Element:
 
 
 def _add_essay(parent: Element, ident: str, title: str, entry: OpenQuestion) -> None:
-    item = _add_item(parent, ident, title, "essay_question", entry.points)
+    item = _add_item(
+        parent, ident, title, "essay_question", entry.points, grading_notes=entry.marking
+    )
     presentation = add(item, "presentation")
     _add_html(presentation, markdown_html(entry.question, as_html))
     _add_blank(presentation, "String")

@@ -20,7 +20,9 @@ def check_answer(
     Raises:
         ScenarioError: There is no such part, or the answer is unreadable.
     """
-    request = re.fullmatch(r"(\d{1,4}) (\d{1,4})\(?([a-z]?)\)? (.+)", " ".join(words), re.I | re.S)
+    request = re.fullmatch(
+        r"(\d{1,4}) (\d{1,4})\(?([a-z]?)\)? (.+)", " ".join(words), re.IGNORECASE | re.DOTALL
+    )
     if request is None:
         raise ScenarioError(
             "Give the variant, the problem and the answer, as in --check 2 7b A C D"

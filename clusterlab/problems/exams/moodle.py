@@ -1,5 +1,6 @@
 """An exam in Moodle XML: a category for each problem, with a Cloze question for each variant."""
 
+import re
 from base64 import b64encode
 from decimal import Decimal
 from html import escape
@@ -56,10 +57,17 @@ def _add_category(quiz: Element, *names: str) -> None:
     add(add(quiz, "question", type="category"), "category/text", f"top/ {path}")
 
 
+def _html(markdown: str) -> str:
+    """Convert Markdown. Moodle's XML reader would drop a space that stands between two tags."""
+    return re.sub(
+        r"(?<=>)\s", lambda space: f"&#{ord(space[0])};", markdown_html(markdown, as_html)
+    )
+
+
 def _add_markdown(quiz: Element, kind: str, name: str, markdown: str) -> Element:
     element = add(quiz, "question", type=kind)
     add(element, "name/text", escape(name, quote=False))
-    add(add(element, "questiontext", format="html"), "text", markdown_html(markdown, as_html))
+    add(add(element, "questiontext", format="html"), "text", _html(markdown))
     return element
 
 
@@ -67,7 +75,7 @@ def _add_essay(quiz: Element, name: str, item: OpenQuestion) -> None:
     essay = _add_markdown(quiz, "essay", name, item.question)
     add(essay, "defaultgrade", str(item.points))
     add(essay, "responseformat", "editor")
-    add(add(essay, "graderinfo", format="html"), "text", markdown_html(item.marking, as_html))
+    add(add(essay, "graderinfo", format="html"), "text", _html(item.marking))
 
 
 def _add_cloze(quiz: Element, name: str, pool: Pool, problem: Problem) -> None:

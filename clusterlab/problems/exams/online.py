@@ -109,7 +109,7 @@ def _spellings(answer: Answer) -> Iterator[str]:
         yield between.join(answer)
     for gap in range(1, len(answer)):  # a double space is hard to see
         yield f"{' '.join(answer[:gap])}  {' '.join(answer[gap:])}"
-    for between in (" -> ", "->", " → ", " , ", ",  ", "   ", "-", " - "):
+    for between in (" -> ", "->", " → ", " , ", " ; ", ",  ", "   ", "-", " - "):
         yield between.join(answer)
     for around, between in product(("({})", "[{}]"), (", ", ",", " ")):
         yield around.format(between.join(answer))

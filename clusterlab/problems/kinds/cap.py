@@ -94,7 +94,7 @@ def _requests(random: Random, difficulty: int, minority: list[int], down: int) -
         is_silent = server == down or random.random() < 0.25
         if is_write and server != down:
             values.append(value)
-        seconds = random.choice((0.1, 0.1, 0.2, 0.3, 40 if difficulty else 0.2))
+        seconds = random.choice((0.1, 0.1, 0.2, 0.3, 40))
         requests.append(Request(name, server, is_write, value, None if is_silent else seconds))
     return requests
 
@@ -177,8 +177,7 @@ def _explain_history(requests: list[Request], down: int) -> Iterator[str]:
     yield (
         "Availability means that every running server responds eventually, however slowly. "
         + (
-            f"{subject(refused, 'goes to a running server and gets', 'go to running servers and get')}"
-            " no response."
+            f"{subject(refused, 'gets', 'get')} no response from a running server."
             if refused
             else "Here, they all do."
         )
@@ -270,11 +269,15 @@ def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
             "A quorum must fit into the running replicas of each site that uses it, and stale "
             f"reads are ruled out only if R + W > {total}. "
             + " ".join(explain(*application) for application in applications.items()),
-            f"For {served} in both sites, {own} is at most {small}, so {other} is at least "
-            f"{total - small + 1}. Neither site has that many replicas running, so all "
-            f"{'writes' if own == 'R' else 'reads'} fail during the partition.",
-            "No other protocol could serve fresh reads in one site and writes in the other, "
-            "because no message can tell the reader's site about the write.",
+            (
+                f"For {served} in both sites, {own} is at most {small}, so {other} is at least "
+                f"{total - small + 1}. Neither site has that many replicas running, so all "
+                f"{'writes' if own == 'R' else 'reads'} fail during the partition."
+            ),
+            (
+                "No other protocol could serve fresh reads in one site and writes in the other, "
+                "because no message can tell the reader's site about the write."
+            ),
         ),
         {"total": total, "running": running, "served": served},
     )

@@ -94,12 +94,16 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
         ),
         (where, repair),
         (
-            f"A majority of {total} is {majority}, however many servers have crashed. {alone} has "
-            f"{pluralize(running[0], 'running server')}, and the other side has {running[1]}. "
-            f"{verdict} It doesn't matter where the old leader is.",
-            f"The worst loss is {largest}, with {servers[largest]} servers. The other sites must "
-            f"then have more than that, and they have {total - servers[largest]}. So {smallest} "
-            f"needs {added} more.",
+            (
+                f"A majority of {total} is {majority}, however many servers have crashed. {alone} has "
+                f"{pluralize(running[0], 'running server')}, and the other side has {running[1]}. "
+                f"{verdict} It doesn't matter where the old leader is."
+            ),
+            (
+                f"The worst loss is {largest}, with {servers[largest]} servers. The other sites must "
+                f"then have more than that, and they have {total - servers[largest]}. So {smallest} "
+                f"needs {added} more."
+            ),
         ),
         {"alone": alone, "growing": smallest},
     )
@@ -153,13 +157,17 @@ def _fan_out(random: Random, difficulty: int, _: None) -> Problem | None:
         ),
         (bottleneck, latency),
         (
-            f"Every request takes {leader_ms} ms of the leader's time, and {work_ms}/n ms of each "
-            f"of n workers. From n = {useful} on, that is at most {leader_ms} ms, so the leader is "
-            "the bottleneck and more workers don't help.",
-            f"A part is late with probability {slow:g}"
-            f"{', because both of its responses must be delayed' if hedging else ''}. A request is "
-            f"on time only if all {workers} parts are, so 1 - {1 - slow:g}^{workers} = "
-            f"{tail(slow)}% of the requests are held up.",
+            (
+                f"Every request takes {leader_ms} ms of the leader's time, and {work_ms}/n ms of each "
+                f"of n workers. From n = {useful} on, that is at most {leader_ms} ms, so the leader is "
+                "the bottleneck and more workers don't help."
+            ),
+            (
+                f"A part is late with probability {slow:g}"
+                f"{', because both of its responses must be delayed' if hedging else ''}. A request is "
+                f"on time only if all {workers} parts are, so 1 - {1 - slow:g}^{workers} = "
+                f"{tail(slow)}% of the requests are held up."
+            ),
         ),
         {"workers": workers, "copies": 2 if hedging else 1},
     )

@@ -23,7 +23,7 @@ WITNESS_CHANGES_NOTHING = Misconception(
 )
 TIMEOUT_PROMOTES = Misconception(
     "The backup takes over whenever it times out",
-    "It needs the witness's vote, which it can't get if it lacks a write that the witness confirmed.",
+    "It must reach the witness, and have every write that the witness has confirmed.",
 )
 STORAGE_KNOWS_LEASES = Misconception(
     "A token becomes invalid when its lease expires",
@@ -114,9 +114,11 @@ def _split_brain(random: Random, difficulty: int, has_failover: bool) -> Problem
             ),
         ),
         (
-            f"After the link fails, S1 acknowledges {join_with_and(names('S1', 1, 2))} alone. S2 "
-            "has the higher epoch, so S1 discards these writes when the link is repaired. Whatever "
-            "S2 rejected as a backup was never acknowledged.",
+            (
+                f"After the link fails, S1 acknowledges {join_with_and(names('S1', 1, 2))} alone. S2 "
+                "has the higher epoch, so S1 discards these writes when the link is repaired. Whatever "
+                "S2 rejected as a backup was never acknowledged."
+            ),
             _explain_witness(reach, names("S1", 1))
             + f" So {subject(list(witnessed.accepted[0]), 'is', 'are')} acknowledged. No "
             "acknowledged write is lost, but the clients of one server get no service.",
@@ -283,16 +285,22 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
         ),
         (overlap, margin),
         (
-            f"The lease expires at the lock service at real time {granted} + {lease} / "
-            f"{service / 1000:g} = {granted + service_ms} ms. The holder stops at {start} + "
-            f"{lease} / {holder / 1000:g} = {start + holder_ms} ms, which is "
-            f"{f'{excess} ms too late' if overlaps else 'in time'}. Both measure a duration, so it "
-            "doesn't matter which clock is ahead.",
-            "In the worst case, the request arrives at once, and the lease expires after "
-            f"{lease} / {worst / 1000:g} ms of real time. The slowest clock has then counted "
-            f"{lease} \N{MULTIPLICATION SIGN} {slowest} / {worst} = {safe} ms.",
-            "Even then, the holder can pause after checking its clock, or its write can be delayed "
-            "in the network. Only the storage server can stop such a write, with a fencing token.",
+            (
+                f"The lease expires at the lock service at real time {granted} + {lease} / "
+                f"{service / 1000:g} = {granted + service_ms} ms. The holder stops at {start} + "
+                f"{lease} / {holder / 1000:g} = {start + holder_ms} ms, which is "
+                f"{f'{excess} ms too late' if overlaps else 'in time'}. Both measure a duration, so it "
+                "doesn't matter which clock is ahead."
+            ),
+            (
+                "In the worst case, the request arrives at once, and the lease expires after "
+                f"{lease} / {worst / 1000:g} ms of real time. The slowest clock has then counted "
+                f"{lease} \N{MULTIPLICATION SIGN} {slowest} / {worst} = {safe} ms."
+            ),
+            (
+                "Even then, the holder can pause after checking its clock, or its write can be delayed "
+                "in the network. Only the storage server can stop such a write, with a fencing token."
+            ),
         ),
         {
             "lease": lease,

@@ -21,7 +21,7 @@ from clusterlab._runtime.version import PACKAGE
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.submissions import archives
 from clusterlab.classroom.grading.submissions.authors import SubmittedFile
-from clusterlab.classroom.grading.submissions.deadlines import is_known_as
+from clusterlab.classroom.grading.submissions.deadlines import early_extensions, is_known_as
 from clusterlab.classroom.grading.submissions.layouts import Student, Upload
 from clusterlab.classroom.grading.submissions.reading import exercise_shapes, read_work
 from clusterlab.classroom.grading.tasks.assignment import Assignment, read_assignment
@@ -117,7 +117,7 @@ def write_autograder(
             "Warning: `due` has no offset from UTC, and Gradescope's clock may be in another time "
             f"zone than yours. Add the offset, as in {assignment.due.isoformat()}-05:00."
         )
-    return advice
+    return [*advice, *(f"Warning: {warning}" for warning in early_extensions(assignment))]
 
 
 def _files_in(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:

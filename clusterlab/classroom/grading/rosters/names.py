@@ -39,10 +39,19 @@ def ids_in(cell: str) -> set[str]:
     return {text, text.partition("@")[0], moodle[1] if moodle else text} - {""}
 
 
+def without_zeros(value: str) -> str:
+    """Normalize an ID. A spreadsheet removes the leading zeros from one that is a number."""
+    return re.sub(r"^0+(?=\d+$)", "", value.casefold())
+
+
+def _ids_of(student: Student) -> set[str]:
+    cells = (student.name, *student.other_ids)
+    return {without_zeros(value) for cell in cells for value in ids_in(cell)}
+
+
 def has_id_of(listed: Student, submitter: Student) -> bool:
     """Whether a student from a class list has one of the IDs of a submission's author."""
-    ids = {value for cell in (listed.name, *listed.other_ids) for value in ids_in(cell)}
-    return any(value.casefold() in ids for value in (submitter.id, *submitter.other_ids))
+    return not _ids_of(listed).isdisjoint(map(without_zeros, (submitter.id, *submitter.other_ids)))
 
 
 def is_author(listed: Student, authors: Sequence[Student], everyone: Sequence[Student]) -> bool:
@@ -69,10 +78,19 @@ def is_same_name(first: str, second: str) -> bool:
     )
 
 
+def are_comparable(listed: Student, name: str) -> bool:
+    """Whether a class list has a real name for a student, in the same script as another name."""
+
+    def scripts(text: str) -> set[str]:
+        return {unicodedata.name(c, "?").split()[0] for c in "".join(words_in(text)) if c.isalpha()}
+
+    is_an_id = listed.name in listed.other_ids or bool(re.search(r"[\d@]", listed.name))
+    return not is_an_id and bool(scripts(name)) and scripts(listed.name) == scripts(name)
+
+
 def may_be_same(listed: Student, submitter: Student) -> bool:
     """Whether a student from a roster has the ID or the name of the author of a submission."""
-    ids = {value for cell in (listed.name, *listed.other_ids) for value in ids_in(cell)}
-    if ids & {submitter.id.casefold(), submitter.name.casefold()}:
+    if _ids_of(listed) & {without_zeros(submitter.id), without_zeros(submitter.name)}:
         return True
     known = words_in(listed.name)
     submitted_words = words_in(submitter.name)

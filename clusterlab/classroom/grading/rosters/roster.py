@@ -21,6 +21,7 @@ from clusterlab.classroom.grading.rosters.names import (
     is_made_of,
     may_be_same,
     without_umlauts,
+    without_zeros,
     words_in,
 )
 from clusterlab.classroom.grading.submissions.layouts import Student
@@ -164,6 +165,11 @@ class Roster:
             for student in students:
                 matches = (index[value.casefold()] for value in (student.id, *student.other_ids))
                 found[student] = next(filter(None, matches), set())
+            # A spreadsheet may have removed the leading zeros, from either side.
+            taken, unpadded = set().union(*found.values()), defaultdict(set)
+            for value, rows in index.items():
+                unpadded[without_zeros(value)] |= rows - taken
+            found = {s: rows or unpadded[without_zeros(s.id)] for s, rows in found.items()}
             score = sum(
                 self._evidence(min(rows), column, by_name[student])
                 for student, rows in found.items()

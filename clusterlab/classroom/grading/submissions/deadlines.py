@@ -1,7 +1,7 @@
 """Decides who submitted late. A student's due date is the latest one that any source gives."""
 
 from collections.abc import Iterable, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.platforms import moodle
@@ -11,6 +11,13 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.tasks.assignment import Assignment
 
 NAMES_SHOWN = 5
+_UTC_OFFSET_MAX = timedelta(hours=14)
+_WHERE_TIMES_ARE = {
+    "Moodle": (
+        "Pass Moodle's grading worksheet with --class, in English and with its dates unchanged."
+    ),
+    "nbgrader": "They have no folder with both this assignment and a readable timestamp.txt.",
+}
 
 
 def is_known_as(key: str, records: Iterable[Student]) -> bool:
@@ -48,13 +55,40 @@ def mark_late(
         marked.append(work._replace(late=late))
     if undated and assignment.due is not None:
         names = ", ".join(undated[:NAMES_SHOWN]) + ", ..." * (len(undated) > NAMES_SHOWN)
-        advice = (
-            "Pass Moodle's grading worksheet with --class, in English and with its dates unchanged."
-            if any(work.platform == "Moodle" for work in works)
-            else "The download doesn't say when they submitted."
-        )
+        hints = (_WHERE_TIMES_ARE.get(work.platform) for work in works)
+        advice = next(filter(None, hints), "The download doesn't say when they submitted.")
         warnings.append(f"The due date couldn't be checked for {names}. {advice}")
-    return marked, warnings
+    return marked, warnings + _time_zone_warnings(works, extensions, assignment.due)
+
+
+def _time_zone_warnings(
+    works: Sequence[StudentWork], extensions: Sequence[list[datetime]], due: datetime | None
+) -> list[str]:
+    """Warn if a due date without an offset is so close to a time with one that the zone matters."""
+    if due is None or due.tzinfo is not None:
+        return []
+    for work, granted in zip(works, extensions, strict=True):
+        if work.submitted and work.submitted.tzinfo:
+            last = max(date.replace(tzinfo=None) for date in (due, *granted))
+            if abs(work.submitted.replace(tzinfo=None) - last) <= _UTC_OFFSET_MAX:
+                return [
+                    (
+                        f"The due date has no time zone, so it was read as {work.submitted.tzname()}, "
+                        "like the submission times. If you meant your local time, add its offset, as "
+                        f"in {due.isoformat()}-05:00."
+                    )
+                ]
+    return []
+
+
+def early_extensions(assignment: Assignment) -> list[str]:
+    """Warn of extensions that end before the due date, which are probably typing errors."""
+    return [
+        f"The extension for {key} ends on {end:%Y-%m-%d at %H:%M}, which is not after the due "
+        "date, so it has no effect. Check its date in the assignment file."
+        for key, end in assignment.extensions.items()
+        if not assignment.is_late(end)
+    ]
 
 
 def _extensions(
@@ -67,7 +101,7 @@ def _extensions(
         for work in works
     ]
     granted: list[list[datetime]] = [[] for _ in works]
-    warnings = []
+    warnings = early_extensions(assignment)
     for key, due in assignment.extensions.items():
         found = [n for n, identities in enumerate(records) if is_known_as(key, identities)]
         if len(found) > 1:
@@ -79,6 +113,6 @@ def _extensions(
         found = found or [n for n, work in enumerate(works) if is_same_name(key, work.group)]
         if not found and not any(is_known_as(key, [student]) for student in listed.values()):
             warnings.append(f"The extension for {key} fits no submission. Check the spelling.")
-        for n in found:
+        for n in found if assignment.is_late(due) else ():
             granted[n].append(due)
     return granted, warnings

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from clusterlab.classroom.grading.rosters.names import may_be_same, words_in
+from clusterlab.classroom.grading.rosters.names import are_comparable, may_be_same, words_in
 from clusterlab.classroom.grading.rosters.roster import Roster
 from clusterlab.classroom.grading.submissions.authors import BY_NAME, FilesByStudent, SubmittedFile
 from clusterlab.classroom.grading.submissions.layouts import Student
@@ -112,7 +112,8 @@ def possible_groups(
         for student, row in rows.items()
         if assigned.files[student][0].upload.platform == "Canvas"
         and row in roster.class_list.students
-        if not may_be_same(Student(roster.student(row).name), Student(student.name))
+        if are_comparable(roster.student(row), student.name)
+        and not may_be_same(Student(roster.student(row).name), Student(student.name))
     ]
     warning = (
         f"These submissions seem to be named after groups: {', '.join(names)}. Only one member of "

@@ -3,7 +3,7 @@
 import re
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from datetime import datetime
 from functools import cache
 from itertools import combinations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.rosters.roster import Roster
-from clusterlab.classroom.grading.submissions import archives, authors
+from clusterlab.classroom.grading.submissions import archives, authors, nbgrader
 from clusterlab.classroom.grading.submissions.archives import (
     FILE_MIB,
     GRADED,
@@ -62,11 +62,12 @@ def read_class(
     roster: Roster | None = None,
     needs: Callable[[str], bool] = lambda _: False,
     groups: Roster | None = None,
+    graded: Collection[str] = (),
 ) -> ClassWork:
     """Read a folder or zip file of submissions, and match the students to the roster.
 
     `needs` selects the files whose text is kept in `StudentWork.files`. `groups` lists the students
-    who submit together.
+    who submit together. `graded` names the tasks, whose files tell when the work was submitted.
 
     Raises:
         ScenarioError: If the folder or zip file can't be opened, has no submissions or has an
@@ -94,7 +95,15 @@ def read_class(
         for student, label in _labels(list(files)).items():
             group = shared.get(student)
             is_known = student in rows or group is not None
-            work = read_work(label, student, files[student], shapes, needs=needs, is_known=is_known)
+            work = read_work(
+                label,
+                student,
+                files[student],
+                shapes,
+                needs=needs,
+                is_known=is_known,
+                graded=graded,
+            )
             if group is not None:
                 work = work._replace(group=group.name, authors=group.members)
             works.append(work._replace(roster_row=rows.get(student)))
@@ -139,6 +148,7 @@ def read_work(
     *,
     needs: Callable[[str], bool],
     is_known: bool,
+    graded: Collection[str] = (),
 ) -> StudentWork:
     """Read one student's files, and collect the answers in them.
 
@@ -149,6 +159,8 @@ def read_work(
     skipped: list[str] = []
     progress = ""
     misplaced: dict[str, str] = {}
+    timestamps = [file for file in files if nbgrader.is_timestamp(file)]
+    files = [file for file in files if not nbgrader.is_timestamp(file)] or files
     files = _without_starter_files(files) if needs(PROJECT_FILE) else files
     by_file: dict[SubmittedFile, dict[str, list[Attempt]]] = {}
     for file, text in _texts(files, problems, skipped, needs):
@@ -187,6 +199,8 @@ def read_work(
     ambiguity = "" if is_known else _ambiguity(student, by_file)
     upload = files[0].upload if files else Upload((student,))
     is_from_moodle = upload.platform == "Moodle" and upload.students[0].id
+    relevant = [f for f in files if needs(f.entry.path) or by_file.get(f, {}).keys() & graded]
+    submitted = nbgrader.submission_time(timestamps, relevant)
     return StudentWork(
         label,
         late=any(file.upload.late for file in files),
@@ -197,7 +211,7 @@ def read_work(
         skipped=tuple(skipped),
         is_ambiguous=bool(ambiguity),
         files={} if ambiguity else task_files,
-        submitted=_parse_time(max((file.upload.time for file in files), default="")),
+        submitted=submitted or _parse_time(max((file.upload.time for file in files), default="")),
         other_ids=student.other_ids,
         platform=upload.platform,
         authors=upload.students if upload.platform == "Gradescope" else (),

@@ -56,7 +56,7 @@ class Election(NamedTuple):
     requests: frozenset[tuple[int, int]] = frozenset()
     """The term and the candidate of each election so far."""
     replies: frozenset[tuple[tuple[int, int, int], int, bool]] = frozenset()
-    """For each voter, candidate and term of a request: the reply's term, and whether it is a yes."""
+    """A request's voter, candidate and term, with the reply's term and whether it is a yes."""
     leaders: frozenset[tuple[int, int]] = frozenset()
     """The term and the winner of each election that was won."""
 

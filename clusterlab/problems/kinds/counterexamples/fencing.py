@@ -34,7 +34,7 @@ RULES = {
         "A client must send its write while it has the lease, and the next holder must read before "
         "that write arrives. The storage server restarts after it last saw the new token, and "
         "then accepts the old write. The new holder's write arrives too.",
-        "With the rule, the storage server would still know the new token, and reject the old write.",
+        "With the rule, the storage server would remember the new token and reject the old write.",
     ),
 }
 
@@ -138,9 +138,9 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
         steps,
         situation="Ann, Bob and Kim each want to add 1 to a counter. A client gets a lease with a "
         "new, higher fencing token, reads the counter, and then writes that value plus 1. It sends "
-        "the write only while its lease is valid. Reads and writes carry the token, and the storage "
-        f"server rejects a token that is lower than the highest it has seen. {names[0]} has the "
-        f"lease with token {token}, and has read the value {value}.",
+        "the write only while its lease is valid. Reads and writes carry the token, and the "
+        "storage server rejects a token that is lower than the highest it has seen. "
+        f"{names[0]} has the lease with token {token}, and has read the value {value}.",
         rule=RULES[removed],
         goal="an increment is lost, although the storage server accepted its write",
     )

@@ -17,7 +17,7 @@ RULES = {
     "adopt": Rule(
         "This rule is removed: a proposer adopts the value that the promises report. Instead, it "
         "always proposes its own value.",
-        "Two acceptors must accept ballot 1 before they see ballot 2, and then two accept ballot 2.",
+        "Two acceptors must accept ballot 1 before they see ballot 2. Two must accept ballot 2.",
         "With the rule, one of the promises would report the first value, and Q would propose it.",
     ),
     "promise": Rule(

@@ -4,7 +4,7 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from random import Random
-from typing import Any, NamedTuple, Protocol, Self
+from typing import Any, NamedTuple, Protocol
 
 from clusterlab.problems.figures import Stack, Table
 from clusterlab.problems.problem import Answer, Part, Problem, selection
@@ -26,13 +26,11 @@ class Step(NamedTuple):
 
 
 class System(Hashable, Protocol):
-    """An immutable state. Each action returns the next state, and a sentence about what happened."""
+    """An immutable state. Each action returns the next state, and says what happened."""
 
     @property
     def failure(self) -> str:
         """What has gone wrong so far, or "" if nothing has."""
-
-    def _replace(self, **changes: Any) -> Self: ...
 
 
 class Rule(NamedTuple):
