@@ -83,8 +83,8 @@ CASES = [
     (
         ORDER,
         (
-            "B A C|bac| b, a, c |B -> A -> C|B → A → C|B<A<C|(B; A; C)|B  A\u00a0C|B, then A, then C|"
-            "(b) B A C|(B) (A) (C)|1. B 2. A 3. C|B: write 1, A: read 1, C: read 1"
+            "B A C|bac| b, a, c |B -> A -> C|B → A → C|B<A<C|(B; A; C)|B  A\u00a0C|B, then A, "
+            "then C|(b) B A C|(B) (A) (C)|1. B 2. A 3. C|B: write 1, A: read 1, C: read 1"
         ),
         "A B C|B A",
         "A A|B A D|C <- A <- B",

@@ -46,6 +46,9 @@ figure svg {{ display: block; zoom: .92; }}
   margin-right: .4em; border: .8pt solid; vertical-align: -.1em; }}
 .choice span::before {{ border-radius: 50%; }}
 .blank {{ display: inline-block; width: 55mm; height: 1.7em; border-bottom: .6pt solid; }}
+.scores {{ display: flex; flex-wrap: wrap; margin: .6em 0; font-size: 8pt; text-align: right; }}
+.scores span {{ width: 10mm; margin: 0 -.5pt -.5pt 0; padding: .5mm .8mm; border: .5pt solid; }}
+.scores b {{ display: block; margin-bottom: 2mm; text-align: left; }}
 table {{ margin: .6em 0; border-collapse: collapse; }}
 td, th {{ padding: .2em .6em; border: .5pt solid; text-align: left; }}
 tr {{ break-inside: avoid; }}
@@ -58,13 +61,14 @@ class _Block(NamedTuple):
 
     html: str
     room_points: int = 0
+    extra_mm: int = 0
 
     @property
     def height_mm(self) -> float:
         """An estimate of the height. If it is too low, the last block moves to an extra page."""
         figures = sum(map(int, re.findall(r'viewBox="0 0 \d+ (\d+)', self.html))) * 0.92 * 25.4 / 96
         html = re.sub("<svg.*?</svg>", "", self.html, flags=re.DOTALL)
-        height = figures + 6 + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
+        height = figures + self.extra_mm + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
         for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", html):
             text = unescape(re.sub("<[^>]*>", "", paragraph.replace("</span>", " " * 6)))
             lines = sum(math.ceil(len(line or " ") / _LINE_LENGTH) for line in text.splitlines())
@@ -90,11 +94,16 @@ def exam_page(exam: Exam, variant: int) -> str:
         slot.kind.name == "lease-drift" for slot in exam.slots
     ):
         rules += " You may use a calculator."
+    boxes = [
+        *enumerate((item.points for item in items), 1),
+        ("Total", sum(i.points for i in items)),
+    ]
+    scores = "".join(f"<span><b>{name}</b> /{points}</span>" for name, points in boxes)
     head = (
         f"{_heading(exam, variant, '')}<p>Name {_BLANK} &emsp; Student number {_BLANK}</p>"
-        f"<p>{rules}</p>{markdown_html(plan.instructions)}"
+        f"<p>{rules}</p>{markdown_html(plan.instructions)}<div class=scores>{scores}</div>"
     )
-    blocks = [_Block(f"<header>{head}</header>")]
+    blocks = [_Block(f"<header>{head}</header>", extra_mm=10 * math.ceil(len(boxes) / 14))]
     for number, item in enumerate(items, 1):
         if isinstance(item, Pool):
             block = _Block("".join(_questions(item, item.problems[variant])), item.shares[-1])
@@ -201,7 +210,7 @@ def _questions(pool: Pool, problem: Problem) -> Iterator[str]:
         else:
             yield f"<p>Answer {_BLANK}</p>"
     if points := pool.shares[-1]:
-        request = pool.slot.kind.explain or "Show how you got your answer."
+        request = pool.slot.kind.explain or "Show your work."
         yield f"<p><b>Reasoning.</b> {escape(request)} {_worth(points)}</p>"
 
 

@@ -96,7 +96,7 @@ def fill(
     groups: dict[object, list[Kind]] = {}
     for kind in random.sample(kinds, len(kinds)):
         groups.setdefault(kind.topic if edition == 1 else kind.lab, []).append(kind)
-    for group in groups.values():  # a lab's first problem asks for an explanation, if one does
+    for group in [*groups.values()][::2]:  # every other lab starts with a problem of understanding
         group.sort(key=lambda kind: not kind.explain)
     order = [kind for row in zip_longest(*groups.values()) for kind in row if kind]
     slots: list[Slot] = []

@@ -205,7 +205,7 @@ class Needs(NamedTuple):
 
 
 def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
-    sizes = dict(zip(("West", "East"), random.sample(range(2, 8), 2), strict=True))
+    sizes = dict(zip(("West", "East"), random.sample(range(2, 10), 2), strict=True))
     total, larger = sum(sizes.values()), max(sizes, key=sizes.__getitem__)
     crashed = random.randint(1, 2) if difficulty == 2 else 0
     running = sizes | {larger: sizes[larger] - crashed}
@@ -293,7 +293,7 @@ KINDS = (
         "Uses linearizability and a response from every running server as the definitions, and "
         "argues that one side can't know whether the other has acknowledged a write.",
         _history,
-        tuple(product((True, False), repeat=2)) + ((False, False),) * 2,
+        tuple(product((True, False), repeat=2)) + ((False, False),) * 3,
         edition=2,
         explain="Justify both answers. Why can no store guarantee both properties in every run "
         "with this partition?",

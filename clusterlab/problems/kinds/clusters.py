@@ -60,8 +60,8 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
     def winner(counts: list[int], needed: int) -> int:
         return next((side for side, count in enumerate(counts) if count >= needed), 2)
 
-    if winner(running, majority) != outcome or added < 1:
-        return None
+    if winner(running, majority) != outcome or added < random.randint(1, 4):
+        return None  # small answers would otherwise be easy to guess
     if any(crashed[site] >= servers[site] for site in SITES):
         return None
     options = [*(f"only in {join_with_and(side)}" for side in sides), NEITHER_SIDE, BOTH_SIDES]
@@ -95,14 +95,14 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
         (where, repair),
         (
             (
-                f"A majority of {total} is {majority}, however many servers have crashed. {alone} has "
-                f"{pluralize(running[0], 'running server')}, and the other side has {running[1]}. "
-                f"{verdict} It doesn't matter where the old leader is."
+                f"A majority of {total} is {majority}, however many servers have crashed. {alone} "
+                f"has {pluralize(running[0], 'running server')}, and the other side has "
+                f"{running[1]}. {verdict} It doesn't matter where the old leader is."
             ),
             (
-                f"The worst loss is {largest}, with {servers[largest]} servers. The other sites must "
-                f"then have more than that, and they have {total - servers[largest]}. So {smallest} "
-                f"needs {added} more."
+                f"The worst loss is {largest}, with {servers[largest]} servers. The other sites "
+                f"must then have more than that, and they have {total - servers[largest]}. So "
+                f"{smallest} needs {added} more."
             ),
         ),
         {"alone": alone, "growing": smallest},
@@ -158,15 +158,15 @@ def _fan_out(random: Random, difficulty: int, _: None) -> Problem | None:
         (bottleneck, latency),
         (
             (
-                f"Every request takes {leader_ms} ms of the leader's time, and {work_ms}/n ms of each "
-                f"of n workers. From n = {useful} on, that is at most {leader_ms} ms, so the leader is "
-                "the bottleneck and more workers don't help."
+                f"Every request takes {leader_ms} ms of the leader's time, and {work_ms}/n ms of "
+                f"each of n workers. From n = {useful} on, that is at most {leader_ms} ms, so the "
+                "leader is the bottleneck and more workers don't help."
             ),
             (
                 f"A part is late with probability {slow:g}"
-                f"{', because both of its responses must be delayed' if hedging else ''}. A request is "
-                f"on time only if all {workers} parts are, so 1 - {1 - slow:g}^{workers} = "
-                f"{tail(slow)}% of the requests are held up."
+                f"{', because both of its responses must be delayed' if hedging else ''}. A "
+                f"request is on time only if all {workers} parts are, so 1 - "
+                f"{1 - slow:g}^{workers} = {tail(slow)}% of the requests are held up."
             ),
         ),
         {"workers": workers, "copies": 2 if hedging else 1},

@@ -115,9 +115,9 @@ def _split_brain(random: Random, difficulty: int, has_failover: bool) -> Problem
         ),
         (
             (
-                f"After the link fails, S1 acknowledges {join_with_and(names('S1', 1, 2))} alone. S2 "
-                "has the higher epoch, so S1 discards these writes when the link is repaired. Whatever "
-                "S2 rejected as a backup was never acknowledged."
+                f"After the link fails, S1 acknowledges {join_with_and(names('S1', 1, 2))} alone. "
+                "S2 has the higher epoch, so S1 discards these writes when the link is repaired. "
+                "Whatever S2 rejected as a backup was never acknowledged."
             ),
             _explain_witness(reach, names("S1", 1))
             + f" So {subject(list(witnessed.accepted[0]), 'is', 'are')} acknowledged. No "
@@ -289,8 +289,8 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
                 f"The lease expires at the lock service at real time {granted} + {lease} / "
                 f"{service / 1000:g} = {granted + service_ms} ms. The holder stops at {start} + "
                 f"{lease} / {holder / 1000:g} = {start + holder_ms} ms, which is "
-                f"{f'{excess} ms too late' if overlaps else 'in time'}. Both measure a duration, so it "
-                "doesn't matter which clock is ahead."
+                f"{f'{excess} ms too late' if overlaps else 'in time'}. Both measure a duration, "
+                "so it doesn't matter which clock is ahead."
             ),
             (
                 "In the worst case, the request arrives at once, and the lease expires after "
@@ -298,8 +298,9 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
                 f"{lease} \N{MULTIPLICATION SIGN} {slowest} / {worst} = {safe} ms."
             ),
             (
-                "Even then, the holder can pause after checking its clock, or its write can be delayed "
-                "in the network. Only the storage server can stop such a write, with a fencing token."
+                "Even then, the holder can pause after checking its clock, or its write can be "
+                "delayed in the network. Only the storage server can stop such a write, with a "
+                "fencing token."
             ),
         ),
         {

@@ -73,9 +73,9 @@ def _time_zone_warnings(
             if abs(work.submitted.replace(tzinfo=None) - last) <= _UTC_OFFSET_MAX:
                 return [
                     (
-                        f"The due date has no time zone, so it was read as {work.submitted.tzname()}, "
-                        "like the submission times. If you meant your local time, add its offset, as "
-                        f"in {due.isoformat()}-05:00."
+                        "The due date has no time zone, so it was read as "
+                        f"{work.submitted.tzname()}, like the submission times. If you meant your "
+                        f"local time, add its offset, as in {due.isoformat()}-05:00."
                     )
                 ]
     return []
