@@ -369,7 +369,7 @@ def fencing(figure):
         if "gets" in words:
             tokens[words[words.index("gets") - 1]] = int(words[-1])
             continue
-        name, _, client, action, *_, value = words
+        _, name, _, client, action, *_, value = words
         token = tokens[client]
         request = ReadAll(token) if action == "reads" else WriteBlock(0, Record(int(value)), token)
         sim.force_deliver(client, "disk", request, None)

@@ -32,7 +32,7 @@ def every_kind():
 @pytest.mark.slow
 def test_a_seed_gives_the_same_exam_in_every_release_and_on_every_python(every_kind):
     assert make_exam("a secret seed", minutes=120, variants=1).code(0) == "16622C"
-    assert every_kind.code(0) == "7D8A18"
+    assert every_kind.code(0) == "0CF34B"
 
 
 def test_a_final_on_the_core_course_covers_every_lab_and_repeats_no_kind():

@@ -88,7 +88,7 @@ def exam_page(exam: Exam, variant: int) -> str:
         rules += (
             " A short answer earns all of its points or none, and any valid answer is accepted. "
             "Reasoning can earn partial credit. Circles mean that you choose one option, and "
-            "squares that you mark all that apply."
+            "squares that you mark all that apply, which is always at least one."
         )
     if any(part.form == "number" for part in parts) or any(
         slot.kind.name == "lease-drift" for slot in exam.slots

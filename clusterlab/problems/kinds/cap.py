@@ -11,7 +11,15 @@ from typing import NamedTuple
 
 from clusterlab.core.display.sentences import join_with_and
 from clusterlab.problems.figures import Table
-from clusterlab.problems.problem import Kind, Misconception, Problem, choice, integers, selection
+from clusterlab.problems.problem import (
+    Kind,
+    Misconception,
+    Part,
+    Problem,
+    choice,
+    integers,
+    selection,
+)
 from clusterlab.problems.prose import subject
 
 NONE = "none"
@@ -124,7 +132,8 @@ def _history(random: Random, difficulty: int, outcome: tuple[bool, bool]) -> Pro
         return None  # no read depends on a write without a response
     sides = [[r for r in requests if (r.server in minority) == side] for side in (True, False)]
     consistency = choice(
-        "Which is the first read that violates consistency, as the CAP theorem defines it?",
+        "Which is the first read that violates consistency in the CAP theorem's sense, which is "
+        "linearizability?",
         [*names(reads), NONE],
         *verdict(requests),
     ).mistaken_as(
@@ -141,10 +150,10 @@ def _history(random: Random, difficulty: int, outcome: tuple[bool, bool]) -> Pro
     )
     return Problem(
         "Five servers, S1 to S5, store a register whose value is 0. Then a lasting network "
-        f"partition separates S{minority[0]} and S{minority[1]} from the others"
+        f"partition splits them into two sides, one of which is S{minority[0]} and S{minority[1]}"
         f"{f', and S{down} crashes' if down else ''}. After that, different clients send the "
-        "requests below, each to one server. A request is sent only after the one above it has "
-        "received its response, or has waited for an hour.",
+        "requests below, one minute apart and each to one server. A client that gets no response "
+        "keeps waiting.",
         Table(("request", "server", "operation", "response"), tuple(r.row() for r in requests)),
         (consistency, availability),
         tuple(_explain_history(requests, down)),
@@ -204,6 +213,22 @@ class Needs(NamedTuple):
     is_fresh: bool
 
 
+def _price(served: str, total: int, small: int) -> tuple[Part, str]:
+    """Ask what it costs to serve reads, or writes, in both sites. Return the solution too."""
+    own, other = ("R", "W") if served == "reads" else ("W", "R")
+    price = integers(
+        f"Another application needs {served} in both sites during the partition, and allows no "
+        f"stale reads. Its {'writes' if own == 'R' else 'reads'} may fail. What is the smallest "
+        f"{other} that it can use?",
+        total - small + 1,
+    ).mistaken_as(([total - small], SUM_MAY_EQUAL_N))
+    return price, (
+        f"For {served} in both sites, {own} is at most {small}, so {other} is at least "
+        f"{total - small + 1}. Neither site has that many replicas running, so all "
+        f"{'writes' if own == 'R' else 'reads'} fail during the partition."
+    )
+
+
 def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
     sizes = dict(zip(("West", "East"), random.sample(range(2, 10), 2), strict=True))
     total, larger = sum(sizes.values()), max(sizes, key=sizes.__getitem__)
@@ -241,13 +266,8 @@ def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
         [*applications],
         possible,
     ).mistaken_as((applications, QUORUMS_ESCAPE_CAP), (on_majority, NEEDS_MAJORITY))
-    served, own, other = random.choice((("reads", "R", "W"), ("writes", "W", "R")))
-    small = min(running.values())
-    price = integers(
-        f"Another application needs {served} in both sites during the partition, and allows no "
-        f"stale reads. What is the smallest {other} that it can use?",
-        total - small + 1,
-    ).mistaken_as(([total - small], SUM_MAY_EQUAL_N))
+    served = random.choice(("reads", "writes"))
+    price, explanation = _price(served, total, min(running.values()))
     rows = (
         (
             name,
@@ -261,19 +281,15 @@ def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
         f"A store has N = {total} replicas, {sizes['West']} in West and {sizes['East']} in East. A "
         "read waits for any R of them, and a write for any W. Each application chooses its R and W "
         "once and for all. A read is stale if it misses a write that was acknowledged before the "
-        "read began. The table shows where each application's requests must still succeed when a "
-        f"partition separates the two sites{crash if crashed else ''}.",
+        f"read began. Now a partition separates the two sites{crash if crashed else ''}. The "
+        "table lists the sites in which each application's requests must still succeed.",
         Table(("application", "reads in", "writes in", "stale reads"), tuple(rows)),
         (which, price),
         (
             "A quorum must fit into the running replicas of each site that uses it, and stale "
             f"reads are ruled out only if R + W > {total}. "
             + " ".join(explain(*application) for application in applications.items()),
-            (
-                f"For {served} in both sites, {own} is at most {small}, so {other} is at least "
-                f"{total - small + 1}. Neither site has that many replicas running, so all "
-                f"{'writes' if own == 'R' else 'reads'} fail during the partition."
-            ),
+            explanation,
             (
                 "No other protocol could serve fresh reads in one site and writes in the other, "
                 "because no message can tell the reader's site about the write."
@@ -308,10 +324,12 @@ KINDS = (
         "Bounds R and W by the sites' running replicas, requires R + W > N, and argues that no "
         "protocol can tell one site about a write in the other.",
         _quorums,
-        (1, 2, 2, 3),
+        (2, 2, 3),
         edition=2,
-        explain="Justify your answers. Could a protocol without quorums offer writes in West and "
-        "reads in East that are never stale? Why?",
+        explain=(
+            "Justify your answers. During the partition, could some other protocol accept writes "
+            "in West and also serve reads in East that are never stale? Why?"
+        ),
         reasoning_points=3,
     ),
 )

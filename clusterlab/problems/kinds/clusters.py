@@ -66,6 +66,8 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
         return None
     options = [*(f"only in {join_with_and(side)}" for side in sides), NEITHER_SIDE, BOTH_SIDES]
     old_side = int(leader != alone)
+    if old_side == outcome and random.random() < 0.7:
+        return None  # following the leader would be a good guess
     where = choice(
         "Where can new writes be committed, after any elections?", options, options[outcome]
     )
@@ -75,8 +77,9 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
         ([options[winner(members, majority)]], CRASHED_SERVERS_COUNT),
     )
     repair = integers(
-        "Later, everything is repaired. The cluster should now keep committing writes if any one "
-        f"site burns down. What is the smallest number of servers to add in {smallest}?",
+        "Later, the partition heals and all servers are running. The cluster should now keep "
+        "committing writes if any one site burns down. What is the smallest number of servers to "
+        f"add in {smallest}?",
         added,
     ).mistaken_as(([added - 1], HALF_IS_ENOUGH))
     verdict = (
@@ -143,16 +146,17 @@ def _fan_out(random: Random, difficulty: int, _: None) -> Problem | None:
         ([f"{100 * slow * workers:.2f}"] if slow * workers < 1 else (), PROBABILITIES_ADD),
     )
     return Problem(
-        "A leader splits each request evenly among all workers, and combines their responses once "
-        "it has every part. Each machine has one CPU, and many requests can be in progress at "
-        "once. Some responses are delayed in the network, independently of each other.",
+        "A leader, which is not a worker itself, splits each request evenly among all workers, "
+        "and combines their responses once it has every part. Each machine has one CPU, and many "
+        "requests can be in progress at once. Some responses are delayed in the network, "
+        "independently of each other.",
         Table(
-            ("for each request", "measured"),
+            ("quantity", "measured"),
             (
-                ("leader's CPU time to split it", f"{split_ms} ms"),
-                ("workers' CPU time, all together", f"{work_ms} ms"),
-                ("leader's CPU time to combine the responses", f"{combine_ms} ms"),
-                ("chance that one worker's response is delayed", f"{percent}%"),
+                ("leader's CPU time to split a request", f"{split_ms} ms"),
+                ("workers' CPU time for a request, all together", f"{work_ms} ms"),
+                ("leader's CPU time to combine its responses", f"{combine_ms} ms"),
+                ("chance of a delay, for each response", f"{percent}%"),
             ),
         ),
         (bottleneck, latency),
@@ -185,7 +189,10 @@ KINDS = (
         _majority,
         (0, 1, 2),
         edition=2,
-        explain="Show your work. Why isn't a majority of the servers that respond enough?",
+        explain=(
+            "Show your work. Why must a majority be counted among all servers, even those that "
+            "don't respond?"
+        ),
     ),
     Kind(
         "fan-out",

@@ -35,7 +35,8 @@ LINEARIZABLE, SEQUENTIAL, NEITHER = (
 )
 WITH_WRITES = "With each read in that set, include the write of its value, if there is one."
 CONFLICT = (
-    "In that case, list only those that are needed, but count each read's write as needed too."
+    "In that case, leave out every operation that isn't needed, but keep the write of each value "
+    "that a listed read returns."
 )
 AT_INVOCATION = Misconception(
     "Operations take effect in the order in which they start",

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from clusterlab.core.display.sentences import join_with_and
 from clusterlab.problems.figures import Table
-from clusterlab.problems.problem import Kind, Misconception, Problem, integers, selection
+from clusterlab.problems.problem import Kind, Misconception, Part, Problem, integers, selection
 from clusterlab.problems.prose import subject
 
 SAFE_UNTIL_TAKEOVER = Misconception(
@@ -82,12 +82,12 @@ def _split_brain(random: Random, difficulty: int, has_failover: bool) -> Problem
     options = [write.name for write in writes]
     lost = selection("Which writes are acknowledged and later lost?", options, names("S1", 1, 2))
     witnessed = selection(
-        "Suppose that there is also a witness. A primary acknowledges a write only once the backup "
-        "or the witness has confirmed it. The backup takes over only if the witness agrees, and "
-        "the witness then stops confirming the old primary's writes. It agrees only if the backup "
-        "has every write that the witness has confirmed. While the link is down, "
-        f"{'both servers' if difficulty == 2 else f'only {reach[0]}'} can reach the witness. "
-        "With the same events, which writes are acknowledged before the last step?",
+        "Now add a witness. A primary acknowledges a write only once the other server or the "
+        "witness has confirmed it. After its timeout, S2 needs the witness's permission to take "
+        "over. The witness gives permission unless it has confirmed a write that S2 lacks. Once "
+        "it has given permission, it confirms the writes of S2 instead of those of S1. While the "
+        f"link is down, {'both servers' if difficulty == 2 else f'only {reach[0]}'} can reach the "
+        "witness. With the same events, which writes are acknowledged before the last step?",
         options,
         after_failover if has_failover else without,
     )
@@ -99,10 +99,11 @@ def _split_brain(random: Random, difficulty: int, has_failover: bool) -> Problem
         events.append(end)
     return Problem(
         "S1 is a primary, and S2 is its backup. A primary copies each write to the backup and then "
-        "acknowledges it. If it can't reach the backup, it acknowledges the write anyway. A backup "
-        "rejects writes, but when it times out, it becomes a primary with a higher epoch. When two "
-        "primaries meet, the one with the lower epoch replaces its log with the other's. Clients "
-        "can reach both servers and never retry. Each step finishes before the next begins.",
+        "acknowledges it. If it can't reach the other server, it acknowledges the write anyway. "
+        "A backup rejects writes, but when it times out, it becomes a primary with a higher "
+        "epoch. When two primaries meet, the one with the lower epoch replaces its log with the "
+        "other's. Clients can reach both servers and never retry. The steps are far enough apart "
+        "that no message is in flight when the next one begins.",
         _steps(events),
         (
             lost.mistaken_as(
@@ -180,10 +181,10 @@ def _fencing(random: Random, difficulty: int, _: None) -> Problem | None:
             )
         sender, is_write = random.randint(0, holder), random.random() < 0.65
         access = Access(
-            f"r{number + 1}", first + sender, value if is_write else None, first + holder
+            "ABCDEFG"[number], first + sender, value if is_write else None, first + holder
         )
         action = f"writes x = {value}" if is_write else "reads x"
-        events.append(f"{access.name} arrives: {clients[sender]} {action}.")
+        events.append(f"Request {access.name} arrives: {clients[sender]} {action}.")
         accesses.append(access)
     rejected, by_writes = _rejected(accesses), _rejected(accesses, reads_count=False)
     expired = [access.name for access in accesses if access.token < access.granted]
@@ -194,11 +195,13 @@ def _fencing(random: Random, difficulty: int, _: None) -> Problem | None:
         return None
     if [a for a in accesses if a.value][-1] == written[-1]:
         return None  # the value wouldn't depend on fencing
+    if difficulty > 0 and written[-1].name not in expired:
+        return None  # rejecting every request from an expired lease would give the same value
     which = selection("Which requests are rejected?", [a.name for a in accesses], [*rejected])
     return Problem(
         "A lock service gives out a lease, each time with a new fencing token. Every request to "
-        "the storage server carries its sender's token. The storage server fences off old holders, "
-        "and treats reads and writes alike when it does so. It never talks to the lock service. "
+        "the storage server carries its sender's token. The storage server rejects a request if "
+        "an earlier read or write carried a higher token. It never talks to the lock service. "
         "Clients can pause and requests can be delayed, so the table shows when each one arrives.",
         _steps(events),
         (
@@ -243,11 +246,11 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
     if (lease * slowest) % (worst * 10):
         return None
     granted = random.randrange(100, 900, 100)
-    received, ahead = granted + random.randrange(100, 900, 100), random.randrange(200, 900, 100)
+    received, ahead = granted + random.randrange(100, 900, 100), random.randrange(250, 900, 100)
     counts_from_request = difficulty == 2
     start = 0 if counts_from_request else received
     holder_ms, service_ms = lease * 1000 // holder, lease * 1000 // service
-    excess, safe = start + holder_ms - granted - service_ms, lease * slowest // worst
+    excess = start + holder_ms - granted - service_ms
     if (excess > 0) != overlaps:
         return None
     overlap = integers(
@@ -259,19 +262,10 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
         ([max(0, start - granted + lease * (holder - service) // 1000)], FAST_CLOCK_LASTS_LONGER),
         ([max(0, excess - ahead)], SKEW_MATTERS),
     )
-    clocks = "each of the two clocks" if difficulty else "the holder's clock"
-    margin = integers(
-        f"In general, {clocks} can advance by anything from {slowest} to {fastest} ms per real "
-        f"second{'' if difficulty else ', the clock of the lock service is exact'}, and messages "
-        "can be arbitrarily fast or slow. Let the holder count from the moment that it sends its "
-        "request. For at most how many ms on its own clock may it use the lease, so that it always "
-        "stops in time?",
-        safe,
-    ).mistaken_as(([lease * slowest // 1000], ONE_CLOCK_DRIFTS))
     moment = "sends its request" if counts_from_request else "receives the grant"
     return Problem(
         f"A lock service grants a lease of {lease} ms. It counts that time on its own clock, from "
-        "the moment of the grant. The holder counts the same time on its own clock, from the "
+        "the moment of the grant. The holder counts the same duration on its own clock, from the "
         f"moment that it {moment}. In each real second, the holder's clock advances by {holder} "
         f"ms, and the lock service's by {service} ms. At real time 0, the holder's clock is "
         f"{ahead} ms ahead.",
@@ -283,7 +277,7 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
                 (f"{received} ms", "The holder receives the grant."),
             ),
         ),
-        (overlap, margin),
+        (overlap, _margin(lease, slowest, fastest, difficulty)),
         (
             (
                 f"The lease expires at the lock service at real time {granted} + {lease} / "
@@ -292,16 +286,7 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
                 f"{f'{excess} ms too late' if overlaps else 'in time'}. Both measure a duration, "
                 "so it doesn't matter which clock is ahead."
             ),
-            (
-                "In the worst case, the request arrives at once, and the lease expires after "
-                f"{lease} / {worst / 1000:g} ms of real time. The slowest clock has then counted "
-                f"{lease} \N{MULTIPLICATION SIGN} {slowest} / {worst} = {safe} ms."
-            ),
-            (
-                "Even then, the holder can pause after checking its clock, or its write can be "
-                "delayed in the network. Only the storage server can stop such a write, with a "
-                "fencing token."
-            ),
+            *_explain_margin(lease, slowest, worst),
         ),
         {
             "lease": lease,
@@ -309,6 +294,30 @@ def _lease(random: Random, difficulty: int, overlaps: bool) -> Problem | None:
             "start": start,
             "extremes": ((slowest, fastest), (slowest, fastest) if difficulty else (1000,)),
         },
+    )
+
+
+def _margin(lease: int, slowest: int, fastest: int, difficulty: int) -> Part:
+    clocks = "each of the two clocks" if difficulty else "the holder's clock"
+    return integers(
+        f"In general, {clocks} can advance by anything from {slowest} to {fastest} ms per real "
+        f"second{'' if difficulty else ', the clock of the lock service is exact'}, and messages "
+        "can be arbitrarily fast or slow. To be safe, the holder starts a timer on its own clock "
+        "when it sends its request, and gives up the lease when the timer ends. What is the "
+        "longest timer, in ms, with which it always stops in time?",
+        lease * slowest // (fastest if difficulty else 1000),
+    ).mistaken_as(([lease * slowest // 1000], ONE_CLOCK_DRIFTS))
+
+
+def _explain_margin(lease: int, slowest: int, worst: int) -> Iterator[str]:
+    yield (
+        "In the worst case, the request arrives at once, and the lease expires after "
+        f"{lease} / {worst / 1000:g} ms of real time. The slowest clock has then counted "
+        f"{lease} \N{MULTIPLICATION SIGN} {slowest} / {worst} = {lease * slowest // worst} ms."
+    )
+    yield (
+        "Even then, the holder can pause after checking its clock, or its write can be delayed in "
+        "the network. Only the storage server can stop such a write, with a fencing token."
     )
 
 
@@ -352,7 +361,7 @@ KINDS = (
         _lease,
         (True, True, True, True, True, False),
         edition=2,
-        explain="Show your work. With the limit from (b), can a write from the holder still reach "
+        explain="Show your work. With the timer from (b), can a write from the holder still reach "
         "a shared disk after the lease has expired? Why?",
         reasoning_points=3,
     ),

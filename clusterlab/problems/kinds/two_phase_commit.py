@@ -57,8 +57,9 @@ def _in_doubt(random: Random, difficulty: int, outcome: tuple[tuple[str, str], b
     conclusion, reason = _CONCLUSIONS[state]
     answer, on_disk = conclusion if is_running else WAIT, _ON_DISK.get(state, [ABORT, UNDECIDED])
     decision = choice(
-        "The running participants tell each other all that they know. Which outcome can they "
-        "safely settle on, without waiting for a crashed machine?",
+        "The running participants tell each other all that they know, but they can't read a "
+        "crashed machine's disk. Which outcome can they safely settle on, without waiting for a "
+        "crashed machine?",
         (COMMIT, ABORT, WAIT),
         answer,
     ).mistaken_as(
@@ -114,15 +115,18 @@ KINDS = (
         "transactions",
         "18",
         3,
-        "Argues from what the running participants know: either one of them rules out an outcome, "
-        "or a commit and an abort both fit what they see.",
+        "Argues from what the running participants know, and says that after a yes vote, the "
+        "coordinator may already have told another participant to commit.",
         _in_doubt,
         (
             *[(COMMITTED, True), (ABORTED, True), (PREPARED, True)] * 2,
             *[(REFUSED, True), (NOT_VOTED, True), (COMMITTED, False), (REFUSED, False)],
         ),
         edition=2,
-        explain="For each outcome that you ruled out in (a), say what could go wrong.",
+        explain=(
+            "Justify (a). In general, why may a participant that has voted yes not simply abort "
+            "after a timeout?"
+        ),
         reasoning_points=3,
     ),
 )

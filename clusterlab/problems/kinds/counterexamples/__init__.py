@@ -14,11 +14,11 @@ KINDS = tuple(
         topic,
         lab,
         6,
-        "Says what each step of the run does, and identifies the step that the removed rule "
+        "Says what each step of the run does, and identifies a step that the removed rule "
         "would have prevented or changed.",
         module.draw,
         edition=2,
-        explain="Say what happens in your run. Which step would go differently with the rule?",
+        explain="Say what happens in your run. Where would it go differently with the rule?",
         reasoning_points=4,
     )
     for name, title, topic, lab, module in (

@@ -16,22 +16,23 @@ from clusterlab.problems.problem import Problem
 
 RULES = {
     "vote once": Rule(
-        "This rule is removed: a server votes for at most one candidate in each term. Instead, any "
-        "server, even a candidate or a leader, ignores whom it has already voted for.",
+        "Normally, a server votes for at most one candidate in each term. With this rule "
+        "removed, any server, even a candidate or a leader, ignores whom it has already voted "
+        "for.",
         "Two servers must become candidates in the same term, and each gets the vote of a server "
         "whose log isn't more up-to-date than its own.",
         "With the rule, the two majorities couldn't share a voter, but any two majorities do.",
     ),
     "store vote": Rule(
-        "This rule is removed: a server keeps votedFor on disk. Without it, a server forgets "
+        "Normally, a server keeps votedFor on disk. With this rule removed, a server forgets "
         "its vote when it restarts, but not its term or its log.",
         "Two servers must become candidates in the same term. Some server votes for one of them, "
         "restarts, and votes for the other.",
         "With the rule, it would remember its first vote and refuse the second.",
     ),
     "check reply": Rule(
-        "This rule is removed: a candidate ignores replies from earlier terms. Instead, it counts "
-        "every granted vote that arrives while it is a candidate.",
+        "Normally, a candidate ignores replies from earlier terms. With this rule removed, it "
+        "counts every granted vote that arrives while it is a candidate.",
         "A vote must be delayed until its candidate has started the next election. Meanwhile, "
         "another candidate wins that later term.",
         "With the rule, the old vote wouldn't count, because it says nothing about the new term.",
@@ -141,7 +142,7 @@ def _steps(terms: list[int], elections: list[tuple[int, int]], *, delays: bool) 
             arguments = (voter, candidate, term)
             text = f"S{voter + 1} receives {name}'s RequestVote for term {term}"
             if delays and term == min(terms) + 1:
-                late = f"{name} receives S{voter + 1}'s reply to its RequestVote for term {term}."
+                late = f"S{voter + 1}'s reply to {name}'s RequestVote for term {term} arrives."
                 steps += [
                     Step(f"{text}, and sends a reply.", "request", arguments),
                     Step(late, "reply", arguments),
@@ -166,7 +167,10 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
         terms[second] += 1
         elections = [(first, term + 1), (first, term + 2), (second, term + 2)]
         steps = _steps(terms, elections, delays=True)
-        ahead = f", except that S{second + 1} has lost an election and is in term {term + 1}"
+        ahead = (
+            f", except that S{second + 1} is already in term {term + 1}, in which it has voted "
+            "for itself"
+        )
     else:
         steps = _steps(terms, [(server, term + 1) for server in range(3)], delays=False)
         steps += [Step(f"S{s + 1} crashes and restarts.", "restart", (s,)) for s in range(3)]
@@ -178,7 +182,7 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
         steps,
         situation="A Raft cluster has three servers with the logs below, in which each number is "
         f"an entry's term. The logs don't change. All servers are followers in term {term}{ahead}. "
-        "Messages arrive only as the steps say.",
+        "No heartbeats or other messages arrive, apart from those in the steps.",
         rule=RULES[removed],
         goal="two different servers are elected in the same term",
         state=log_table({f"S{index + 1}": log for index, log in enumerate(logs)}),

@@ -14,22 +14,22 @@ from clusterlab.problems.problem import Problem
 
 RULES = {
     "check": Rule(
-        "This rule is removed: the storage server rejects lower tokens. Instead, it accepts every "
-        "request.",
+        "Normally, the storage server rejects lower tokens. With this rule removed, it accepts "
+        "every request.",
         "A client must send its write while it has the lease, and the next holder must read before "
         "that write arrives. Both writes then arrive, in either order.",
         "With the rule, the new holder's read would raise the token, and the old write would be "
         "rejected.",
     ),
     "record reads": Rule(
-        "This rule is removed: a read raises the highest token that the storage server has seen. "
-        "Instead, only a write does.",
+        "Normally, a read raises the highest token that the storage server has seen. "
+        "With this rule removed, only a write raises it.",
         "A client must send its write while it has the lease. That write arrives after the next "
         "holder's read, but before the next holder's write.",
         "With the rule, the read would already have fenced off the old holder.",
     ),
     "store": Rule(
-        "This rule is removed: the storage server keeps the highest token on disk. Without it, the "
+        "Normally, the storage server keeps the highest token on disk. With this rule removed, the "
         "storage server forgets that token when it restarts, but it still has the counter.",
         "A client must send its write while it has the lease, and the next holder must read before "
         "that write arrives. The storage server restarts after it last saw the new token, and "
@@ -115,6 +115,7 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
     removed, names = [*RULES][difficulty], tuple(random.sample(("Ann", "Bob", "Kim"), 3))
     value, token = random.randint(2, 9) * 10, random.randint(3, 9)
     highest = 0 if removed == "record reads" else token
+    disk = "" if removed == "store" else "It keeps that token and the counter on disk. "
     steps = [Step("The storage server crashes and restarts.", "restart")]
     for client, name in enumerate(names):
         steps += [
@@ -140,7 +141,7 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
         "new, higher fencing token, reads the counter, and then writes that value plus 1. It sends "
         "the write only while its lease is valid. Reads and writes carry the token, and the "
         "storage server rejects a token that is lower than the highest it has seen. "
-        f"{names[0]} has the lease with token {token}, and has read the value {value}.",
+        f"{disk}{names[0]} has the lease with token {token}, and has read the value {value}.",
         rule=RULES[removed],
-        goal="an increment is lost, although the storage server accepted its write",
+        goal="the counter rises by less than the number of accepted writes",
     )

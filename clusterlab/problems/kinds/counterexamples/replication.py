@@ -16,22 +16,24 @@ from clusterlab.problems.problem import Problem
 
 RULES = {
     "compare logs": Rule(
-        "This rule is removed: a server votes only for a candidate whose log is at least as "
-        "up-to-date as its own. Instead, it ignores the logs.",
+        "Normally, a server votes only for a candidate whose log is at least as "
+        "up-to-date as its own. With this rule removed, it ignores the logs.",
         "A leader must append an entry and replicate it to one follower, which commits it. Then "
         "the third server is elected.",
         "With the rule, both servers that have the entry would refuse to vote for the third.",
     ),
     "compare terms": Rule(
-        "This rule is removed: a voter compares the terms of the last entries first. Instead, it "
-        "votes for any candidate whose log is at least as long as its own.",
+        "Normally, a voter prefers the log that ends in the later term, and length only breaks a "
+        "tie. With this rule removed, it votes for any candidate whose log is at least as long "
+        "as its own.",
         "A leader must append an entry and replicate it to one follower, which commits it. Then "
         "the third server is elected, because its log is at least as long.",
         "With the rule, the voter would refuse, because its own log ends in a later term.",
     ),
     "own term": Rule(
-        "This rule is removed: a leader commits an entry by counting replicas only if the entry is "
-        "from its own term. Instead, it commits any entry that it has replicated to a majority.",
+        "Normally, a leader commits an entry by counting replicas only if the entry is "
+        "from its own term. With this rule removed, it commits any entry that it has replicated "
+        "to a majority.",
         "A leader must commit an entry from an earlier term, without replicating one of its own. "
         "The third server, whose log ends in a later term than that entry's, is then elected. This "
         "is Figure 8 of the Raft paper.",
@@ -124,12 +126,13 @@ def draw(random: Random, difficulty: int, _: None) -> Problem | None:
         start,
         steps,
         situation="A Raft cluster has three servers with the logs below, in which each number is "
-        f"an entry's term. All are followers in term {start.term}. Each election is for the next "
-        "term, can happen only if the voter would grant its vote, and deposes the previous leader. "
-        "A new leader appends no entry by itself. After replicating its log to a follower, a "
-        "leader commits whatever it may.",
+        f"an entry's term. All are followers in term {start.term}. An election step is possible "
+        "only if the other server would grant its vote. It starts a term that is one higher than "
+        "any so far, and the previous leader steps down. Entries are appended only in the steps "
+        "that say so. After each replication step, the leader advances its commit index as far "
+        "as the rules allow.",
         rule=RULES[start.removed],
-        goal="a leader commits an entry, and a server without that entry is elected later",
+        goal="a leader commits an entry, and a later leader's log doesn't contain that entry",
         state=log_table({f"S{index + 1}": log for index, log in enumerate(start.logs)}),
         length_min=4,
     )

@@ -155,7 +155,8 @@ def counterexample_problem(
     end, story = _play(start, menu, shortest)
     part = Part(
         f"{rule.removal} Give a run in which {goal}. List the letters of its steps in order, each "
-        "at most once. You don't need every step, and the run doesn't have to be the shortest.",
+        "at most once. Every step must be possible when its turn comes. Some steps may be "
+        "useless or never possible, and the run doesn't have to be the shortest.",
         "labels",
         (shortest,),
         tuple(menu),
