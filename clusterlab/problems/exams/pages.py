@@ -13,18 +13,18 @@ from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.problem import DIFFICULTIES, Part, Problem
 from clusterlab.views.svg import FONT
 
-ROOM_MM = 11
+ROOM_MM = 10
 """The least room for writing that each point of an explanation gets."""
-PAGE_MM = 244
+PAGE_MM = 250
 """The height of the text on US Letter, which is the shorter paper, less a little slack."""
-_LINE_MM, _LINE_LENGTH = 4.9, 96
+_LINE_MM, _LINE_LENGTH, _ZOOM = 4.7, 92, 0.84
 
 # The page size is left to the printer. The text is narrow enough for both sizes.
 _STYLE = f"""
-@page {{ margin: 16mm 18mm;
+@page {{ margin: 12mm 18mm 15mm;
   @bottom-center {{ content: "FOOTER · page " counter(page) " of " counter(pages);
     font: 9pt {FONT}; }} }}
-body {{ max-width: 172mm; margin: 0 auto; color: #000; background: #fff; font: 10pt/1.35 {FONT};
+body {{ max-width: 172mm; margin: 0 auto; color: #000; background: #fff; font: 10pt/1.3 {FONT};
   overflow-wrap: break-word; }}
 @media screen {{ body {{ padding: 2em 1em; }} }}
 h1 {{ margin: 0 0 .3em; font-size: 17pt; overflow-wrap: anywhere; }}
@@ -35,7 +35,7 @@ p, ul, ol, h4, pre {{ margin: .35em 0; }}
 pre {{ white-space: pre-wrap; }}
 section {{ margin-top: 3mm; padding-top: 2mm; border-top: .5pt solid; break-inside: avoid; }}
 figure {{ margin: .4em 0; }}
-figure svg {{ display: block; zoom: .92; }}
+figure svg {{ display: block; zoom: {_ZOOM}; }}
 .page {{ display: flex; flex-direction: column; min-height: {PAGE_MM}mm; }}
 .page + .page {{ break-before: page; }}
 .page section {{ display: flex; flex-direction: column; }}
@@ -46,8 +46,8 @@ figure svg {{ display: block; zoom: .92; }}
   margin-right: .4em; border: .8pt solid; vertical-align: -.1em; }}
 .choice span::before {{ border-radius: 50%; }}
 .blank {{ display: inline-block; width: 55mm; height: 1.7em; border-bottom: .6pt solid; }}
-.scores {{ display: flex; flex-wrap: wrap; margin: .6em 0; font-size: 8pt; text-align: right; }}
-.scores span {{ width: 10mm; margin: 0 -.5pt -.5pt 0; padding: .5mm .8mm; border: .5pt solid; }}
+.scores {{ display: flex; flex-wrap: wrap; gap: 2px; margin: .6em 0; font-size: 8pt; }}
+.scores span {{ width: 10mm; padding: .5mm; border: .5pt solid; text-align: right; }}
 .scores b {{ display: block; margin-bottom: 2mm; text-align: left; }}
 table {{ margin: .6em 0; border-collapse: collapse; }}
 td, th {{ padding: .2em .6em; border: .5pt solid; text-align: left; }}
@@ -66,13 +66,15 @@ class _Block(NamedTuple):
     @property
     def height_mm(self) -> float:
         """An estimate of the height. If it is too low, the last block moves to an extra page."""
-        figures = sum(map(int, re.findall(r'viewBox="0 0 \d+ (\d+)', self.html))) * 0.92 * 25.4 / 96
+        figures = (
+            sum(map(int, re.findall(r'viewBox="0 0 \d+ (\d+)', self.html))) * _ZOOM * 25.4 / 96
+        )
         html = re.sub("<svg.*?</svg>", "", self.html, flags=re.DOTALL)
-        height = figures + self.extra_mm + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
+        height = figures + 1 + self.extra_mm + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
         for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", html):
             text = unescape(re.sub("<[^>]*>", "", paragraph.replace("</span>", " " * 6)))
             lines = sum(math.ceil(len(line or " ") / _LINE_LENGTH) for line in text.splitlines())
-            height += _LINE_MM * lines + 2 * bool(lines)
+            height += _LINE_MM * lines + 1.8 * bool(lines)
         return height
 
 
@@ -118,7 +120,8 @@ def _with_room(number: int, item: Pool | OpenQuestion, block: _Block) -> _Block:
     """Add the heading and the room. A page's spare height is shared in proportion to the points."""
     content = f"<div>{_title(number, item.title, item.points)}{block.html}</div>"
     is_long = block._replace(html=content).height_mm > PAGE_MM
-    room = '<div class="room"></div>' * block.room_points
+    room = "<small>The room for your answer continues on the next page.</small>" * is_long
+    room += '<div class="room"></div>' * block.room_points
     attributes = f' style="flex-grow: {block.room_points}"' + ' class="long"' * is_long
     return block._replace(html=f"\n<section{attributes}>{content}{room}</section>")
 
@@ -217,7 +220,7 @@ def _questions(pool: Pool, problem: Problem) -> Iterator[str]:
 def _solution(pool: Pool, problem: Problem, position: str) -> Iterator[str]:
     yield _situation(problem)
     for label, part, _ in _labeled(pool, problem):
-        yield f"<p>{label}{escape(part.prompt)} <b>{_key(part)}</b></p>"
+        yield f"<p>{label}{escape(part.prompt)}<br><b>{_key(part)}</b></p>"
     yield from (f"<p>{escape(paragraph)}</p>" for paragraph in problem.solution)
     if any(part.online for part in problem.parts):
         yield (

@@ -151,7 +151,7 @@ def _history(random: Random, difficulty: int, outcome: tuple[bool, bool]) -> Pro
     return Problem(
         "Five servers, S1 to S5, store a register whose value is 0. Then a lasting network "
         f"partition splits them into two sides, one of which is S{minority[0]} and S{minority[1]}"
-        f"{f', and S{down} crashes' if down else ''}. After that, different clients send the "
+        f"{f'. S{down} crashes' if down else ''}. After that, different clients send the "
         "requests below, one minute apart and each to one server. A client that gets no response "
         "keeps waiting.",
         Table(("request", "server", "operation", "response"), tuple(r.row() for r in requests)),
