@@ -26,7 +26,7 @@ class _Given(argparse.Action):
 
     def __call__(
         self, _parser: object, options: argparse.Namespace, value: object, *_: object
-    ) -> None:  # type: ignore[override]
+    ) -> None:
         setattr(options, self.dest, value)
         options.given = {**options.given, self.dest: value}
 

@@ -26,6 +26,9 @@ def confirm(kind, problem):
             assert part.is_correct(part.parse(part.format(answer)))
         for answer in part.mistakes:
             assert part.misconception_behind(part.parse(part.format(answer)))
+        for number, option in enumerate(part.options if part.form == "choice" else (), 1):
+            spellings = (option.upper(), f"{number}.", f"  {number}. {option}")
+            assert {part.parse(text) for text in spellings} == {(option,)}
     assert problem.has_diagnosis
     assert not re.search(
         r"  | [.,]|\.\.|\bNone\b[^ ]|[{}]", " ".join((problem.text, *problem.solution))

@@ -92,6 +92,15 @@ def test_the_self_test_recommends_labs_and_explains_only_the_second_time():
     assert all(text in second for text in ("10 of 12", "Last time, it was 8", "fencing"))
 
 
+def test_each_option_of_the_self_test_can_be_chosen_by_its_text_or_its_number():
+    test = SelfTest()
+    while turn := test.next_turn():
+        (part,) = turn.problem.parts
+        for number, option in enumerate(part.options, 1):
+            assert part.parse(option) == part.parse(str(number)) == (option,)
+        test.answer(turn.problem, [None])
+
+
 def test_the_correct_option_of_the_self_test_is_not_usually_the_longest():
     longest = [e for e in entries().values() if len(e["correct"]) > max(map(len, e["wrong"]))]
     assert len(longest) <= 4

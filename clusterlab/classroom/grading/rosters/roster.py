@@ -166,7 +166,8 @@ class Roster:
                 matches = (index[value.casefold()] for value in (student.id, *student.other_ids))
                 found[student] = next(filter(None, matches), set())
             # A spreadsheet may have removed the leading zeros, from either side.
-            taken, unpadded = set().union(*found.values()), defaultdict(set)
+            taken = {row for rows in found.values() for row in rows}
+            unpadded: dict[str, set[int]] = defaultdict(set)
             for value, rows in index.items():
                 unpadded[without_zeros(value)] |= rows - taken
             found = {s: rows or unpadded[without_zeros(s.id)] for s, rows in found.items()}
