@@ -10,6 +10,11 @@ unexport PYTHONDONTWRITEBYTECODE
 BIN := .venv/bin
 PY := $(BIN)/python
 PYTEST = $(PY) -m pytest --durations=15 --junitxml="$${JUNIT:-test-artifacts/$@.xml}"
+# A file's tests stay in one worker, so that they share their fixtures.
+EVERYDAY := -n 3 --dist loadfile --no-loadscope-reorder -m "not notebook and not long"
+# These tests parse all the source code, like a linter, so they belong to `make check`.
+SOURCE_CHECKS := tests/test_layers.py tests/test_conventions.py
+EVERYDAY += $(addprefix --ignore=,$(SOURCE_CHECKS))
 LAB := .venv/.lab
 READY := .venv/.ready
 REAL := clusterlab/real/requirements.lock
@@ -30,13 +35,16 @@ setup: $(READY)  ## install everything into .venv; EXTRAS=real adds etcd, MongoD
 lab: $(LAB)  ## open JupyterLab on the first lab
 	@$(BIN)/clusterlab lab
 
+quick: setup  ## run the tests of the packages that you changed, and the shortest others, in two minutes
+	@$(PYTEST) $(EVERYDAY) --quick -q --durations=3 $(ARGS)
+
 test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS="-m 'not ray'" skips some; ARGS="-n 0 --pdb" debugs a failure)
-	@$(PYTEST) -n 3 -m "not notebook and not long" $(ARGS)
+	@$(PYTEST) $(EVERYDAY) $(ARGS)
 
 long: setup  ## run the tests that take too long for `make test` (ARGS="-k maelstrom" selects some)
 	@$(PYTEST) -n 2 -m long $(ARGS)
 
-notebooks: setup  ## run the solutions of the labs that `make test` leaves out (ARGS="-k 27_storage" selects one)
+notebooks: setup  ## run the solutions of all labs but the first, which `make test` runs (ARGS="-k 27_storage" selects one)
 	@$(PYTEST) -n 2 -m notebook tests/labs/test_notebooks.py $(ARGS)
 
 thorough: setup  ## run all tests, including the longest ones, with every lab on Ray and with four times as many random cases
@@ -57,7 +65,7 @@ check: setup lint-js  ## check lint, formatting, types, import rules and wording
 	@$(BIN)/ruff check $(if $(ARGS),--fix)
 	@$(BIN)/mypy
 	@$(PY) -m tests.wording
-	@$(PY) -m pytest -q tests/test_layers.py tests/test_conventions.py
+	@$(PY) -m pytest -q $(SOURCE_CHECKS)
 
 lint-js: setup  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
 	@command -v npx > /dev/null || { echo "The JavaScript linter needs Node.js 20 or newer, with npm. Install it (on Debian: apt install npm) and try again." >&2; exit 1; }

@@ -9,6 +9,7 @@ import signal
 import sys
 from collections.abc import Callable, Generator, Iterator
 from functools import cache, partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ import pytest
 from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
-from tests import browser
+from tests import browser, durations
 from tests.effort import THOROUGH, scaled
 from tests.processes import describe, kill_all, leaked_processes, mark_session
 
@@ -35,6 +36,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--rewrite",
         action="store_true",
         help="rewrite golden files instead of comparing with them",
+    )
+    parser.addoption(
+        "--quick",
+        action="store_true",
+        help="run the tests of the changed packages, and the shortest others, for two minutes",
+    )
+    parser.addoption(
+        "--record-durations",
+        action="store_true",
+        help="replace the durations that --quick selects by with those of this run",
     )
 
 
@@ -177,7 +188,7 @@ STARTS_RAY = re.compile(
 """The tests that start Ray, which all run in the same worker."""
 
 SHARES_FIXTURES = re.compile(r"tests/(fuzz/test_shrinker|real/test_etcd|programs/test_)")
-"""Files whose tests share slow fixtures, so that each file runs in a single worker."""
+"""Files whose tests share slow fixtures, so that they stay together even with `--dist load`."""
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -203,21 +214,53 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
         def _split_scope(self, nodeid: str) -> str:
             if STARTS_RAY.match(nodeid):
                 return "ray"
+            if config.option.dist == "loadfile":
+                return durations.file_of(nodeid)
             together = SHARES_FIXTURES.match(nodeid)
             return together.group() if together else nodeid
 
     return OneRay(config, log)
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave out the thorough tests, and start the slow ones first so that workers end together."""
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(
+    config: pytest.Config, items: list[pytest.Item]
+) -> Iterator[None]:
+    """Select the tests, and start the slowest files first so that the workers end together."""
+
+    def keep(is_kept: Callable[[pytest.Item], bool]) -> None:
+        config.hook.pytest_deselected(items=[item for item in items if not is_kept(item)])
+        items[:] = filter(is_kept, items)
+
     if not THOROUGH:
-        config.hook.pytest_deselected(
-            items=[one for one in items if one.get_closest_marker("thorough")]
-        )
-        items[:] = [one for one in items if not one.get_closest_marker("thorough")]
+        keep(lambda item: not item.get_closest_marker("thorough"))
+    if not (config.option.quick or config.option.record_durations):
+        mark_long_cases(items)
+    yield  # -k and -m make their selection
+    if config.option.quick:
+        places = durations.changed_places()
+        keep(lambda item: item.nodeid.startswith(places) or not needs_a_program(item))
+        chosen = durations.select([item.nodeid for item in items], places)
+        keep(lambda item: item.nodeid in chosen)
     if hasattr(config, "workerinput"):
-        items.sort(key=lambda item: item.get_closest_marker("slow") is None)
+        totals = durations.by_file(item.nodeid for item in items)
+        items.sort(key=lambda item: -totals[durations.file_of(item.nodeid)])
+
+
+def mark_long_cases(items: list[pytest.Item]) -> None:
+    """Move the slow cases of parametrized tests from `make test` to `make long`."""
+    everyday = {
+        item.nodeid: item
+        for item in items
+        if not any(map(item.get_closest_marker, ("long", "notebook", "thorough")))
+    }
+    for test in durations.long_cases(everyday):
+        everyday[test].add_marker("long")
+
+
+def needs_a_program(item: pytest.Item) -> bool:
+    """Whether a test needs Ray, a browser or a server, which are slow to start."""
+    return any(map(item.get_closest_marker, MARKS))
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -238,6 +281,7 @@ def pytest_collection() -> Iterator[None]:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(20_000, 20, 20)  # by default, collections take a tenth of the tests' time
         gc.enable()
 
 
@@ -282,7 +326,15 @@ def has_ray() -> bool:
     return live is not None and live.session.owns_ray
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+def pytest_terminal_summary(
+    terminalreporter: pytest.TerminalReporter, config: pytest.Config
+) -> None:
+    measured = durations.measured(chain.from_iterable(terminalreporter.stats.values()))
+    if config.option.record_durations:
+        durations.record(measured)
+    if config.option.quick:
+        terminalreporter.section("A quick run")
+        terminalreporter.line(durations.summary(measured, durations.changed_places()))
     reasons = [reason for mark in MARKS if (reason := missing(mark))]
     skipped = [str(report.longrepr) for report in terminalreporter.stats.get("skipped", [])]
     for reason in reasons:

@@ -45,7 +45,6 @@ def test_it():
 """
 
 
-@pytest.mark.slow
 def test_without_a_browser_a_learner_sees_a_notice_and_ci_fails(tmp_path: Path) -> None:
     code, output = run_pytest(tmp_path, BROWSER_TEST, PATH=str(tmp_path))
     assert code == 0, output
@@ -71,7 +70,6 @@ def test_any_skip_fails_in_ci(tmp_path: Path, source: str) -> None:
     assert "In CI nothing is skipped" in output
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_process_left_running_fails_the_session_and_is_ended(tmp_path: Path) -> None:
     source = """

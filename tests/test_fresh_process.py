@@ -24,7 +24,6 @@ def printed(program: str, **environment: str) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "late"),
     [
@@ -53,7 +52,6 @@ def test_nothing_loads_before_it_is_needed(program: str, late: tuple[str, ...]) 
     assert printed(f"{loaded}\nprint(threading.active_count())") == "set()\n1\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "program",
     [

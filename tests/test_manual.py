@@ -171,7 +171,6 @@ SEQUELS = {"own-store.md": "tutorial.md"}
 """Pages whose code continues the code of another page."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", WITH_CODE, ids=_id)
 def test_examples_run_and_print_what_the_page_shows(page: Path, tmp_path: Path, golden) -> None:
     """An `output` block must match what the Python block before it prints (see `make golden`)."""

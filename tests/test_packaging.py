@@ -204,7 +204,6 @@ def test_binder_installs_the_runtime_part_of_the_lock() -> None:
     assert not only_for_developers & here.keys()
 
 
-@pytest.mark.slow
 def test_the_wheel_holds_every_file_of_the_package(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(tmp_path)]
     subprocess.run(command, cwd=ROOT, check=True, capture_output=True)

@@ -55,6 +55,7 @@ def test_the_student_version_contains_no_solution_hidden_test_or_secret(built):
     ]
 
 
+@pytest.mark.long
 def test_students_get_a_counterexample_and_hints_but_no_worked_solution(built):
     with forgetting_courses():
         use_course(built / "labs" / "50_highest")

@@ -36,7 +36,6 @@ SMALL: list[tuple[Callable[[], Sequence[Node]], str, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "network", "options", "states"), SMALL)
 def test_state_count_matches_a_naive_search(
     nodes: Callable[[], Sequence[Node]], network: str, options: dict[str, Any], states: int

@@ -24,7 +24,6 @@ def fails(match: str, act: Callable[[], Any]) -> None:
     assert "\n" not in sentence
 
 
-@pytest.mark.slow
 def test_reaching_the_state_limit_is_not_a_pass() -> None:
     report = explore(relays(), properties=OK, timers=2, network="multiset", states_max=1_000)
     assert report.verdict == "not finished"
@@ -169,7 +168,6 @@ def test_an_explanation_shows_what_was_read() -> None:
     assert explore(relays(), properties=explained, timers=1).explanation == "a has 2"
 
 
-@pytest.mark.slow
 def test_declaring_messages_does_not_change_the_result() -> None:
     def calm(w: Any) -> bool:
         return sum(letter.msg.hops == 3 for letter in w.messages) < 2

@@ -68,7 +68,6 @@ def assert_well_formed_trace(trace: Trace) -> None:
             assert event.data["delay_ms"] > 0
 
 
-@pytest.mark.slow
 def test_two_leaders_of_one_term() -> None:
     report = explore(VotesForAll.group(3), properties=raft.ELECTION_SAFETY, **ELECTIONS)
     assert (report.verdict, report.property) == ("violated", "ElectionSafety")
@@ -83,7 +82,6 @@ def test_two_leaders_of_one_term() -> None:
     assert report.trace.notes("leader")[-1].at_ms == 20.0 * 6
 
 
-@pytest.mark.slow
 def test_a_forgotten_vote_is_caught_before_the_second_leader() -> None:
     report = explore(ForgetsItsVote.group(3), properties=raft.SAFETY, crashes=1, **ELECTIONS)
     assert report.property == "MonotonicAcrossRestarts"
@@ -93,7 +91,6 @@ def test_a_forgotten_vote_is_caught_before_the_second_leader() -> None:
     assert len(report.trace.of("kill")) == 1
 
 
-@pytest.mark.slow
 def test_an_acceptor_that_ignores_its_promise() -> None:
     nodes = dueling_proposers(IgnoresItsPromise)
     report = explore(
@@ -181,7 +178,6 @@ def test_a_prefix_uses_no_budget() -> None:
     assert explore(relays(), after=["a dies"], network="fifo", timers=0).states == 2
 
 
-@pytest.mark.slow
 def test_successors_of_a_pruned_state_are_skipped() -> None:
     whole = explore(relays(), timers=1, network="multiset")
     part = explore(

@@ -75,7 +75,6 @@ def assert_reproducible(report: Report, nodes: list[Any], properties: Any, **opt
 # --- partial order -------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @hypothesis_settings
 @given(st.tuples(RULES, RULES), BOUNDS, st.sampled_from(["a", "ab"]))
 def test_partial_order_reduction_preserves_the_verdict(
@@ -97,7 +96,6 @@ def test_partial_order_reduction_preserves_the_verdict(
         assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
-@pytest.mark.slow
 def test_ignored_messages_and_silent_nodes_are_postponed() -> None:
     options = {**PAXOS, "invoke": [X], "properties": paxos.AGREEMENT}
     full = explore(paxos_cluster(1, 3, 0), **options)
@@ -149,7 +147,6 @@ def test_inspected_messages_must_be_declared() -> None:
 # --- symmetry ------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @hypothesis_settings
 @given(RULES, BOUNDS, st.booleans(), st.integers(1, 3), st.booleans())
 def test_symmetry_reduction_preserves_the_verdict(
@@ -176,7 +173,6 @@ def test_symmetry_reduction_preserves_the_verdict(
         assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
-@pytest.mark.slow
 def test_reductions_shrink_the_paxos_state_space() -> None:
     nodes = [
         Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in dueling_proposers()
@@ -191,7 +187,6 @@ def test_reductions_shrink_the_paxos_state_space() -> None:
     assert "count as one (a1, a2, a3)" in str(symmetric)
 
 
-@pytest.mark.slow
 def test_two_leaders_are_found_under_symmetry() -> None:
     options: dict[str, Any] = {"timers": {"ElectionTimeout": 2, "HeartbeatDue": 0}}
     nodes = VotesForAll.group(3)
@@ -203,7 +198,6 @@ def test_two_leaders_are_found_under_symmetry() -> None:
     assert_reproducible(report, nodes, raft.ELECTION_SAFETY, **options)
 
 
-@pytest.mark.slow
 def test_the_correct_raft_holds_with_fewer_states() -> None:
     """Without symmetry there are 17,739."""
     one_election = {"timers": {"ElectionTimeout": 1, "HeartbeatDue": 1}, "crashes": 1}

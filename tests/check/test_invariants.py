@@ -210,7 +210,6 @@ def test_a_violating_note_is_explained(prop: Property, notes: list[Any], expecte
     assert prop.predicate(state) == expected
 
 
-@pytest.mark.slow
 def test_correct_raft_satisfies_all_invariants() -> None:
     report = explore(
         Raft.group(2),

@@ -53,6 +53,7 @@ def on_localhost(command: str) -> str:
 
 CI = (
     Step("check", script("make help", "make check"), (NODE,)),
+    Step("quick", "make quick ARGS=tests/core"),  # the next step runs all of its tests
     Step("tests", "make test", FOR_TESTS, 1 * HOURS),
     Step("long-tests", f"make long ARGS=\"-m 'long and {OWN_STEPS}'\"", FOR_TESTS, 1 * HOURS),
     Step("notebooks", "make notebooks"),

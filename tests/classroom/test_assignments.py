@@ -98,6 +98,7 @@ def test_secret_seeds_are_added_to_the_public_seeds():
     assert checks[1].seeds == range(first, first + 3)
 
 
+@pytest.mark.long
 def test_moodles_worksheet_gets_grades_problems_and_late_marks(homework, tmp_path):
     other_lab = notebook('check_exercise("15/step-down", Undefined)')
     files = {

@@ -25,7 +25,7 @@ from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.raft import Raft, RequestVote
 from tests.sample_class import answer_cells, cheating_cells, notebook
 
-TASK = "06/bounded-loads"
+TASK = "02/lamport"
 
 
 def test_only_correct_answers_get_points(tmp_path, capsys):
@@ -43,7 +43,7 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
         "wrong": notebook(*answer_cells(TASK, mistake.answer, mistake.change)),
         "broken": notebook(*answer_cells(TASK, correct[0]))[:-100],
         "empty": notebook("import pandas"),
-        "untouched": next(Path("labs").glob("06_*/*.ipynb")).read_text(encoding="utf-8"),
+        "untouched": next(Path("labs").glob("02_*/*.ipynb")).read_text(encoding="utf-8"),
         **{kind: notebook(*cheating_cells(kind, TASK, tmp_path)) for kind in cheats},
     }
     for name, text in submitted.items():

@@ -11,7 +11,6 @@ from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck, with_state_limit
 from clusterlab.runner.timeouts import stop_watchdog
 
-pytestmark = pytest.mark.slow
 NAME = "15/election-restriction"
 
 

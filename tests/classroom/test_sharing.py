@@ -230,7 +230,6 @@ def votes_arrived(room, votes):
 
 
 @pytest.mark.browser
-@pytest.mark.slow
 def test_guests_vote_see_the_answer_and_inject_faults_if_allowed(cluster: Any) -> None:
     room = share(cluster, speed=0.1)
     room.ask("00/leader-dies")

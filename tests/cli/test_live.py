@@ -7,7 +7,7 @@ import pytest
 from clusterlab import cli
 from clusterlab.cli import system_checks as doctor
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 
 
 @pytest.mark.long

@@ -20,7 +20,6 @@ def requested(monkeypatch):
     return clusters
 
 
-@pytest.mark.slow
 def test_a_comparison_shares_its_first_run_with_that_runs_own_network(typed):
     output = typed("share crdt-bandwidth --engine sim --speed 100")
     assert "the class watches the first one" in output
@@ -44,7 +43,6 @@ def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
     assert reason in command("share", name, code=cli.USAGE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("option", "speed"), [("", 0.2), ("--speed 0.5", 0.5)])
 def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatch, option, speed):
     speeds = []

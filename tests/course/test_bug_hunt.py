@@ -89,7 +89,6 @@ ANSWERS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ANSWERS)
 @pytest.mark.thorough
 def test_a_property_that_is_too_weak_or_too_strong_gets_feedback(name):
@@ -204,7 +203,6 @@ def nothing_falls(before, after):
     return nothing_falls_within_a_term(before, after) and after.commit_index >= before.commit_index
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "answer", "message"),
     [
@@ -222,7 +220,6 @@ def test_a_property_that_only_fits_the_listed_bugs_is_rejected(name, answer, mes
     assert feedback.trace is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "answer"),
     [("21/leaders", one_per_term), ("21/copies", a_majority_has_it), ("21/steps", nothing_falls)],
@@ -261,13 +258,11 @@ def test_a_repair_needs_exact_majorities_and_votes(monkeypatch, answer, message)
     assert message in check_exercise("21/mend", answer).sentence
 
 
-@pytest.mark.slow
 def test_a_repair_that_loses_committed_entries_is_rejected():
     careless = with_vote(lambda s, c, m: m.term >= s.current_term and s.voted_for in (None, c))
     assert check_exercise("21/mend", careless).property == "LeaderCompleteness"
 
 
-@pytest.mark.slow
 def test_a_repair_may_reject_a_repeated_request():
     strict = with_vote(lambda s, c, m: s.voted_for is None and Raft.grants_vote(s, c, m))
     assert check_exercise("21/mend", strict).ok

@@ -16,8 +16,6 @@ from clusterlab.protocols.raft.reads import ReadIndex
 from clusterlab.protocols.systems.controller import Controller
 from clusterlab.runner.timeouts import stop_watchdog
 
-pytestmark = pytest.mark.slow
-
 
 def verdict_of(name, answer):
     """Check a subclass of the answer, because checking changes the class."""

@@ -37,7 +37,6 @@ print("all agree")
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(scaled(24)))
 def test_the_simulator_the_model_checker_and_replay_agree(module, seed):
     compare(module(seed), seed, checks_crashes=seed % 3 == 0)
@@ -50,7 +49,6 @@ def test_a_crash_after_any_step_finds_every_change_on_the_disk(module, seed):
 
 
 @pytest.mark.ray
-@pytest.mark.slow
 def test_ray_agrees_for_classes_in_a_module(module):
     compare(module(200), 200, live=True, checks_crashes=False)
 

@@ -176,7 +176,6 @@ def test_the_simulator_applies_and_records_every_fault():
 
 
 @pytest.mark.ray
-@pytest.mark.slow
 def test_ray_applies_and_records_every_fault():
     check_run("live")
 

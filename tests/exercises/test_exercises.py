@@ -31,7 +31,6 @@ def test_return_annotations_are_unevaluated(name):
     assert all(what is None or isinstance(what, str) for what in annotations), advice
 
 
-@pytest.mark.slow
 def test_a_correct_answer_passes_and_the_checks_are_listed():
     feedback = check_exercise("14/acceptor", acceptor())
     assert feedback.ok, str(feedback)
@@ -39,7 +38,6 @@ def test_a_correct_answer_passes_and_the_checks_are_listed():
     assert feedback.trace is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CLASSES)
 def test_known_mistakes_are_caught_and_named(name):
     """Checks each exercise's first mistake. `make answers` checks all of them."""
@@ -52,7 +50,6 @@ def test_known_mistakes_are_caught_and_named(name):
     stop_watchdog()
 
 
-@pytest.mark.slow
 def test_a_wrong_answer_gets_a_counterexample():
     feedback = check_exercise("14/acceptor", mistakes("14/acceptor")[0].answer)
     assert not feedback.ok
@@ -76,13 +73,12 @@ def test_a_handler_returns_none_even_without_an_annotation():
 def test_every_exercise_has_a_solution_other_right_answers_and_known_mistakes():
     for name in CLASSES:
         source, _ = solution(name, ROOT / "solutions")
-        assert [*mutants(source)]
+        assert next(mutants(source), None), name
         right, wrong = answers(name)
         assert right, name
         assert len(wrong) >= 4, name
 
 
-@pytest.mark.slow
 def test_feedback_names_the_message_that_should_have_been_sent():
     class ForgetsTheValue(Proposer):
         def on_promise(self, src, m):

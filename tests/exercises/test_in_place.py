@@ -2,8 +2,6 @@
 
 import sys
 
-import pytest
-
 from clusterlab import Acceptor
 from clusterlab.exercises import in_place
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
@@ -12,7 +10,6 @@ from clusterlab.runner import timeouts
 from tests.exercises.answers import acceptor, acceptor_that_accepts
 
 
-@pytest.mark.slow
 def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     exercise, answer = find_exercise("14/acceptor"), acceptor()
     ignores_its_promise = mistakes("14/acceptor")[0].answer

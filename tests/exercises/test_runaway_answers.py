@@ -98,7 +98,6 @@ def asks_the_user(self, src, m):
     input("accept? ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "sentence"),
     [
@@ -257,7 +256,6 @@ ACCEPTS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("exercise", "answer", "sentence"),
     [
@@ -309,7 +307,6 @@ def test_the_first_lines_are_kept_and_the_others_counted():
     assert printed.shown()[LINES_MAX:] == ["… and 4,980 more lines"]
 
 
-@pytest.mark.slow
 def test_an_interrupt_while_the_process_starts_leaves_nothing_running(monkeypatch):
     started = []
 
@@ -325,7 +322,6 @@ def test_an_interrupt_while_the_process_starts_leaves_nothing_running(monkeypatc
     assert started[0].returncode == -signal.SIGKILL
 
 
-@pytest.mark.slow
 def test_a_prestarted_worker_checks_one_answer_and_exits(monkeypatch):
     prestart_worker("12/merge")
     prestart_worker("12/merge")  # starts one process
@@ -339,7 +335,6 @@ def test_a_prestarted_worker_checks_one_answer_and_exits(monkeypatch):
     assert not subprocess_check._waiting
 
 
-@pytest.mark.slow
 def test_an_interrupt_ends_the_check_and_leaves_nothing_running():
     found = []
     before = set(psutil.Process().children())  # such as a browser's driver
@@ -363,7 +358,6 @@ def logs_and_stops(self, src, m):
     breakpoint()  # noqa: T100 - as a learner's code may
 
 
-@pytest.mark.slow
 def test_logging_and_a_breakpoint_change_only_the_printed_output(caplog):
     caplog.set_level(logging.INFO, "lab")
     feedback = check_exercise("14/acceptor", acceptor_that_accepts(logs_and_stops))

@@ -19,7 +19,6 @@ from clusterlab.protocols.distinguished_proposer import Distinguished
 from tests.effort import sample
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.models))
 def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()

@@ -59,7 +59,6 @@ def heartbeaters() -> list[Node]:
     return [Heartbeater("a", friend="b"), Heartbeater("b", friend="a")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "seeds"), [("raft", 8), ("paxos", 20)])
 def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
     report = fuzz_model(TARGETS[name].models(), range(seeds))
@@ -122,7 +121,6 @@ for _ in by_processes(TARGETS["bully"].models(), itertools.count(), 2):
 """
 
 
-@pytest.mark.slow
 def test_workers_exit_with_their_parent():
     died = subprocess.run(
         [sys.executable, "-c", PARENT_THAT_EXITS], check=False, capture_output=True, timeout=60

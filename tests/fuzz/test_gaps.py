@@ -141,7 +141,6 @@ def test_a_graded_check_keeps_the_runs_that_it_had_when_a_lone_server_was_spared
 # --- faults that were never injected ---
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [
@@ -280,7 +279,6 @@ class Noisy(Store):
         return super().perform(operation)
 
 
-@pytest.mark.slow
 def test_a_report_counts_the_runs_with_tracebacks_and_shows_the_first():
     faults = Faults(fault_phase_ms=200, without=(Fault,))
     report = fuzz_model(Noisy.model(1, clients=1, faults=faults), [3, 4], check_determinism=False)

@@ -105,7 +105,6 @@ def failing_runs(model):
     return (run for run in runs if not run.ok)
 
 
-@pytest.mark.slow
 def test_partial_broadcasts_expose_a_read_that_skips_the_write_back():
     model = register(writes_back=False)
     run = next(failing_runs(model))

@@ -66,7 +66,6 @@ def vote_given_twice() -> Counterexample:
 # Count the nodes' inputs: deliveries, timers, operations, crashes and restarts.
 
 
-@pytest.mark.slow
 def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
     """Two elections among five nodes, of five events each, with a crash and a restart between."""
     found = vote_given_twice()
@@ -77,7 +76,6 @@ def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
     assert {node.id for node in found.nodes} == {"n1", "n2", "n3", "n4", "n5"}, "no client is left"
 
 
-@pytest.mark.slow
 def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Path) -> None:
     shortest = vote_given_twice()
     scenario, trace = shortest.save(tmp_path, "shortest")
@@ -99,7 +97,6 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     assert play_scenario(scenario, fixed, raft.SAFETY).violation is None
 
 
-@pytest.mark.slow
 def test_model_checking_a_smaller_cluster_shrinks_further() -> None:
     five = vote_given_twice()
     found = shrink_trace(

@@ -92,7 +92,6 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
         assert len(deserialize(serialize(one.models()))) == len(one.models())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("like", "wrong", "name"), sample(BUGGY_NODES))
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
@@ -105,7 +104,6 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     assert not correct.violations, str(correct)
 
 
-@pytest.mark.slow
 def test_leadership_is_transferred_during_leases() -> None:
     """The first fuzz runs include a late TimeoutNow, which breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):

@@ -11,7 +11,7 @@ from tests.browser import browser
 from tests.game.player import LAPTOP, PHONE, Player, correct_fix, local_game, new_player
 from tests.views.test_accessibility import serious_violations
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 FIRST, SECOND = list(GAME.levels)[:2]
 

@@ -181,7 +181,6 @@ def test_the_solver_refuses_bounds_that_miss_an_attack():
         solve(Match(replace(GAME.levels["retry"], checked_timers={})))
 
 
-@pytest.mark.slow
 def test_playing_imports_only_the_standard_library_and_no_heavy_package():
     program = """
 import sys

@@ -60,7 +60,6 @@ def test_messages_can_be_dropped_duplicated_and_delayed():
     assert "no longer possible" in sandbox.advance(0, [f"drop-{first}"])["sentence"]
 
 
-@pytest.mark.slow
 def test_the_cluster_recovers_from_random_moves():
     sandbox, random, kinds = Sandbox(), Random(1), set()
     frame = sandbox.advance(0)

@@ -208,7 +208,6 @@ def subsets() -> Iterator[tuple[str, ...]]:
         yield tuple(g for i, g in enumerate(GUARANTEES) if mask >> i & 1)
 
 
-@pytest.mark.slow
 def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     tally: Tally[tuple[str, ...]] = Tally()
 

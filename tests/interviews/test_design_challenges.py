@@ -39,9 +39,7 @@ def own_progress(tmp_path, monkeypatch):
 def cases(designs, quick=()):
     """Return each challenge's name with each of its labels. Only a few run in `make test`."""
     return [
-        pytest.param(
-            name, label, marks=pytest.mark.slow if (name, label) in quick else pytest.mark.long
-        )
+        pytest.param(name, label, marks=() if (name, label) in quick else pytest.mark.long)
         for name in CHALLENGES
         for label in designs[name]
     ]
@@ -185,7 +183,6 @@ def test_every_setting_of_a_machines_speed_belongs_to_the_challenge():
         assert names & {"service_ms", "slots"} <= {*fixed} <= names
 
 
-@pytest.mark.slow
 def test_a_handler_may_not_keep_its_data_in_a_variable():
     posts = []
 
@@ -262,7 +259,6 @@ def test_lab_22_has_the_first_starting_design_and_names_the_other_challenges():
 # --- The mock interview and the terminal ---
 
 
-@pytest.mark.slow
 def test_the_terminal_lists_the_challenges_and_prints_a_program_that_runs(tmp_path, capsys):
     main(["interview", "--challenge"])
     assert [line.split()[0] for line in capsys.readouterr().out.splitlines()[:6]] == [*CHALLENGES]

@@ -31,7 +31,6 @@ def test_every_replay_in_the_library_is_shown_in_its_lab():
         assert f'captions(\\"{name}\\")' in path_of("solutions", lab).read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", REPLAYS)
 def test_every_caption_has_a_true_claim(name):
     view = recreated(name)
@@ -76,7 +75,6 @@ def outline(frame):
 
 
 @pytest.mark.browser
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [pytest.param(n, marks=() if n in QUICK else pytest.mark.long) for n in REPLAYS]
 )

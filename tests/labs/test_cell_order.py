@@ -6,8 +6,6 @@ import pytest
 from tests.labs.cell_order import Learner, execute, kernel
 from tests.labs.client import client_of
 
-pytestmark = pytest.mark.slow
-
 
 def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):
     """Nothing of ours is imported then; the kernel has loaded the guide as it started."""
@@ -46,6 +44,7 @@ def test_a_cluster_ends_when_the_cell_that_shows_it_runs_again(tmp_path):
     assert output.data["text/plain"] == "1"
 
 
+@pytest.mark.long
 def test_cells_can_be_skipped_or_run_twice(tmp_path):
     with kernel("sim", tmp_path) as client:
         learner = Learner("00", client, tmp_path)

@@ -10,7 +10,7 @@ from tests.labs.jupyter import browser_page, lab_server
 from tests.labs.view_controls import open_notebook, write_lab
 from tests.views.test_accessibility import serious_violations
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 
 @pytest.mark.long

@@ -12,6 +12,7 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
+from tests.effort import THOROUGH
 from tests.labs.jupyter import (
     browser_page,
     choose,
@@ -27,7 +28,13 @@ from tests.labs.view_controls import LARGE, large_view_control
 from tests.labs.view_walkthrough import walk_through_view
 from tests.processes import MARK, command, describe, marked_processes
 
-pytestmark = [pytest.mark.ray, pytest.mark.browser, pytest.mark.slow]
+pytestmark = [pytest.mark.ray, pytest.mark.browser]
+
+FEW_FRAMES = """
+window.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 100);
+window.cancelAnimationFrame = (frame) => clearTimeout(frame);
+"""
+"""Limits a page to ten frames per second. Without a GPU, sixty would occupy a whole core."""
 
 
 def nodes(page: Page, **attributes: str):
@@ -48,6 +55,8 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
     """A page with lab 00, whose clusters run on Ray, slowly enough for a busy machine."""
     folder = take_copy(tmp_path_factory.mktemp("lab"), "00")
     with lab_server(folder, **settings("live", 0.5)) as (url, _), browser_page() as page:
+        if not THOROUGH:
+            page.add_init_script(FEW_FRAMES)
         page.goto(url)
         page.locator(".jp-Notebook").wait_for()
         expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()

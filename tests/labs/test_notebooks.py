@@ -160,12 +160,10 @@ WRONG_ON_PURPOSE = {"OneWinner"}
 ON_RAY = NAMES if THOROUGH else ()
 """Each takes a minute. Lab 00 runs there in a browser anyway."""
 UNSOLVED = [name for name in NAMES if THOROUGH or name.startswith("05")]
-CORE = ("00", "09", "12", "14", "15", "16")
-"""The labs that `make test` runs. `make notebooks` runs the others."""
-MARKS = {name: () if name.startswith(CORE) else pytest.mark.notebook for name in NAMES}
+MARKS = {name: () if name.startswith("00") else pytest.mark.notebook for name in NAMES}
+"""`make test` runs the first lab, and `make notebooks` runs the others."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "take", "engine"),
     [
@@ -220,7 +218,6 @@ def test_no_label_in_a_lab_is_covered_or_cut_off(kernel, name, tmp_path):
             assert not any("peers" in figure for *_, own in changes for figure in own), path.stem
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", UNSOLVED)
 def test_an_unsolved_lab_runs_and_points_to_the_missing_answers(kernel, name):
     cells = run_all(kernel, "labs", name, "sim")

@@ -36,7 +36,7 @@ from clusterlab.sim.lookahead import look_ahead
 from tests.live.nodes import Add, Counter, Explode, counters
 from tests.processes import MARK, command, marked_processes
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 
 FAST = Network(delay_ms=(0, 0))
 

@@ -13,7 +13,7 @@ from clusterlab.live.pool import Pool
 from tests.live import notebook_state
 from tests.live.notebook_state import CASES, OPENS, edited, probe
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 ENGINES = ("live", "sim")
 notebook = notebook_state.notebook
 

@@ -52,9 +52,7 @@ class Member(Caller):
         self.send(WORLD, Returned("ok", self.directory.members[-1:]))
 
 
-@pytest.mark.parametrize(
-    "engine", ["sim", pytest.param("live", marks=[pytest.mark.ray, pytest.mark.slow])]
-)
+@pytest.mark.parametrize("engine", ["sim", pytest.param("live", marks=pytest.mark.ray)])
 def test_a_server_joins_and_its_effects_are_printed_saved_and_replayed(engine, capsys):
     with Cluster([Member("n1")], engine=engine) as cluster:
         cluster.run(20)

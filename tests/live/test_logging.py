@@ -9,7 +9,7 @@ import pytest
 
 from clusterlab import Cluster, Get
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 
 MODULE = """
 import logging, pathlib, sys

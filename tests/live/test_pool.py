@@ -6,7 +6,7 @@ from clusterlab.experiments import run_experiment
 from clusterlab.live.pool import time_tasks
 from tests.event_types import type_errors
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 
 
 @pytest.mark.long

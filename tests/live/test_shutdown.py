@@ -15,7 +15,7 @@ import pytest
 
 from tests.processes import MARK, describe, kill_all, leaked_processes, marked_processes
 
-pytestmark = [pytest.mark.ray, pytest.mark.slow]
+pytestmark = pytest.mark.ray
 
 ROOT = Path(__file__).parents[2]
 GONE_LIMIT_S = 120.0

@@ -7,8 +7,6 @@ import pytest
 from tests.macos import homework
 from tests.macos.interpreter import LIKE_MACOS, Interpreter
 
-pytestmark = pytest.mark.slow
-
 # The size is bounded so that a broken limit can't exhaust the machine. Each statement is one call
 # into C, so that even on a busy machine the watchdog for endless loops can't interrupt it first.
 GROWS = "data = b'x' * (1600 << 20); sum(range(10**8))"

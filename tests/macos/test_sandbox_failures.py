@@ -21,8 +21,6 @@ from clusterlab.runner.rpc import SandboxBrokenError
 from tests.macos import homework
 from tests.macos.interpreter import LIKE_MACOS, Interpreter
 
-pytestmark = pytest.mark.slow
-
 SANDBOXES = (
     "clusterlab.classroom.grading.remote.exercise_host",
     "clusterlab.classroom.grading.remote.project_host",

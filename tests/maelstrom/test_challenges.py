@@ -107,14 +107,12 @@ def test_paths_and_the_nodes_own_arguments_may_contain_any_dash(parse):
     assert (str(options.store), options.bin, options.arguments) == (path, path, [flag])
 
 
-@pytest.mark.slow
 def test_a_challenge_uses_the_strict_verdict(challenge):
     output = challenge("5A", node("forgetful"), code=1)
     assert "Maelstrom's verdict: valid" in output
     assert "Challenge 5a: FAILED" in output
 
 
-@pytest.mark.slow
 def test_6b_runs_without_and_then_with_partitions(challenge):
     output = challenge("6b", solution("6b"), "--recovery-time=300")
     first, second = output.split("Challenge 6b, read uncommitted")[1:]
@@ -123,7 +121,6 @@ def test_6b_runs_without_and_then_with_partitions(challenge):
     assert "Challenge 6b: passed, but not with the official settings (you changed --time" in second
 
 
-@pytest.mark.slow
 def test_5c_is_compared_with_the_latest_comparable_run(challenge, tmp_path):
     assert "Compared" not in challenge("5b", solution("5b"), "--node-count=1")
     baseline = (tmp_path / "store" / "latest").resolve()

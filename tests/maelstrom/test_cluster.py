@@ -13,7 +13,6 @@ from clusterlab.views.feed import Feed
 from tests.event_types import type_errors
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 
-pytestmark = pytest.mark.slow
 SLOW_MS = 1000 * SLOW_S
 ECHO = {"type": "echo", "echo": 1}
 

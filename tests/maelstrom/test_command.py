@@ -25,7 +25,6 @@ def run(command, tmp_path, monkeypatch):
     return test
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "workload",
     ["unique-ids", "g-set", "pn-counter", "lin-kv", "kafka", "txn-list-append", "txn-rw-register"],
@@ -37,7 +36,6 @@ def test_a_correct_node_passes_and_its_history_can_be_checked_again(run, command
     assert "Strict verdict: valid" in again
 
 
-@pytest.mark.slow
 def test_the_files_are_where_maelstrom_puts_them(run, tmp_path):
     output = run("broadcast", "", "--node-count", "3", "--log-net-send", "--strict")
     assert 'sent {"src":"c2","dest":"n2","body":{"type":"topology"' in output
@@ -50,14 +48,12 @@ def test_the_files_are_where_maelstrom_puts_them(run, tmp_path):
     assert "Gossip(message=0" in (folder / "replay.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_strict_lets_the_second_verdict_set_the_exit_code(run, command):
     output = run("kafka", "forgetful")
     assert "listed 999999 as the committed offset" in output
     command("maelstrom", "check", "-w", "kafka", "--strict", "store/latest/history.edn", code=1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "more", "code", "expected"),
     [
@@ -87,7 +83,6 @@ def test_bad_arguments_exit_with_254_and_create_nothing(command, tmp_path, monke
     assert not (tmp_path / "store").exists()
 
 
-@pytest.mark.slow
 def test_ctrl_c_keeps_the_history_and_leaves_no_process_behind(tmp_path, command):
     program, *arguments = node()
     words = ["-w", "echo", "--bin", program, *flags(10**8), "--rate=5", "--log-net-send"]

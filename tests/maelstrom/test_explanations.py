@@ -14,7 +14,6 @@ from clusterlab.maelstrom.store_races import store_races
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 from tests.maelstrom.solutions import program
 
-pytestmark = pytest.mark.slow
 SLOW_MS = 1000 * SLOW_S
 
 

@@ -11,8 +11,6 @@ from clusterlab.maelstrom.workloads import kafka
 from tests.maelstrom.programs import SLOW_S, flags
 from tests.maelstrom.solutions import SOLUTIONS, program
 
-pytestmark = pytest.mark.slow
-
 G_SET = "-w g-set --node-count 2"
 PN_COUNTER = "-w pn-counter --node-count 2"
 LIN_KV = "-w lin-kv --node-count 2"

@@ -73,7 +73,6 @@ def no_data_directory(monkeypatch):
     monkeypatch.delenv(DATA_VARIABLE, raising=False)
 
 
-@pytest.mark.slow
 def test_raft_serves_lin_kv_through_any_node():
     async def scenario():
         nodes = await Wired(Raft, 3).start()
@@ -111,7 +110,6 @@ def test_nodes_get_maelstroms_names_and_unsuitable_classes_are_refused():
         create_nodes(Needy, ["n0"])
 
 
-@pytest.mark.slow
 def test_a_class_in_a_file_handles_requests_by_name_and_keeps_durable_fields(tmp_path, monkeypatch):
     (tmp_path / "keeper.py").write_text(SOURCE)
     monkeypatch.chdir(tmp_path)

@@ -47,7 +47,6 @@ def example(wait_s=10):
 # --- plans ---
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workload", ["kafka", "lin-kv", "txn-list-append"])
 def test_a_rerun_performs_the_same_operations_on_the_same_clients(test, command, workload):
     test(workload, "", "--node-count=1", "--concurrency=2", operations=200)
@@ -58,7 +57,6 @@ def test_a_rerun_performs_the_same_operations_on_the_same_clients(test, command,
     assert load_plan(LATEST) == load_plan(original / "history.edn")
 
 
-@pytest.mark.slow
 def test_the_seed_is_recorded_and_decides_the_operations_and_test_count_varies_it(test):
     output = test("echo", "", "--node-count=1", "--test-count=2", operations=5)
     assert re.findall(r"Seed (\d+)", output) == ["1", "2"]
@@ -192,7 +190,6 @@ def test_a_failure_that_never_recurs_is_not_shrunk(monkeypatch, tmp_path):
 # --- real programs ---
 
 
-@pytest.mark.slow
 def test_a_crash_shrinks_to_the_operation_that_causes_it(test, command, monkeypatch):
     monkeypatch.setattr(shrinking, "CONFIRMATIONS", 2)
     output = test("g-set", "allergic", "--node-count=1", code=255)

@@ -14,7 +14,6 @@ from clusterlab.core.errors import OperationUnknown
 from clusterlab.maelstrom import ProgramCluster, ProgramError
 from tests.maelstrom.programs import SLOW_S, UNTIMED
 
-pytestmark = pytest.mark.slow
 TOOLS = {"python": "python3", "javascript": "node", "go": "go", "rust": "cargo"}
 GUIDE = Path(__file__).parents[2] / "docs" / "maelstrom.md"
 

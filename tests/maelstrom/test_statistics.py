@@ -30,7 +30,6 @@ def finish(cluster, workload, operations, **settings):
     return cluster.check()
 
 
-@pytest.mark.slow
 def test_the_counts_of_messages_and_compare_and_sets_agree_with_the_trace():
     with ProgramCluster(solution("4"), 1, network=Network((1, 1)), init_timeout=SLOW_S) as cluster:
         report = finish(cluster, "g-counter", 120, concurrency=40)
@@ -44,7 +43,6 @@ def test_the_counts_of_messages_and_compare_and_sets_agree_with_the_trace():
     assert report.traffic.types.total() == report.messages["servers"]
 
 
-@pytest.mark.slow
 def test_faults_and_dropped_messages_are_counted_and_a_ring_is_one_partition():
     with ProgramCluster(node(), 4, init_timeout=SLOW_S, seed=1) as cluster:
         cluster.pause("n0")
@@ -74,7 +72,6 @@ def test_latency_is_reported_for_each_type_of_successful_operation():
 # --- an overloaded tester ---
 
 
-@pytest.mark.slow
 def test_a_tester_that_stalls_says_that_it_was_overloaded():
     stalls = [0.3]
 
@@ -161,7 +158,6 @@ def test_the_cause_of_a_crash_is_found_however_the_log_is_split(before, cause, a
         assert len(finder.lines(without=[])) <= 18
 
 
-@pytest.mark.slow
 def test_a_panic_is_shown_above_a_long_stack_but_not_after_a_restart():
     with ProgramCluster(node("panic"), 1, init_timeout=SLOW_S) as cluster:
         with pytest.raises(ProgramError) as crash:

@@ -103,7 +103,6 @@ class Busy(Program):
         return {}
 
 
-@pytest.mark.slow
 def test_perform_is_never_interrupted():
     assert Cluster(Busy.group(1)).get("x") is None
 

@@ -41,7 +41,6 @@ def draw_seeded():
     return SEEDED_AT_IMPORT.random()
 
 
-@pytest.mark.slow
 def test_randomness_repeats_but_differs_between_nodes_seeds_and_starts():
     nodes = Nodes(__name__)
     draws = [nodes.call("n1", draw), nodes.call("n2", draw)]
@@ -101,7 +100,6 @@ assert list(containers[0]) == list(containers[1]) == keys
 """
 
 
-@pytest.mark.slow
 def test_none_gets_the_hash_of_newer_pythons_and_stays_in_existing_containers():
     subprocess.run([sys.executable, "-c", NONE_HASH_SCRIPT], check=True)
 

@@ -164,7 +164,6 @@ def send_until_blocked():
         return timed(s.sendall, bytes(300_000))
 
 
-@pytest.mark.slow
 def test_a_slow_reader_blocks_the_sender_without_a_timeout():
     nodes = Nodes(__name__)
     nodes.start("n1", read_late)

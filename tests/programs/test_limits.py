@@ -212,7 +212,6 @@ def fail(kind):
     os._exit(0) if kind == "_exit" else {}["missing"]
 
 
-@pytest.mark.slow
 def test_errors_reach_the_user():
     assert "uvloop does native I/O" in Nodes(__name__).call("n1", import_native_library)
     for kind, message in (

@@ -1,7 +1,5 @@
 """The faults of a program's run shrink to a few, which still fail and which the model allows."""
 
-import pytest
-
 from clusterlab import Faults, always, eventually
 from clusterlab.core.faults import (
     Heal,
@@ -76,7 +74,6 @@ NOISE = [(50, Pause("n1")), (60, Resume("n1")), (70, Link("c1", "n1", loss=0.1))
 CRASH = [(700, Kill("n1")), (710, Restart("n1"))]
 
 
-@pytest.mark.slow
 def test_a_shrunk_schedule_fails_in_a_whole_run():
     run, messages = run_seed(FORGETFUL, seed=0, schedule=[*NOISE, *CRASH]), []
     shrunk = shrink_run(FORGETFUL, run, messages.append)
@@ -94,7 +91,6 @@ def test_a_run_that_is_cut_short_is_the_start_of_the_whole_run():
     assert list(short.trace) == list(whole.trace)[: len(short.trace)]
 
 
-@pytest.mark.slow
 def test_shrinking_crashes_only_servers_that_may_crash():
     both_up = always("BothUp", lambda state: {"n1", "n2"} <= state.up)
     faults = Faults(crashable=["n2"], fault_phase_ms=1_000)
@@ -105,7 +101,6 @@ def test_shrinking_crashes_only_servers_that_may_crash():
     assert shrink_run(model, run).schedule == [(300, Kill("n2"))]
 
 
-@pytest.mark.slow
 def test_a_liveness_violation_needs_the_whole_run():
     never = eventually("Never", lambda _: False, within_ms=100)
     model = Store.model(1, clients=0, properties=[never], faults=Faults(fault_phase_ms=2_000))
@@ -113,7 +108,6 @@ def test_a_liveness_violation_needs_the_whole_run():
     assert (shrunk.property, shrunk.schedule) == ("Never", [])
 
 
-@pytest.mark.slow
 def test_ctrl_c_returns_the_best_run_so_far():
     def interrupt(_):
         raise KeyboardInterrupt

@@ -48,7 +48,6 @@ def test_a_rewound_run_can_take_another_path(cluster):
     assert (cluster.get("x"), cluster.get("y")) == (1, None)
 
 
-@pytest.mark.slow
 def test_a_run_continues_after_its_processes_have_ended(cluster):
     SERVERS[0].program.close()
     assert cluster.get("x") == 1
@@ -64,7 +63,6 @@ def test_a_saved_trace_loads_and_replays(cluster, tmp_path):
     assert replay(loaded, cluster.trace.nodes).ok
 
 
-@pytest.mark.slow
 def test_the_views_show_a_program(cluster, tmp_path):
     from clusterlab import save_html, show, watch
 
@@ -84,7 +82,6 @@ def test_the_model_checker_and_ray_refuse():
         Cluster(SERVERS, engine="ray")
 
 
-@pytest.mark.slow
 def test_the_fuzzer_finds_lost_writes_only_in_the_forgetful_store():
     fuzz_model(CORRECT, range(1)).require()
     report = fuzz_model(FORGETFUL, SEEDS, until_violation=True, check_determinism=False)

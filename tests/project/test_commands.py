@@ -72,7 +72,6 @@ def test_status_shows_saved_points_and_notices_an_edit(edited, capsys):
     assert "\n1 of " in status
 
 
-@pytest.mark.slow
 def test_an_endless_loop_is_reported_with_its_line(edited):
     folder = edited("single_server.py", "self.serial += 1", "while True: pass")
     (result,) = score_project(folder, ["1/basic_operations"])
@@ -87,7 +86,6 @@ def test_code_that_ends_its_process_gets_a_message(tmp_path):
     assert "exit code 7" in result.message
 
 
-@pytest.mark.slow
 def test_the_provided_replica_earns_points_only_in_stages_that_build_on_it(edited):
     provided = "from clusterlab.project.provided import Replica"
     folder = edited(

@@ -111,7 +111,6 @@ def test_a_correct_run_with_faults_has_no_step_that_looks_wrong(reference, name)
     assert [clue.reason for clue in clues if clue.weight is Weight.WRONG] == []
 
 
-@pytest.mark.slow
 def test_the_page_shows_the_suspect_code_as_text_and_the_voter_in_its_table(explained, tmp_path):
     line = 'self.role = "follower"\n'
     edit = f"{line}        self.voted_for = None if '<b>' else 0\n"

@@ -3,8 +3,6 @@
 from collections import Counter
 from typing import Any
 
-import pytest
-
 from clusterlab import Put, explore
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
@@ -15,8 +13,6 @@ from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
-
-pytestmark = pytest.mark.slow
 
 OPERATION = Put("x", 1)
 N1_PROPOSES = [

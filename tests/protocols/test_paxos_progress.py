@@ -122,7 +122,6 @@ def test_each_phase_uses_its_own_quorums() -> None:
     assert bench.sent_to_user() == [Returned("ok", "x")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("phase_1", "phase_2"), [(3, 1), (1, 3), (2, 2)])
 def test_only_one_value_is_chosen_if_the_quorums_of_the_two_phases_intersect(
     phase_1: int, phase_2: int

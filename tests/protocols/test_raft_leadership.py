@@ -271,7 +271,6 @@ TAKES_OVER = sometimes(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("raft", "size", "term", "happens", "timers", "invoke", "states"),
     [

@@ -14,8 +14,6 @@ from clusterlab.protocols.raft import AppendEntries, AppendReply, Raft, RequestV
 from clusterlab.protocols.raft.production import ProductionRaft
 from clusterlab.sim import Simulation
 
-pytestmark = pytest.mark.slow
-
 HEARTBEAT_MS, ELECTION_MS = 50, 300
 RAFTS = pytest.mark.parametrize("raft", [Raft, ProductionRaft])
 HOP_MS = 15

@@ -143,7 +143,6 @@ def workload(serial):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "properties"),
     [

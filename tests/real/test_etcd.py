@@ -10,7 +10,7 @@ from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.real import EtcdClient, EtcdCluster, ports
 from clusterlab.real.etcd import Gateway, encode_base64
 
-pytestmark = [pytest.mark.real, pytest.mark.slow]
+pytestmark = pytest.mark.real
 
 
 @pytest.fixture(scope="module")

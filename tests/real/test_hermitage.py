@@ -7,7 +7,7 @@ from clusterlab.experiments.transactions import Database
 from clusterlab.experiments.transactions.backends import PostgresBackend
 from tests.protocols import hermitage
 
-pytestmark = [pytest.mark.real, pytest.mark.slow]
+pytestmark = pytest.mark.real
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -147,7 +147,7 @@ def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
 
 
 @needs_servers
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_cluster_serves_requests_survives_a_partition_and_cleans_up() -> None:
     with KubernetesCluster(2, grace_s=60) as cluster:  # on a busy machine no pod shall move
 

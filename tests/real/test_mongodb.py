@@ -24,7 +24,6 @@ def roles(outcome: Outcome) -> list[str]:
 
 
 @pytest.mark.real
-@pytest.mark.slow
 @pytest.mark.skipif(bool(missing("mongod")), reason="needs mongod: run 'make setup EXTRAS=real'.")
 @pytest.mark.long
 def test_the_model_matches_the_real_server_when_the_primary_is_isolated() -> None:

@@ -22,7 +22,6 @@ NODE_TIMEOUT_MS = 3000
 
 
 @pytest.mark.real
-@pytest.mark.slow
 def test_a_crashed_server_gets_no_requests_after_its_health_check_fails() -> None:
     redispatch = ("option redispatch 1",)
     with HaproxyCluster(3, check="inter 100ms fall 2 rise 2", options=redispatch) as cluster:
@@ -38,7 +37,6 @@ def test_a_crashed_server_gets_no_requests_after_its_health_check_fails() -> Non
 
 
 @pytest.mark.real
-@pytest.mark.slow
 @pytest.mark.long
 def test_postgres_failover_keeps_acknowledged_writes() -> None:
     # With this setting Patroni does not try to start a dead server again, but hands over at once.
@@ -89,7 +87,6 @@ def wait_for_label(cluster: ValkeyCluster, node: str, label: str) -> None:
 
 
 @pytest.mark.real
-@pytest.mark.slow
 def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() -> None:
     with ValkeyCluster(3, node_timeout_ms=NODE_TIMEOUT_MS) as cluster:
         keys = {master: cluster.key_of(master) for master in cluster.masters}
@@ -113,7 +110,6 @@ def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() 
 
 
 @pytest.mark.real
-@pytest.mark.slow
 def test_writes_acknowledged_by_an_isolated_master_are_lost() -> None:
     outcome = RedisLostWrites(node_timeout_ms=NODE_TIMEOUT_MS).run()
     assert outcome.ok, outcome.failures()

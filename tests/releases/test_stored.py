@@ -114,7 +114,6 @@ def test_a_course_builds_the_same_student_version(release, command):
     assert "max(self.number" not in notebook
 
 
-@pytest.mark.slow
 def test_an_assignment_deals_the_same_hunts(release, command):
     def hunt_ids(folder):
         files = Path(folder).glob("*/*.py")

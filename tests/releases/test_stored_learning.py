@@ -20,7 +20,6 @@ def read(path):
     return json.loads(path.read_text("utf-8"))
 
 
-@pytest.mark.slow
 @kept("game/links.json")
 def test_game_links_lead_to_the_same_positions(path):
     expected = read(path)
@@ -45,7 +44,6 @@ def test_the_game_shows_the_same_stars_locally_and_on_the_site(path, tmp_path):
             assert readings.stars(site.page) == read(path)
 
 
-@pytest.mark.slow
 @kept("practice/results.json")
 def test_practice_continues_where_it_stopped(path):
     shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())

@@ -52,7 +52,6 @@ def test_a_shrunk_scenario_and_its_trace_reproduce(path, module_beside):
     assert replay(Trace.load(path), module.NODES).ok
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("path", "module", "seed", "schedule", "violated"), list(schedules()))
 def test_a_seed_with_its_schedule_fails_again(
     path, module, seed, schedule, violated, module_beside
@@ -61,7 +60,6 @@ def test_a_seed_with_its_schedule_fails_again(
     assert [violation.property for violation in run.violations] == [violated]
 
 
-@pytest.mark.slow
 @kept("scenarios/write_behind*.jsonl.gz")
 def test_the_trace_of_a_program_shows_its_bug_and_replays(path, module_beside):
     model, trace = module_beside(path, "write_behind").MODEL, Trace.load(path)
@@ -70,7 +68,6 @@ def test_the_trace_of_a_program_shows_its_bug_and_replays(path, module_beside):
     assert replayed.ok, replayed.explain()
 
 
-@pytest.mark.slow
 @kept("*/*.jsonl.gz")
 def test_a_compressed_trace_keeps_every_event(path):
     _, *events = map(json.loads, gzip.decompress(path.read_bytes()).splitlines())
@@ -79,7 +76,6 @@ def test_a_compressed_trace_keeps_every_event(path):
     assert type_errors(trace) == []
 
 
-@pytest.mark.slow
 @kept("design/results.json")
 def test_a_design_and_its_trace_give_the_same_results(path, module_beside):
     shop, expected = module_beside(path, "shop"), json.loads(path.read_text("utf-8"))

@@ -15,7 +15,6 @@ from clusterlab.exercises.subprocess_check import prestart_worker
 from tests.live import notebook_state
 from tests.live.notebook_state import CASES, probe
 
-pytestmark = pytest.mark.slow
 notebook = notebook_state.notebook
 
 ADOPT = """import os, pickle, sys

@@ -18,7 +18,7 @@ from clusterlab.views.page import page as page_of
 from tests.browser import browser
 
 FIVE = ("n1", "n2", "n3", "n4", "n5")
-FRAMES_MS = 200
+FRAMES_MS = 64
 
 
 class Hello(Message):

@@ -9,7 +9,7 @@ from tests.views.conftest import sample_run
 from tests.views.test_browser import raft_run_with_faults
 from tests.views.test_browser_dock import NOTEBOOK
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 SERIOUS = ("serious", "critical")
 

@@ -11,7 +11,7 @@ from clusterlab.views.records import record, records_json
 from clusterlab.views.state import State
 from tests.views.conftest import FIVE, Alarm, Hello, Screen, TraceBuilder, sample_run
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 HELLO = bytes.fromhex(message_style("Hello").colour[1:])
 HOSTILE = "<img src=x onerror=alert(1)>"

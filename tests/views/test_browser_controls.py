@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from tests.views.conftest import FIVE, Hello, TraceBuilder, sample_run
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 
 # ---- what one can do -----------------------------------------------------------------------------

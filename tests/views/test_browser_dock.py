@@ -10,7 +10,7 @@ from clusterlab.views.page import page as page_of
 from clusterlab.views.page import replay_message
 from tests.views.conftest import sample_run
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 # The view is the first cell's output. The cells below it can be typed in.
 NOTEBOOK = """(() => {

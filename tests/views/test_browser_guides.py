@@ -15,7 +15,7 @@ from tests.views.test_finding import two_leaders
 from tests.views.test_network_game import payment
 from tests.views.test_traitor_game import post
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 CAPTION = ".cl-chaptertext"
 

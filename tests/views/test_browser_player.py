@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 from clusterlab.views.page import replay_message
 from tests.views.conftest import FIVE, Bye, Hello, TraceBuilder, sample_run
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 
 def relay() -> tuple[TraceBuilder, dict[str, int]]:
@@ -129,7 +129,7 @@ def test_slow_motion_skips_idle_periods_faster(show_page: Any) -> None:
     assert speed < 1
     assert screen.js("view.clock.pace()") == speed, "a message is watched"
     for _ in range(40):  # ten seconds; at that speed it would be hours
-        screen.wait(250)
+        screen.page.clock.fast_forward(250)
     assert screen.js("view.clock.shown") == 100_000
     screen.js("(view.clock.replay = 1, view.seek(0.5), view.clock.play())")
     assert screen.js("view.clock.pace()") == 1, "who wants real time gets it"

@@ -5,7 +5,7 @@ import pytest
 from clusterlab import Cluster, Node, Raft, draw, volatile
 from tests.views.conftest import Alarm, Hello, TraceBuilder
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 
 def chatter(count, delay_ms, gap_ms, start_ms=0.0):

@@ -14,7 +14,7 @@ from tests.views.conftest import Bye, Hello, TraceBuilder, sample_run
 from tests.views.test_browser import HOSTILE, raft_run_with_faults
 from tests.views.test_browser_player import relay
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -14,7 +14,7 @@ from clusterlab.views.values import FieldHistory
 from tests.views.conftest import Screen
 from tests.views.test_browser import HOSTILE
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 DATA = "cells => cells.map(cell => ({...cell.dataset}))"
 

@@ -14,7 +14,7 @@ from clusterlab.views.layout import lay_out
 from tests.views.conftest import FIVE, Hello, Screen, TraceBuilder, sample_run
 from tests.views.test_browser import HOSTILE
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow]
+pytestmark = pytest.mark.browser
 
 
 def drag(screen: Screen, start: tuple[float, float], end: tuple[float, float]) -> None:

@@ -76,6 +76,7 @@ def checker(chromium: Any) -> Iterator[SceneChecker]:
     checker.tab.close()
 
 
+@pytest.mark.long
 def test_nothing_overlaps_a_label(checker: SceneChecker) -> None:
     found = {}
     for name, trace, layout in views():

@@ -51,7 +51,7 @@ def places(sources):
     return old_links.places(sources)
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_lab_page_has_the_runs_but_none_of_the_answers(project):
     recordings = project / "recordings"
     (lab,) = lab_pages.labs(["14"])

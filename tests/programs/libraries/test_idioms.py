@@ -75,7 +75,6 @@ def servers():
     return Idioms.group(1)
 
 
-@pytest.mark.slow
 def test_sets_of_objects_have_an_order_that_does_not_depend_on_addresses(servers):
     cluster = Cluster(servers)
     order, hashes = cluster.get("order_of_objects"), cluster.get("hashes_of_futures")
@@ -84,19 +83,16 @@ def test_sets_of_objects_have_an_order_that_does_not_depend_on_addresses(servers
     assert max(hashes) < 1_000
 
 
-@pytest.mark.slow
 def test_other_hashes_and_pickles_are_unchanged(servers):
     assert all(Cluster(servers).get("other_hashes"))
 
 
-@pytest.mark.slow
 def test_a_thread_pool_runs_eight_jobs_at_a_time_in_virtual_time(servers):
     cluster = Cluster(servers)
     assert cluster.get("jobs") == (3, "ValueError")
     assert cluster.get("waiting_job") == 0.2
 
 
-@pytest.mark.slow
 def test_a_loop_can_end_after_using_its_pool_and_trio_counts_as_missing():
     cluster = Cluster(ShortLoops.group(1))
     assert cluster.get("four") == 4
