@@ -407,6 +407,15 @@ def _status_and_gauges(node: Node) -> Mapping[str, Any]:
 # --- garbage collection ---------------------------------------------------------------------------
 
 
+_frozen_counts = [0]
+
+
+def _has_frozen_objects() -> bool:
+    """Whether the program has ever frozen objects. Counting them is slow, so it happens once."""
+    _frozen_counts[0] = _frozen_counts[0] or gc.get_freeze_count()
+    return _frozen_counts[0] > 0
+
+
 @aliases(keeps="long_lived")
 @contextmanager
 def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
@@ -422,9 +431,7 @@ def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
             block.
     """
     was_enabled = gc.isenabled()
-    long_lived = (
-        long_lived and was_enabled and not gc.get_freeze_count()
-    )  # do not undo another freeze
+    long_lived = long_lived and was_enabled and not _has_frozen_objects()  # don't undo that freeze
     if long_lived:
         gc.collect(1)
     gc.disable()

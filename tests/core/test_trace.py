@@ -9,7 +9,7 @@ import pytest
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import Message
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace, TraceEvent, no_garbage_collection
 from clusterlab.protocols.paxos import Ballot, Prepare, Promise, Proposal
 from clusterlab.protocols.raft import Command, Entry
 
@@ -223,3 +223,15 @@ def test_loading_a_trace_calls_and_imports_only_what_it_may(origin: str, tmp_pat
     assert "_origin" in vars(type(loaded)), "it is a placeholder"
     assert not (tmp_path / "ran").exists()
     assert "this" not in sys.modules
+
+
+def test_frozen_objects_stay_frozen_and_are_counted_only_once(monkeypatch):
+    """A live cluster enters this block for every poll, and counting visits each frozen object."""
+    calls = []
+    monkeypatch.setattr("clusterlab.core.trace._frozen_counts", [0])
+    monkeypatch.setattr("gc.get_freeze_count", lambda: calls.append("count") or 7)
+    monkeypatch.setattr("gc.unfreeze", lambda: calls.append("unfreeze"))
+    for _ in range(3):
+        with no_garbage_collection(long_lived=True):
+            pass
+    assert calls == ["count"]
