@@ -240,7 +240,9 @@ def pytest_collection_modifyitems(
     if config.option.quick:
         places = durations.changed_places()
         keep(lambda item: item.nodeid.startswith(places) or not needs_a_program(item))
-        chosen = durations.select([item.nodeid for item in items], places)
+        costs = {item.nodeid: durations.duration_s(item.nodeid) for item in items}
+        costs |= {test: 3 * costs[test] for test in filter(STARTS_RAY.match, costs)}  # one worker
+        chosen = durations.select(costs, places, durations.QUICK_S)
         keep(lambda item: item.nodeid in chosen)
     if hasattr(config, "workerinput"):
         totals = durations.by_file(item.nodeid for item in items)

@@ -3,7 +3,7 @@
 import json
 import subprocess
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from functools import cache
 from pathlib import Path, PurePosixPath
 
@@ -121,12 +121,12 @@ def _place_for(path: PurePosixPath) -> str | None:
     return None
 
 
-def select(tests: Sequence[str], places: tuple[str, ...], budget_s: float = QUICK_S) -> set[str]:
+def select(costs: Mapping[str, float], places: tuple[str, ...], budget_s: float) -> set[str]:
     """The tests that fit into the budget: first those in these places, then the shortest others."""
     chosen = set()
-    for test in sorted(tests, key=lambda test: (not test.startswith(places), duration_s(test))):
-        if duration_s(test) <= budget_s:
-            budget_s -= duration_s(test)
+    for test in sorted(costs, key=lambda test: (not test.startswith(places), costs[test])):
+        if costs[test] <= budget_s:
+            budget_s -= costs[test]
             chosen.add(test)
     return chosen
 
@@ -136,9 +136,8 @@ def summary(ran: Mapping[str, float], places: tuple[str, ...]) -> str:
     lines = [f"Ran the shortest tests{', and those in ' + ' '.join(places) if places else ''}."]
     left_out = [test for test in recorded() if test.startswith(places) and test not in ran]
     if files := sorted(set(map(file_of, left_out))):
-        lines.append(
-            f"Not everything there fitted. For the rest: make test ARGS='{' '.join(files)}'"
-        )
+        command = f"make test ARGS=\"-m 'not notebook' {' '.join(files)}\""
+        lines.append(f"Some tests of the changed code were left out. To run them: {command}")
     if sum(seconds for test, seconds in ran.items() if test not in recorded()) > 2 * QUICK_S:
         lines.append("To update the recorded durations: make test ARGS=--record-durations")
     return "\n".join(lines)

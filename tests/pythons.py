@@ -18,13 +18,7 @@ from clusterlab.real.install import INSTALLERS, fetch_micromamba
 
 ROOT = Path(__file__).parent.parent
 UV = [sys.executable, "-m", "uv"]
-QUICK = [
-    "-q",
-    "-n",
-    "2",
-    "-m",
-    "not ray and not browser and not real and not notebook and not long",
-]
+QUICK = ["-q", "-n", "2", "-m", "not (ray or browser or real or notebook or long)"]
 LOCKS = ("requirements.lock", "clusterlab/real/requirements.lock")
 USES_DEPENDENCIES = (
     "tests/live/test_context.py",

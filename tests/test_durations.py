@@ -20,13 +20,13 @@ def recorded(monkeypatch):
 def test_the_changed_packages_come_first_and_the_shortest_others_fill_the_rest(recorded):
     recorded |= {"tests/sim/a.py::slow": 6, "tests/sim/a.py::huge": 50}
     recorded |= {"tests/core/b.py::short": 1, "tests/core/b.py::medium": 4}
-    tests = [*recorded, "tests/core/b.py::new"]
+    tests = {test: durations.duration_s(test) for test in (*recorded, "tests/core/b.py::new")}
     others = {"tests/core/b.py::short", "tests/core/b.py::new"}
     assert durations.select(tests, (), 10) == {*others, "tests/core/b.py::medium"}
     chosen = durations.select(tests, ("tests/sim/",), 10)
     assert chosen == {*others, "tests/sim/a.py::slow"}
     summary = durations.summary(dict.fromkeys(chosen, 1.0), ("tests/sim/",))
-    assert "make test ARGS='tests/sim/a.py'" in summary
+    assert summary.endswith(' tests/sim/a.py"')
     assert "make test" not in durations.summary(dict.fromkeys(tests, 1.0), ("tests/sim/",))
 
 
