@@ -4,6 +4,7 @@ import { putText } from "./dom.js";
 import { figureHistoryOf } from "./topology/figure_history.js";
 
 const RETRY_MS = 5000; // a request or its answer is lost if the connection drops
+const FIRST_FRAME_MS = 100; // the first request waits this long, so that it doesn't delay the first frame
 let requests = 0;
 
 export class Loader {
@@ -18,10 +19,11 @@ export class Loader {
     this.position = { start: left_out, end: rest.end, events: rest.events, figures: drawings.reached };
     view.timeline.expectedTo = rest.to_ms;
     view.channel.on("msg:custom", this.onMessage);
-    this.ask();
+    this.first = setTimeout(() => this.ask(), FIRST_FRAME_MS);
   }
 
   close() {
+    clearTimeout(this.first);
     clearInterval(this.retry);
     this.view.channel.off("msg:custom", this.onMessage);
   }
