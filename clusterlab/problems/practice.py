@@ -80,7 +80,7 @@ def feedback(part: Part, answer: Answer | None) -> str:
     if part.is_correct(answer):
         return f"✓ Correct: {part.format(answer)}."
     if part.objection:
-        return f"✗ {part.objection(answer)} A correct answer is {part.format(part.accepted[0])}."
+        return f"✗ {part.objection(answer)} One correct answer is {part.format(part.accepted[0])}."
     misconception = part.misconception_behind(answer)
     cause = f" Your answer fits a common misconception: {misconception}" if misconception else ""
     return f"✗ You answered {part.format(answer)}, but the answer is {part.key}.{cause}"

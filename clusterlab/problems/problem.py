@@ -95,7 +95,7 @@ class Part:
     def _read(self, text: str) -> Answer:
         match self.form:
             case "choice":
-                return typed_answers.read_choice(text, self.options)
+                return typed_answers.read_choice(text, self.options, self.prompt)
             case "selection":
                 return typed_answers.read_selection(text, self.options)
             case "labels":

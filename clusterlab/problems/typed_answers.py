@@ -12,11 +12,15 @@ _SYNONYMS = {
     **dict.fromkeys(("true", "yeah", "yep"), "yes"),
     **dict.fromkeys(("false", "nope"), "no"),
     "serialisable": "serializable",
-    "linearisable": "linearizable",
+    **dict.fromkeys(("linearisable", "linearizability"), "linearizable"),
+    "sequential": "sequentially",
+    "consistency": "consistent",
+    "nowhere": "neither",
 }
 _NEGATIONS = {"not", "non", "no", "isn", "doesn", "never"}
 _FILLER = re.compile(
-    r"\b(?:and|or|then|before|to|only|both|the|order|(?:server|key|message|step|request|write)s?)\b"
+    r"\b(?:and|or|as well as|first|then|finally|before|to|only|both|the|order"
+    r"|(?:server|node|key|message|step|request|write)s?)\b"
 )
 _NUMBER_WORDS = ("zero", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 _AROUND_A_NUMBER = "and then it is at most least up to node server machine entry millisecond"
@@ -29,8 +33,12 @@ def normalize(text: str) -> str:
     >>> normalize("(b) Answer: **No**.")
     'no'
     """
+    if "\n" in text.strip():
+        text = re.sub(r"(?m)^\s*[-*•] ", "", text)
     text = "".join(
-        unicodedata.normalize("NFKC", c) if not c.isdigit() or c.isdecimal() else "?"
+        "?"
+        if unicodedata.decomposition(c).startswith("<super>")
+        else unicodedata.normalize("NFKC", c)
         for c in text
         if unicodedata.category(c) != "Cf"  # such as a zero-width space
     )
@@ -41,13 +49,19 @@ def normalize(text: str) -> str:
 
 
 def _words(text: str) -> list[str]:
-    return [_SYNONYMS.get(word, word) for word in re.findall(r"[^\W_]+", text.casefold())]
+    words = re.findall(r"[^\W_]+", text.casefold())
+    return [_SYNONYMS.get(word, word) for word in words if word != "but"]
 
 
-def read_choice(text: str, options: Sequence[str]) -> tuple[str, ...]:
+def read_choice(text: str, options: Sequence[str], prompt: str) -> tuple[str, ...]:
     """Read an option's text, its number, both, or any words that fit only that option."""
     if exact := [option for option in options if normalize(option) == text]:
         return (exact[0],)
+    if tuple(options) == ("yes", "no") and _words(prompt):
+        # "Is the cut consistent?" can get "inconsistent"
+        claim = rf"(?:it is |it's |it )?(not |isn't |non-?|in)?{_words(prompt)[-1]}"
+        if echo := re.fullmatch(claim, text):
+            return ("no" if echo[1] else "yes",)
     if numbered := re.fullmatch(r"(?:option )?[(\[#]?(\d+)\b[.):\]]?(.*)", text):
         by_number = tuple(options[int(numbered[1]) - 1 :][:1]) if int(numbered[1]) else ()
         if not numbered[2] or _fitting(numbered[2], options) == by_number:
@@ -107,7 +121,7 @@ def read_labels(text: str, labels: Sequence[str]) -> tuple[str, ...]:
     if re.search("<-|←", text):
         return ()  # the order could be meant either way
     known = {label.casefold(): label for label in labels}
-    text = re.sub(r"(?:: | ?\()(?:write|read) \d|\b\d+[.):]", " ", text)
+    text = re.sub(r"(?:: | ?\()(?:write|read) \d|\b\d+[.):]|^(?:yes|no)\b", " ", text)
     letters = re.findall(r"[^\W_]", _FILLER.sub("", text))
     is_valid = set(letters) <= known.keys() and len(set(letters)) == len(letters)
     return tuple(known[letter] for letter in letters) if is_valid else ()
@@ -159,7 +173,7 @@ def read_percentage(text: str) -> tuple[str, ...]:
     (('95.68',), ('95.68',))
     """
     typed = re.fullmatch(
-        r"(?:.*[=≈]|~|about|approx\w*\.?)? ?(\d*[.,]?\d+)(?: ?/ ?([1-9]\d*))? ?(\\?%|per ?cent)?",
+        r"(?:.*[=≈]|[a-z ]+ is|~|about|approx\w*\.?)? ?(\d*[.,]?\d+)(?: ?/ ?([1-9]\d*))? ?(\\?%|per ?cent)?",
         text,
     )
     if typed is None:

@@ -9,7 +9,7 @@ from clusterlab.problems.problem import Part, choice, integers, selection, yes_o
 
 ORDER = Part("", "labels", (("B", "A", "C"),), ("A", "B", "C"))
 PERCENT = Part("", "number", (("95.68",),))
-NO = yes_or_no("", is_yes=False)
+NO = yes_or_no("Is the cut consistent?", is_yes=False)
 MODEL = choice("", (LINEARIZABLE, SEQUENTIAL, NEITHER), SEQUENTIAL)
 SERVERS = selection("", ["S1", "S2", "S3", "S4"], ["S2", "S4"])
 TIMES = integers("Give the timestamps of d, e and h.", 4, 1, 7, names="deh")
@@ -19,6 +19,11 @@ DURATION = integers("For how many ms is the lease in use?", 5420)
 
 # For each part: texts that are correct, that are wrong, and that are asked again.
 CASES = [
+    (NO, "inconsistent|not consistent|It isn't consistent.", "consistent", "not inconsistent"),
+    (MODEL, "sequential consistency|sequentially consistent, not linearizable", "1", "not"),
+    (SERVERS, "- S2\n- S4|S₂ S₄|nodes 2, 4|S2 as well as S4", "S1", "S2²"),
+    (ORDER, "yes, B A C|first B, then A, finally C", "no: A B", "yes"),
+    (PERCENT, "The availability is 95.68%", "it is 90%", "it is not 95.68"),
     (
         NO,
         "No|n|N.|2|2.|2)|(2)|2. no|false|**no**|'no'|(a) no|Answer: no|No, it isn't.|\uff4e\uff4f",
