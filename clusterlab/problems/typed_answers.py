@@ -173,7 +173,8 @@ def read_percentage(text: str) -> tuple[str, ...]:
     (('95.68',), ('95.68',))
     """
     typed = re.fullmatch(
-        r"(?:.*[=≈]|[a-z ]+ is|~|about|approx\w*\.?)? ?(\d*[.,]?\d+)(?: ?/ ?([1-9]\d*))? ?(\\?%|per ?cent)?",
+        r"(?:.*[=≈]|[a-z ]+ is|~|about|approx\w*\.?)? ?"
+        r"(\d*[.,]?\d+)(?: ?/ ?([1-9]\d*))? ?(\\?%|per ?cent)?",
         text,
     )
     if typed is None:

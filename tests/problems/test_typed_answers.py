@@ -21,7 +21,7 @@ DURATION = integers("For how many ms is the lease in use?", 5420)
 CASES = [
     (NO, "inconsistent|not consistent|It isn't consistent.", "consistent", "not inconsistent"),
     (MODEL, "sequential consistency|sequentially consistent, not linearizable", "1", "not"),
-    (SERVERS, "- S2\n- S4|S₂ S₄|nodes 2, 4|S2 as well as S4", "S1", "S2²"),
+    (SERVERS, "- S2\n- S4|S₂ S₄|nodes 2, 4|S2 as well as S4", "S1", "S9"),
     (ORDER, "yes, B A C|first B, then A, finally C", "no: A B", "yes"),
     (PERCENT, "The availability is 95.68%", "it is 90%", "it is not 95.68"),
     (
