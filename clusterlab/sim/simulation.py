@@ -60,6 +60,11 @@ from clusterlab.sim.rewind import Input, journaled, rerun
 
 PROGRESS_MS_MIN = 1_000
 """Runs shorter than this many ms of virtual time never print progress."""
+IDLE_EVENTS_MAX = 200_000
+"""A watched simulation pauses after this many events without an input or a wait for it.
+
+The trace keeps every event, so a forgotten notebook would otherwise use up all memory.
+"""
 _KEPT_BY_REWIND = frozenset(
     (
         "_awaited",
@@ -109,6 +114,9 @@ class Simulation(BaseCluster):
     _trace_class = Recording
     trace: Recording
     _pacer: Pacer | None = None
+    _idle_events_max = math.inf
+    _used_at_count = 0
+    """The length of the trace when playback last started or was waited for."""
     _last_note_seq = -1
     """The latest `note`, `invoke` or `return` event, which saves monitors a search for new ones."""
 
@@ -291,6 +299,7 @@ class Simulation(BaseCluster):
             state = {name: v for name, v in vars(copy).items() if name not in _KEPT_BY_REWIND}
             vars(self).update(state)  # in one go, because views read it without the lock
             self._recovered_at = min(self._recovered_at, len(self.trace))
+            self._used_at_count = len(self._records)
             if self._pacer is not None and self._pacer.failed:  # the error is now in the future
                 self.play(self._pacer.speed)
 
@@ -337,15 +346,27 @@ class Simulation(BaseCluster):
                 f"play({speed}) needs a speed above 0. To stop playback, call halt()."
             )
         self.halt()
+        self._used_at_count = len(self._records)
         reference = weakref.ref(self)  # playback must not keep an unused simulation alive
 
         def advance(ms: float) -> bool:
             simulation = reference()
-            if simulation is not None:
+            if simulation is not None and not simulation._is_idle:
                 simulation.advance_to(simulation._now + ms)
             return simulation is not None
 
         self._pacer = Pacer(advance, self._lock, speed)
+
+    def _pause_when_idle(self) -> None:
+        """Apply `IDLE_EVENTS_MAX` to playback. Pausing doesn't change the events of the run."""
+        self._idle_events_max = IDLE_EVENTS_MAX
+
+    @property
+    def _is_idle(self) -> bool:
+        """Whether playback is paused until somebody uses the cluster again."""
+        inputs = [given.events_after for given in self._journal[-1:]]
+        unused = len(self._records) - max([self._used_at_count, *inputs])
+        return self._pacer is not None and unused >= self._idle_events_max
 
     def halt(self) -> None:
         """Stop the playback that `play` started."""
@@ -367,8 +388,13 @@ class Simulation(BaseCluster):
         pace = self._pacer
         if pace is None:
             return False
+
+        def poll() -> None:
+            self._used_at_count = len(self._records)
+            wait.poll()
+
         try:
-            return pace.wait(is_done, wait.poll)
+            return pace.wait(is_done, poll)
         except Exception:
             if self._pacer is pace and pace.failed:
                 self.halt()

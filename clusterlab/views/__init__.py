@@ -72,6 +72,8 @@ def watch(
 
     check_layout(layout, cluster.servers)
     pace = start_background_run(cluster, speed)
+    if pause_when_idle := getattr(cluster, "_pause_when_idle", None):
+        pause_when_idle()
     return ClusterView(cluster.trace, cluster, pace, layout=layout, unfold=unfold, hide=hide)
 
 

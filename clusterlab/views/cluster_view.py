@@ -104,7 +104,9 @@ class ClusterView(ResponsiveWidget):
         """The views that have received the recording. They repeat their request while they wait."""
         self._feed: Feed | None = None
         if cluster is not None:
-            self._feed = Feed(cluster, self._publish, speed, layout, unfold, may_rewind=True)
+            self._feed = Feed(
+                cluster, self._publish, speed, layout, unfold, may_rewind=True, flow_control=True
+            )
         self._set_trace(trace)
         self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
         self._cleanups: list[Callable[[], None]] = []

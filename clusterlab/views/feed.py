@@ -21,6 +21,7 @@ from clusterlab.views.arrangements import AUTO, LayoutName, Part, arrangements
 from clusterlab.views.command_queues import CommandQueues
 from clusterlab.views.commands import COMMANDS, UndoStack
 from clusterlab.views.damage import damage_message
+from clusterlab.views.flow_control import FlowControl
 from clusterlab.views.page import HISTORY_LIMIT, history_message, run_id
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State
@@ -33,10 +34,14 @@ KEEPALIVE_S = 1.0
 """How often a message is sent even if the cluster's time isn't advancing.
 
 A view that receives nothing for several of these intervals assumes that the kernel has stopped.
+Views that are out of sight get no more than this. They can't go without, because a running cell may
+keep the kernel from hearing that they are back.
 """
 
 FOLLOW_S, FIRST_FOLLOW_S, REWIND_FOLLOW_S = 0.01, 0.5, 4.0
-"""The time budgets for computing the nodes' figures: per batch, for a new view, after a rewind."""
+"""The time budgets for computing the nodes' figures: per period, for a new view, after a rewind."""
+FOLLOW_PERIODS_MAX = 25
+"""The most periods whose budgets a single batch may use."""
 
 VIEW_TIMEOUT_S = 150.0
 """A view that sends nothing for this long is considered closed.
@@ -69,6 +74,7 @@ class Feed:
         period_s: The minimum time between two batches, in seconds.
         past_limit: The number of recent events that a new view receives.
         may_rewind: Whether views may take a simulated cluster back to an earlier time.
+        flow_control: Whether to send fewer batches if a view can't keep up.
     """
 
     def __init__(
@@ -82,6 +88,7 @@ class Feed:
         past_limit: int = HISTORY_LIMIT,
         *,
         may_rewind: bool = False,
+        flow_control: bool = False,
     ) -> None:
         self.cluster = cluster
         self._period_s = period_s
@@ -97,10 +104,12 @@ class Feed:
         self._views: dict[str, float] = {}
         """When each open view last sent a message."""
         self._closed_views: set[str] = set()
+        self._unseen_views: set[str] = set()
+        self._flow = FlowControl(send, period_s) if flow_control else None
         self._clients = cluster.clients
         """The clients that the views already know about."""
         self._sent_ms = -1.0
-        self._sent_at = 0.0
+        self._sent_at = self._pushed_at = 0.0
         self._stopping = False
         self._background: BackgroundTask | None = None
         self._follow_trace()
@@ -123,7 +132,11 @@ class Feed:
         """Handle a message from a view, and return whether the message changed the cluster."""
         match content:
             case {"do": "ready", "view": str(view)}:
+                self._set_unseen(view, is_unseen=bool(content.get("unseen")))
                 self.open(view, fresh=bool(content.get("fresh")))
+            case {"do": "ack", "view": str(view), "batch": int(batch), "gap_ms": gap_ms}:
+                if self._flow is not None:
+                    self._flow.acknowledge(view, batch, gap_ms, time.monotonic())
             case {"do": "bye", "view": str(view)}:
                 self.leave(view)
             case {"do": "values", "view": str()}:
@@ -133,6 +146,14 @@ class Feed:
             case _:
                 return self.command(content, reply)
         return False
+
+    def _set_unseen(self, view: str, *, is_unseen: bool) -> None:
+        if not is_unseen:
+            self._unseen_views.discard(view)
+            return
+        self._unseen_views.add(view)
+        if self._flow is not None:
+            self._flow.forget(view)
 
     def _command_in_past(
         self, content: Mapping[str, Any], run: str, seq: int, at_ms: float, reply: Send | None
@@ -178,6 +199,8 @@ class Feed:
             )  # the view timed out, so it needs the history again
             self._closed_views.discard(view)
             self._send_history(None if returning else view, self._sent, fresh=fresh)
+            if self._flow is not None:
+                self._flow.restart()
             if not self.running and not self._stopping:
                 self._background = BackgroundTask(self._tick, self._period_s, "clusterlab-view")
 
@@ -191,6 +214,9 @@ class Feed:
         """Unregister a view that was closed. Streaming stops when no views are left."""
         with self._lock:
             self._views.pop(view, None)
+            self._unseen_views.discard(view)
+            if self._flow is not None:
+                self._flow.forget(view)
 
     def stop(self) -> None:
         """Stop streaming permanently."""
@@ -299,7 +325,8 @@ class Feed:
                 over = not self.cluster.is_running
                 if over:
                     self._length = len(self.cluster.trace)
-                self._push()
+                if over or self._is_due():
+                    self._push()
             if over:
                 self._send({"type": "stopped"})
         except Exception as error:  # noqa: BLE001 - a background thread can only report to the view
@@ -313,6 +340,16 @@ class Feed:
             )
         return not over
 
+    @property
+    def _is_unseen(self) -> bool:
+        return self._unseen_views.issuperset(self._views)
+
+    def _is_due(self) -> bool:
+        at = time.monotonic()
+        if self._is_unseen:
+            return at - self._pushed_at >= KEEPALIVE_S
+        return self._flow is None or self._flow.is_due(at)
+
     def _push(self) -> None:
         """Send any new events. If there are none, send the current time occasionally."""
         starting = self._starting()  # read first, so that the trace has any finished restart
@@ -320,7 +357,9 @@ class Feed:
         trace, now_ms, at = self._trace, self.cluster.now_ms, time.monotonic()
         end = self._end_of_finished_steps(now_ms)
         quiet_s = KEEPALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
-        self.drawings.follow(end, FOLLOW_S)
+        periods = min(max(1, (at - self._pushed_at) / PERIOD_S), FOLLOW_PERIODS_MAX)
+        self.drawings.follow(end, FOLLOW_S * periods)
+        self._pushed_at = time.monotonic()
         drawings = self.drawings.since(self._drawings_sent)
         if end - self._sent > self._past_limit:
             self._send_history(None, end)
@@ -337,18 +376,21 @@ class Feed:
             self._clients = clients
             damage = damage_message(trace, self._marks_sent)
             self._marks_sent += len(damage["marks"])
-            self._send(
-                {
-                    **(arrangements(self._layout, self.cluster.servers, trace) if joined else {}),
-                    "type": "records",
-                    "records": records_json(trace.events[self._sent : end]),
-                    "drawings": drawings,
-                    "damage": damage,
-                    "clients": list(clients),
-                    "starting": starting,
-                    "now_ms": now_ms,
-                }
-            )
+            batch = {
+                **(arrangements(self._layout, self.cluster.servers, trace) if joined else {}),
+                "type": "records",
+                "records": records_json(trace.events[self._sent : end]),
+                "drawings": drawings,
+                "damage": damage,
+                "clients": list(clients),
+                "starting": starting,
+                "now_ms": now_ms,
+                "idle": getattr(self.cluster, "_is_idle", False),
+            }
+            if self._flow is None:
+                self._send(batch)
+            else:
+                self._flow.send(batch, time.monotonic())
         else:
             return
         self._sent, self._sent_ms, self._sent_at = end, now_ms, at

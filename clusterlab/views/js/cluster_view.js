@@ -8,6 +8,7 @@ import { download, spaceTimeSvg, stageSvg, tablesSvg } from "./diagram/svg_canva
 import { consumeEvent, html, msText, themeOf } from "./dom.js";
 import { guardNotebook } from "./focus.js";
 import { keepInView } from "./follow_output.js";
+import { Frames } from "./frames.js";
 import { connectToKernel } from "./kernel_connection.js";
 import { keyPressed } from "./keys.js";
 import { Loader } from "./loader.js";
@@ -16,6 +17,7 @@ import { Status, sidesFor } from "./panels/controls.js";
 import { changesOf } from "./panels/detail.js";
 import { StatePanel } from "./panels/table.js";
 import { nextStop, STOPS_AT } from "./panels/transport.js";
+import { Acknowledgments } from "./run/acknowledgments.js";
 import { Clock, watchableSpeed } from "./run/clock.js";
 import { cursorOf } from "./run/cursor.js";
 import { describeRecord } from "./run/descriptions.js";
@@ -29,6 +31,7 @@ import { applicableAction, NODE_ACTIONS } from "./topology/menu_items.js";
 const RETRY_MS = 400;
 const KEEPALIVE_MS = 30000; // how often a live view reminds the kernel that it is still open
 const SILENT_MS = 10000; // the kernel sends a message every second, so this much silence means trouble
+const UNSEEN_AFTER_MS = 2000; // the kernel isn't told about a view that is only briefly out of sight
 const STEP_MS = 500; // the time between frames if the user prefers reduced motion
 const REWOUND_STAYS_MS = 4000;
 const ANNOUNCED_MAX = 3000; // larger jumps, in records, are applied without announcing each event
@@ -59,17 +62,24 @@ class ClusterView {
       this.width = this.root.clientWidth;
     });
     this.resized.observe(this.root);
+    this.acknowledgments = new Acknowledgments((content) => model.send({ ...content, view: this.id }));
     model.on("msg:custom", this.onMessage);
     // Repeat the request until it is answered. While a cell is running, the first message waits in the kernel's main
     // shell, but later ones arrive through the subshell (see `connectToKernel`).
-    this.sendReady = () => model.send({ do: "ready", view: this.id });
+    this.sendReady = () => model.send({ do: "ready", view: this.id, ...(this.isUnseen && { unseen: true }) });
     this.readyTimer = setInterval(this.sendReady, RETRY_MS);
     this.sendReady();
-    this.frame = requestAnimationFrame((t) => this.tick(t));
+    this.frames = new Frames(
+      (at) => this.tick(at),
+      () => Boolean(this.clock?.moving && this.charts.isCursorInSight),
+      () => this.reportSight(),
+    );
+    this.frames.observe(this.root);
   }
 
   close() {
-    cancelAnimationFrame(this.frame);
+    this.frames.close();
+    clearTimeout(this.sightTimer);
     clearInterval(this.readyTimer);
     this.resized.disconnect();
     this.channel.off("msg:custom", this.onMessage);
@@ -93,6 +103,7 @@ class ClusterView {
     if (content.type === "past" && (this.timeline ? content.to === null : content.to === this.id)) this.begin(content);
     else if (!this.timeline) return;
     else if (content.type === "records") this.add(content);
+    else if (content.type === "probe" && [null, this.id].includes(content.view)) this.acknowledgments.probed();
     else if (content.type === "error") this.status.error(content.text);
     else if (content.type === "stopped") this.stop();
     else if (content.type === "said") this.status.announce("kernel", content.text);
@@ -189,8 +200,11 @@ class ClusterView {
     return this.live && !this.clock.following && !this.game;
   }
 
-  // A message that explains why the view is no longer live, or "" if it is.
+  // A message that explains why the view no longer shows everything as it happens, or "" if it does.
   get notice() {
+    if (this.live && this.isIdle) return "The simulation has paused to save memory, because nobody was using it.";
+    if (this.live && this.history.isFull)
+      return "The trace is full, so it leaves out messages, timers and saves from here on. Start a new cluster to see them.";
     if (this.live || !this.past.live) return "";
     const why = this.silent
       ? "The kernel isn't responding. It may be busy, or it may have stopped."
@@ -232,9 +246,11 @@ class ClusterView {
     if (content.drawings) figureHistoryOf(this.past).add(content.drawings);
     if (content.damage) this.damage.add(content.damage);
     this.take(JSON.parse(content.records));
-    this.clock.heard(content.now_ms);
+    this.clock.heard(content.now_ms, content.interval_ms);
+    this.isIdle = Boolean(content.idle);
     this.noteStarting(content);
     this.search?.scan();
+    this.acknowledgments.received(content);
   }
 
   // The view lags behind the cluster, so a node stays marked until the view has reached the end of its startup.
@@ -261,6 +277,19 @@ class ClusterView {
   // A silent kernel is reminded too. It may only be busy, and would otherwise conclude that the view was closed.
   keepAlive() {
     if (this.canAct && !this.lost) this.sendReady();
+  }
+
+  // The kernel sends only one batch per second while none of its views is in sight.
+  reportSight() {
+    const report = () => {
+      if (Boolean(this.isUnseen) === !this.frames.inSight) return;
+      this.isUnseen = !this.frames.inSight;
+      if (this.timeline) this.keepAlive();
+      else this.sendReady();
+    };
+    clearTimeout(this.sightTimer);
+    if (this.frames.inSight || document.hidden) report();
+    else this.sightTimer = setTimeout(report, UNSEEN_AFTER_MS);
   }
 
   // A command applies to the moment that is shown. In the past, the simulator first rewinds to that moment.
@@ -328,7 +357,6 @@ class ClusterView {
   // --- each frame ---
 
   tick(at) {
-    this.frame = requestAnimationFrame((t) => this.tick(t));
     const dt = Math.min(1000, at - (this.lastTick ?? at));
     this.lastTick = at;
     this.status.flush();

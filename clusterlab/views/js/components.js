@@ -27,7 +27,7 @@ export function buildComponents(view, past) {
   view.stage = new Stage(view);
   view.bar = new NodeBar((action) => view.act(action, view.stage.selected));
   view.legend = new Legend();
-  view.noticed = new Notice();
+  view.noticed = new Notice(() => view.channel.send({ do: "speed", speed: view.speed }));
   view.damage = new DamagePanel(view);
   view.spaceTime = new SpaceTime(view);
   view.detail = new Detail(view);
@@ -45,7 +45,10 @@ export function buildComponents(view, past) {
     revealInDrawer(view, name);
   });
   const scene = html("div", { class: "cl-scene" }, view.stage.element, view.game?.list);
-  if (view.live) view.dock = new Dock(view, scene);
+  if (view.live) {
+    view.dock = new Dock(view, scene);
+    view.frames.observe(view.dock.strip);
+  }
   view.statusPlace = html("div", { class: "cl-said" }, view.status.element);
   view.loading = html("span", { class: "cl-caption cl-loading", hidden: true });
   view.diagramPart = html(
@@ -124,7 +127,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
     );
   view.toolbar.partitionButtons.update(view.model);
   view.toolbar.element.hidden = !view.live;
-  view.noticed.update(view.notice);
+  view.noticed.update(view.notice, view.live && view.isIdle);
   view.loader.describeIn(view.loading);
   view.pastNote.update(view.dock?.place !== "side"); // the side panel has the note in its title
   view.bar.update(view.model, view.stage, view.live);

@@ -4,6 +4,7 @@ import { describePartition, FAULTS, markLabel } from "../run/descriptions.js";
 import { epochWord, healthOf, Model } from "../run/model.js";
 
 const PAST_LIMIT = 120000; // the most messages kept for a live run; fewer marks and spans are kept
+export const REDRAW_AFTER = 5000; // if more messages than this have ended, the whole diagram is drawn again
 const SAMPLES = 25; // how many parts of a run `timeFor` looks at
 const LATE_FACTOR = 4; // messages that take this many times as long as usual are marked as late
 
@@ -22,6 +23,7 @@ export class History {
     this.walls = []; // times of partitions: {from, to, text}
     this.longestMs = 0; // the longest time that a message took
     this.slackMs = 0; // records are in causal order, so their times can go backward by up to this much
+    this.isFull = false; // whether the engine has stopped recording messages
     for (const name of this.names) this.lane(name);
   }
 
@@ -77,6 +79,7 @@ export class History {
   // Discard the oldest data, so that a long run doesn't exhaust the browser's memory.
   trim() {
     if (this.messages.length > PAST_LIMIT) this.messages.splice(0, PAST_LIMIT / 3);
+    if (this.ended.length > REDRAW_AFTER) this.ended.length = REDRAW_AFTER + 1; // the diagram is closed
     const lists = [...this.lanes.values()].flatMap((lane) => [lane.spans, lane.epochs, lane.operations]);
     for (const list of [this.marks, ...lists]) if (list.length > PAST_LIMIT / 4) list.splice(0, PAST_LIMIT / 12);
   }
@@ -123,6 +126,7 @@ const HISTORY = {
   },
   heal: (history, r) => endWall(history, r.at_ms),
   note(history, r) {
+    history.isFull ||= r.node === null && r.data.name === "trace is full";
     // If several nodes record the same note in quick succession, only label the first.
     const text = markLabel(r);
     const last = history.noted.get(text) ?? -Infinity;

@@ -4,6 +4,7 @@
 import { addCross, addShape, drawPath, fitCanvas, forBackground } from "../dom.js";
 import { firstWhere } from "../run/timeline.js";
 import { distanceTo } from "../topology/routes.js";
+import { REDRAW_AFTER } from "./history.js";
 
 const TILE = 256; // px
 const TILES_LIMIT = 24;
@@ -45,7 +46,7 @@ export class Tiles {
     Object.assign(this, { key, history });
     const tileMs = TILE / scale;
     const ended = history.ended.splice(0);
-    if (ended.length > 5000) this.cache.clear();
+    if (ended.length > REDRAW_AFTER) this.cache.clear();
     else for (const m of ended) this.add(view, m, tileMs);
     const first = Math.floor(left / tileMs);
     for (let n = 0; n <= view.width / TILE + 1 && first + n <= right / tileMs; n++) {

@@ -25,6 +25,14 @@ export class ChartCursor {
       : [];
   }
 
+  // Whether the window shows a chart in which the cursor is moving, rather than resting at an edge.
+  get isCursorInSight() {
+    return this.charts.some((chart) => {
+      const { top, bottom, width } = chart.getBoundingClientRect();
+      return width > 0 && bottom > 0 && top < innerHeight && lineOf(chart).dataset.beyond !== "true";
+    });
+  }
+
   update(atMs) {
     for (const chart of this.charts) {
       const { x, y, width, height, from, to } = plotOf(chart);

@@ -1,6 +1,6 @@
 // The toolbar, the selected node's action bar, the notice and the status line.
 
-import { html, icon, pushButton, put, putText, svg } from "../dom.js";
+import { button, html, icon, pushButton, put, putText, svg } from "../dom.js";
 import { NODE_ACTIONS } from "../topology/menu_items.js";
 import { nodeHeadline } from "../topology/node_text.js";
 import { PartitionButtons } from "../topology/partition_buttons.js";
@@ -104,17 +104,20 @@ export class NodeBar {
 
 // The notice that replaces the toolbar once the cluster can no longer be changed.
 export class Notice {
-  constructor() {
+  constructor(goOn) {
     this.words = html("span");
+    this.button = button("go-on", "Continue", "Let the simulation continue", goOn);
     this.element = html(
       "div",
       { class: "cl-toolbar cl-notice", role: "note", hidden: true },
       icon([0, 0, 10, 10], 10, 10, svg("rect", { width: 10, height: 10, rx: 1.5, fill: "currentColor" })),
       this.words,
+      this.button,
     );
   }
 
-  update(text) {
+  update(text, canGoOn) {
+    this.button.hidden = !canGoOn;
     this.element.hidden = !text;
     putText(this.words, text);
   }

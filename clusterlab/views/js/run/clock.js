@@ -1,9 +1,11 @@
 // Decides which cluster time is shown. A live view lags slightly behind the cluster, so that it moves smoothly although
 // records arrive in batches. A recording plays at the selected speed.
 
-const LAG_MS = 22; // how far a live view lags in real time: slightly more than one batch
+const INTERVAL_MS = 17; // the shortest time between two batches
+const SLACK_MS = 5; // a live view lags by the time between two batches, and this much more
+const LAG_MS_MAX = 400;
 const CATCH_UP_MS = 60; // the time constant with which a lagging view catches up
-const STALE_MS = 300; // after this long without an update, the cluster is assumed to be stopped
+const STALE_MS = 300; // once a batch is overdue by this much, the cluster is assumed to be stopped
 const IDLE_MAX_MS = 600; // in slow motion, the longest real time between two records
 
 class LiveClock {
@@ -13,26 +15,32 @@ class LiveClock {
     this.newestAt = performance.now();
     this.samples = [];
     this.rate = 0; // ms of cluster time per ms of real time
+    this.intervalMs = INTERVAL_MS;
   }
 
-  heard(nowMs) {
+  get lagMs() {
+    return Math.min(this.intervalMs + SLACK_MS, LAG_MS_MAX);
+  }
+
+  heard(nowMs, intervalMs = INTERVAL_MS) {
     const at = performance.now();
+    this.intervalMs = intervalMs;
     this.newest = Math.max(this.newest, nowMs);
     this.newestAt = at;
     this.samples.push([at, nowMs]);
-    while (this.samples[0][0] < at - 2000) this.samples.shift();
+    while (this.samples[0][0] < at - Math.max(2000, 4 * intervalMs)) this.samples.shift();
     const [first, last] = [this.samples[0], this.samples[this.samples.length - 1]];
     // Don't estimate the rate from only a few samples, because a manually stepped cluster advances in jumps.
-    const steady = this.samples.length >= 8 && last[0] - first[0] > 400;
+    const steady = this.samples.length >= (intervalMs > 200 ? 3 : 8) && last[0] - first[0] > 400;
     this.rate = steady ? Math.max(0, (last[1] - first[1]) / (last[0] - first[0])) : 0;
   }
 
   tick(dt) {
     const since = performance.now() - this.newestAt;
-    const stale = since > STALE_MS;
+    const stale = since > this.intervalMs + STALE_MS;
     if (stale) this.rate = 0;
     // Never run ahead of the kernel's latest time, or new records would appear late.
-    const target = stale ? this.newest : this.newest + this.rate * Math.min(0, since - LAG_MS);
+    const target = stale ? this.newest : this.newest + this.rate * Math.min(0, since - this.lagMs);
     const behind = target - this.shown;
     if (behind > 0) {
       const step = Math.min(behind, this.rate * dt);
@@ -43,7 +51,7 @@ class LiveClock {
   }
 
   toNow() {
-    this.shown = Math.max(this.shown, this.newest - this.rate * LAG_MS);
+    this.shown = Math.max(this.shown, this.newest - this.rate * this.lagMs);
   }
 }
 
@@ -79,8 +87,8 @@ export class Clock {
     return this.present.newest;
   }
 
-  heard(nowMs) {
-    this.present.heard(nowMs);
+  heard(nowMs, intervalMs) {
+    this.present.heard(nowMs, intervalMs);
   }
 
   tick(dt) {
