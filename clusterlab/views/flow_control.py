@@ -22,6 +22,8 @@ from typing import Any, NamedTuple
 
 INTERVAL_S_MAX = 1.0
 """The longest time between two batches, even if no acknowledgment arrives."""
+FIRST_INTERVAL_S_MAX = 0.2
+"""The longest interval with which a new view starts, unless its gap calls for more."""
 HEADROOM = 1.5
 """The interval as a multiple of the time that the view needs for a message."""
 SPEEDUP = 0.7
@@ -121,10 +123,10 @@ class FlowControl:
         took_s, needed_s = now_s - probe.sent_s, HEADROOM * gap_s
         if self._draining_from is None:
             allowed_s = min(SPEEDUP * self._interval_s, HEADROOM * took_s)
-        elif self._slowest is None:  # the probe waited while a new view read its history
-            allowed_s = 0
         else:
             allowed_s = HEADROOM * took_s / (max(0, probe.batch - self._draining_from) + OVERHEAD)
+            if self._slowest is None:  # the probe also waited while a new view read its history
+                allowed_s = min(allowed_s, FIRST_INTERVAL_S_MAX)
         is_about_right = SPEEDUP < needed_s / self._interval_s < 1 / SPEEDUP
         is_settled = self._draining_from is None and is_about_right
         self._interval_s = min(max(self._period_s, needed_s, allowed_s), INTERVAL_S_MAX)

@@ -34,6 +34,7 @@ PARTS = {
     "lab": "lab",
     "views": "views",
     "replays": "replays",
+    "feed": "keeping_up",
     "sliders": "explorables",
     "game": "game",
     "install": "install",

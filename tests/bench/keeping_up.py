@@ -146,7 +146,7 @@ class Notebook:
         yield "  from a click until the view shows it", "s", click_s, f"≤ {BEHIND_S}"
 
     def out_of_sight(self, seconds: float) -> Iterator[Result]:
-        """Measure the cost of a view in the side panel, of one that is scrolled away, and of none."""
+        """Measure the cost of a view in the side panel, scrolled away, and closed."""
         from tests.labs.jupyter import scroll_to
 
         view = self.start()

@@ -1,6 +1,7 @@
 // Imitates a busy front end, which handles only `messagesPerS` of the kernel's messages per second, of any kind.
 // It has to run before the page's own scripts.
-window.frontEnd = { messagesPerS: Infinity, received: 0 };
+const frontEnd = { messagesPerS: Infinity, received: 0 };
+window.frontEnd = frontEnd;
 
 const onmessage = Object.getOwnPropertyDescriptor(WebSocket.prototype, "onmessage");
 Object.defineProperty(WebSocket.prototype, "onmessage", {

@@ -11,7 +11,7 @@ from clusterlab.views.feed import PERIOD_S
 from clusterlab.views.flow_control import INTERVAL_S_MAX, FlowControl
 from tests.views.conftest import sample_run
 
-STEP_S = 1 / 300
+STEP_S = 0.003
 HEALTHY = 500
 STATUS = {"type": "status"}
 Message = dict[str, Any]
@@ -25,7 +25,8 @@ class Page:
         self.name, self.latest = str(id(self)), (0, 0.0)
         self.queue: deque[tuple[float, Message]] = deque()
         self.free_s = self.newest_s = 0.0
-        self.fastest_ms, self.reported_ms = math.inf, -math.inf
+        self.fastest_ms, self.reported_ms, self.reports = math.inf, -math.inf, 0
+        self.clock_offset_s = 0.0
         self.handled: list[tuple[float, Message, Message | None]] = []
         self.ages: list[tuple[float, float]] = []
 
@@ -37,7 +38,7 @@ class Page:
         if now_s < max(self.free_s, self.queue[0][0] + self.latency_s) + 1 / self.rate:
             return None
         self.free_s, (sent_s, message) = now_s, self.queue.popleft()
-        at_ms, ack = round(now_s * 1000), None
+        at_ms, ack = round((now_s + self.clock_offset_s) * 1000), None
         if message["type"] == "records":
             self.newest_s, ack = sent_s, self._received(message, at_ms)
         elif message["type"] == "probe" and message["view"] in (None, self.name):
@@ -48,14 +49,17 @@ class Page:
     def _received(self, batch: Message, at_ms: float) -> Message | None:
         self.latest = batch["batch"], at_ms
         self.fastest_ms = min(self.fastest_ms, at_ms - batch["sent_ms"])
-        if at_ms - batch["sent_ms"] - self.fastest_ms <= 200 or at_ms - self.reported_ms <= 10_000:
-            return None
-        self.reported_ms = at_ms
-        return {"batch": batch["batch"], "gap_ms": None}
+        if at_ms - batch["sent_ms"] - self.fastest_ms <= 200:
+            self.reports = 0
+        elif at_ms - self.reported_ms > 10_000:
+            self.reported_ms, self.reports = at_ms, self.reports + 1
+            return {"batch": batch["batch"], "gap_ms": None}
+        return None
 
     def _probed(self, at_ms: float) -> Message:
-        if self.reported_ms > -math.inf:
-            self.fastest_ms, self.reported_ms = math.inf, -math.inf
+        if self.reports >= 3:
+            self.fastest_ms = math.inf
+        self.reported_ms = -math.inf
         return {"batch": self.latest[0], "gap_ms": at_ms - self.latest[1]}
 
     def behind_s(self, since_s: float) -> float:
@@ -147,6 +151,14 @@ def test_a_view_keeps_moving_while_a_cell_holds_up_its_acknowledgments(rate: int
         assert rate < HEALTHY or kernel.batches > 900
 
 
+def test_a_view_whose_clock_jumps_is_not_taken_for_slow_for_long() -> None:
+    kernel = Kernel(page := Page(HEALTHY))
+    kernel.run(1)
+    page.clock_offset_s = 600  # the laptop has slept
+    kernel.run(1)
+    assert kernel.is_at_full_speed()
+
+
 def test_a_lost_acknowledgment_is_asked_for_again() -> None:
     kernel = Kernel(page := Page(HEALTHY))
     kernel.is_deaf = True
@@ -179,13 +191,16 @@ def test_the_slowest_page_sets_the_pace_until_it_is_gone(leave: Callable[..., No
 def test_the_real_view_acknowledges_the_same_batches_as_the_model(show_page: Any) -> None:
     kernel = Kernel(page := Page(HEALTHY))
     kernel.run(1)
+    page.clock_offset_s = 5
+    kernel.run(1)
     page.rate = 3
     kernel.run(40)
     screen = show_page(sample_run().trace, live=True)
     screen.js(
         """given.forEach(([at, message]) => {
           performance.now = () => at;
-          view.receive({ ...message, view: message.view && view.id, records: "[]", clients: [], now_ms: 60 });
+          const empty = { records: "[]", clients: [], now_ms: 60 };
+          view.receive({ ...message, ...empty, view: message.view && view.id });
         })""",
         [[at_ms, message] for at_ms, message, _ in page.handled],
     )

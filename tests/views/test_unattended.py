@@ -62,6 +62,12 @@ def test_events_are_merged_until_the_view_acknowledges_a_probe(fake, monkeypatch
     assert stepped.batches_in(2.5) == 3
     assert [message["type"] for message in stepped.sent[:3]] == ["past", "records", "probe"]
     stepped.feed.handle_message({"do": "ack", "view": "a", "batch": 1, "gap_ms": 0})
+    assert 4 <= stepped.batches_in(1.5) <= 7
+    last = stepped.batches[-1]["batch"]
+    stepped.feed.handle_message({"do": "ack", "view": "a", "batch": last, "gap_ms": None})
+    assert stepped.batches_in(0.02) == 1, "after a late batch, the next probe is sent at once"
+    assert stepped.sent[-1] == {"type": "probe", "view": "a"}
+    stepped.feed.handle_message({"do": "ack", "view": "a", "batch": last + 1, "gap_ms": 0})
     assert stepped.batches_in(1) == 50
     assert stepped.has_sent_every_event_once()
 
