@@ -169,6 +169,12 @@ class Drawings:
         with self._lock:
             return {"reached": self.reached, "changes": self.changes[count:]}
 
+    def _forget_before(self, start: int) -> int:
+        """Discard the changes that `window(start)` doesn't need, and return their number."""
+        with self._lock:
+            count, self.changes = len(self.changes), self.window(start)["changes"]
+            return count - len(self.changes)
+
     def _has_steps(self) -> bool:
         """Return whether the trace includes every step. With `record=False`, it doesn't."""
         return self.trace.meta.get("record") is not False

@@ -122,6 +122,7 @@ class Feed:
         self.drawings = Drawings(trace)
         self._before = State(self.cluster.servers, self.cluster.clients)
         self._sent = self._length = self._drawings_sent = self._marks_sent = 0
+        self._forgotten_before = 0
 
     @property
     def running(self) -> bool:
@@ -394,6 +395,14 @@ class Feed:
         else:
             return
         self._sent, self._sent_ms, self._sent_at = end, now_ms, at
+        self._forget_old_drawings()
+
+    def _forget_old_drawings(self) -> None:
+        """Now and then, discard the figures that are older than the history of a new view."""
+        is_all_sent = self._drawings_sent == len(self.drawings.changes)
+        if is_all_sent and self._sent - self._forgotten_before > 2 * self._past_limit:
+            self._forgotten_before = self._sent - self._past_limit
+            self._drawings_sent -= self.drawings._forget_before(self._forgotten_before)
 
     def _end_of_finished_steps(self, now_ms: float) -> int:
         """Return how many events can be sent, so that no view shows half a step.

@@ -91,6 +91,7 @@ class FlowControl:
                 "batch": self._batch,
                 "sent_ms": round(now_s * 1000),
                 "interval_ms": round(self._current_interval_s() * 1000),
+                "waiting": self._is_waiting,
             }
             messages = [{**batch, **stamp}]
             is_limited = self._draining_from is not None or self._interval_s > self._period_s
@@ -134,6 +135,9 @@ class FlowControl:
         self._probe_at_s = now_s + (PROBE_AGAIN_S if is_settled else PROBE_EVERY_S)
         self._last_s = now_s + gap_s  # leave the view time for "busy" and "idle"
 
+    @property
+    def _is_waiting(self) -> bool:
+        return self._probe is not None and self._draining_from is not None
+
     def _current_interval_s(self) -> float:
-        is_waiting = self._probe is not None and self._draining_from is not None
-        return INTERVAL_S_MAX if is_waiting else self._interval_s
+        return INTERVAL_S_MAX if self._is_waiting else self._interval_s

@@ -51,7 +51,7 @@ class Page:
         self.fastest_ms = min(self.fastest_ms, at_ms - batch["sent_ms"])
         if at_ms - batch["sent_ms"] - self.fastest_ms <= 200:
             self.reports = 0
-        elif at_ms - self.reported_ms > 10_000:
+        elif not batch["waiting"] and at_ms - self.reported_ms > 10_000:
             self.reported_ms, self.reports = at_ms, self.reports + 1
             return {"batch": batch["batch"], "gap_ms": None}
         return None
@@ -124,7 +124,7 @@ def test_a_slow_view_stays_close_behind(rate: int, limit_s: float) -> None:
     assert kernel.batches > 60 * rate / 3
 
 
-@pytest.mark.parametrize(("rate", "limit_s"), [(19, 1.2), (3, 8)])
+@pytest.mark.parametrize(("rate", "limit_s"), [(19, 1.2), (3, 9)])
 def test_a_view_recovers_from_a_sudden_slowdown_and_speeds_up_again(
     rate: int, limit_s: float
 ) -> None:

@@ -8,6 +8,7 @@ import pytest
 
 from clusterlab import Cluster, Raft, watch
 from clusterlab.live.machine import wait_for
+from clusterlab.replay.drawings import Drawings
 from clusterlab.sim import Simulation, simulation
 from clusterlab.views import feed as feed_module
 from clusterlab.views.cluster_view import ClusterView
@@ -70,6 +71,23 @@ def test_events_are_merged_until_the_view_acknowledges_a_probe(fake, monkeypatch
     stepped.feed.handle_message({"do": "ack", "view": "a", "batch": last + 1, "gap_ms": 0})
     assert stepped.batches_in(1) == 50
     assert stepped.has_sent_every_event_once()
+
+
+def test_a_feed_keeps_only_the_figures_that_a_new_view_needs() -> None:
+    cluster, sent = Cluster(Raft.group(3), engine="sim"), []
+    cluster.run_until_leader()
+    feed = Feed(cluster, sent.append, 1.0, past_limit=300)
+    feed._stopping = True
+    for number in range(60):
+        cluster.put("x", number)
+        feed.drawings.follow(len(cluster.trace))
+        feed._push()
+    whole = Drawings(cluster.trace)
+    whole.follow(len(cluster.trace))
+    assert [change for batch in sent for change in batch["drawings"]["changes"]] == whole.changes
+    assert len(feed.drawings.changes) < len(whole.changes) / 2
+    feed.open("reloaded")
+    assert sent[-1]["drawings"] == whole.window(sent[-1]["left_out"])
 
 
 @pytest.fixture

@@ -246,6 +246,7 @@ class ClusterView {
     if (content.drawings) figureHistoryOf(this.past).add(content.drawings);
     if (content.damage) this.damage.add(content.damage);
     this.take(JSON.parse(content.records));
+    if (this.timeline.dropped) figureHistoryOf(this.past).forgetBefore(this.timeline.records[0].seq - 1);
     this.clock.heard(content.now_ms, content.interval_ms);
     this.isIdle = Boolean(content.idle);
     this.noteStarting(content);

@@ -13,14 +13,14 @@ export class Acknowledgments {
     this.latest = null;
   }
 
-  // Called after a batch has been added to the view.
-  received({ batch, sent_ms }) {
+  // Called after a batch has been added to the view. If the kernel was `waiting`, it already knew about the delay.
+  received({ batch, sent_ms, waiting }) {
     if (batch === undefined) return; // a shared room doesn't slow down for one guest
     const at = performance.now();
     this.latest = { batch, at };
     this.fastestMs = Math.min(this.fastestMs, at - sent_ms);
     if (at - sent_ms - this.fastestMs <= LATE_MS) this.reports = 0;
-    else if (at - this.reportedAt > REPEAT_MS) {
+    else if (!waiting && at - this.reportedAt > REPEAT_MS) {
       this.reportedAt = at;
       this.reports++;
       this.send({ do: "ack", batch, gap_ms: null });

@@ -1,5 +1,6 @@
 // What each node holds at any point of a run, as computed by replay/drawings.py.
 
+import { firstWhere } from "../run/timeline.js";
 import { FIGURES, groupFigures } from "./figures.js";
 import { labelChars, lastIndexOf, logWidth } from "./logs.js";
 import { ROWS_MAX } from "./table.js";
@@ -39,6 +40,11 @@ class FigureHistory {
     }
     if (changes.length)
       this.outline = JSON.stringify([this.needs, this.arrows.size, this.onlyArrows, this.writers.size]);
+  }
+
+  // Discard the changes that only matter before event `seq`.
+  forgetBefore(seq) {
+    for (const own of this.changes.values()) own.splice(0, firstWhere(own.length, (i) => own[i][0] > seq) - 1);
   }
 
   measure(name, figures) {
@@ -86,13 +92,7 @@ class FigureHistory {
   at(name, seq) {
     const own = this.changes.get(name);
     if (!own || seq >= this.reached) return NO_FIGURES;
-    let [low, high] = [0, own.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (own[middle][0] <= seq) low = middle + 1;
-      else high = middle;
-    }
-    return low ? own[low - 1][1] : NO_FIGURES;
+    return own[firstWhere(own.length, (i) => own[i][0] > seq) - 1]?.[1] ?? NO_FIGURES;
   }
 }
 
