@@ -180,10 +180,11 @@ class Notebook:
         rest_ms = f"max(1, {until_ms} - lab.cluster.now_ms)"
         cells = {
             "left running": f"lab.leave_running({until_ms})",
-            "kept running by a cell": f"lab.cluster.run({rest_ms}); 1",
+            "kept running by a cell": f"lab.cluster.play(); lab.cluster.run({rest_ms})",
         }
         for label, code in cells.items():
-            self.run(code, HOUR_MS)
+            # The release's cluster never pauses, and would outrun its figures on a slow machine.
+            self.run(f"{code}; lab.cluster.halt(); lab.wait_for_figures()", HOUR_MS)
             kernel, page = (b - a for a, b in zip(before, self._memory_mib(), strict=True))
             yield f"{until_ms / SPEED / 60_000:g} min, {label}: kernel's memory", "MiB", kernel, ""
             yield "  page's JavaScript heap", "MiB", page, ""

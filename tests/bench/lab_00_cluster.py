@@ -34,13 +34,19 @@ class Lab:
         threading.Thread(target=sample, daemon=True).start()
         return self
 
-    def leave_running(self, until_ms: float) -> int:
+    def leave_running(self, until_ms: float) -> None:
         """Wait, without touching the cluster, until it reaches this time or stops advancing."""
         before = -1.0
         while before < self.cluster.now_ms < until_ms:
             before = self.cluster.now_ms
             time.sleep(1)
-        return len(self.cluster.trace)
+
+    def wait_for_figures(self) -> int:
+        """Wait until the view has the figures of all events so far, and return their number."""
+        count = len(self.cluster.trace)
+        while self.view._feed.drawings.reached < count:
+            time.sleep(0.1)
+        return count
 
     def stop(self, path: str) -> int:
         """Stop, and write the samples to a file as JSON."""
