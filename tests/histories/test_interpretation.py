@@ -71,7 +71,7 @@ def test_a_zero_value_in_the_output_of_a_write_is_not_a_result(check, result, va
     ],
 )
 def test_a_field_that_the_verdict_needs_cannot_be_ignored(check, history, field):
-    with pytest.raises(TraceError, match=f"`{field}`"):
+    with pytest.raises(TraceError, match=f"(?i)`{field}`"):
         check(history, ignored=[field])
 
 
@@ -83,7 +83,7 @@ def test_a_field_that_the_verdict_needs_cannot_be_ignored(check, history, field)
         (go((PUT, 1, {}), (GET, 0, None), (GET, 0, {"Value": 1})), "a read without output"),
         (flat(write(1), read(1, found=False)), "found no key but returned 1"),
         (flat(write(1, status="blocked"), read(1)), "'blocked', that doesn't say"),
-        (flat(write(1, server_error="timeout"), read(None)), "`servererror`"),
+        (flat(write(1, server_error="timeout"), read(None)), "`server_error`"),
         (flat(write(1, ok=False, status="ok"), read(1)), "both successful and unsuccessful"),
         (flat(write(1, ok=True), write(2), read(1)), "has no outcome, although"),
         (flat(write(1, status=200), write(2, status=""), read(1)), "has no outcome, although"),

@@ -176,7 +176,7 @@ GOOD = as_edn(KNOWN["compare and set"][2])
          "has a result but no return time"),
         ("register", lines([op("read", 1, "about 9", result=7)]), "the time 'about 9' as `end`"),
         ("register", lines([op("write", 1, 2, value=5, timeout=1)]), "has a field `timeout`"),
-        ("register", lines([op("write", 1, 2, value=5, took=1, Value=6)]), "`value` twice"),
+        ("register", lines([op("write", 1, 2, value=5, took=1, Value=6)]), "`Value` twice"),
         ("register", lines([op("write", 1, 2, value=5, run=1), op("read", 1, 2, result=5, run=2)]),
          "belongs to one of several runs (`run`: 1, 2)"),
         ("register", lines([op("write", "23:59:58", "23:59:59", value=1),
@@ -200,7 +200,7 @@ GOOD = as_edn(KNOWN["compare and set"][2])
          "`status`, 'green', that doesn't say whether the operation took effect"),
         ("register", lines([op("write", 1, 2, value=5, ok=True, error="timeout")]),
          "both successful and unsuccessful"),
-        ("register", lines([op("write", 7, 2, value=5)]), "returns (at 2) before it is called"),
+        ("register", lines([op("write", 7, 2, value=5)]), "(`start` is 7 and `end` is 2)"),
         ("register", lines([INVOCATION, {**COMPLETION, "value": False}]),
          "is a write that returned False"),
         ("register", lines([{**INVOCATION, "time": 9}, {**COMPLETION, "time": 3}]),
@@ -250,3 +250,18 @@ def test_a_history_with_no_checked_operations_is_not_valid(tmp_path: Path) -> No
     )
     with pytest.raises(ScenarioError, match="needs the client of each operation"):
         check_file(file, "register", check="sessions")
+
+
+@pytest.mark.parametrize(("start", "end"), [("start_ms", "end_ms"), ("Start (ms)", "End (ms)")])
+def test_messages_quote_columns_and_times_as_the_file_has_them(tmp_path, command, start, end):
+    path = tmp_path / "history.csv"
+
+    def check(times, code):
+        path.write_text(
+            f"client,op,value,{start},{end}\na,write,1,0,5\nb,read,1,{times}\n", "utf-8"
+        )
+        return command("check-history", str(path), "--model", "register", code=code)
+
+    assert f"comes from `{start}` and `{end}`" in check("6,9", 0)
+    assert f"put a time in `{start}`" in check(",9", 2)
+    assert f"`{start}` is 12 and `{end}` is 9" in check("12,9", 2)

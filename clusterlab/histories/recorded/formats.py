@@ -10,7 +10,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property, lru_cache
-from itertools import count
+from itertools import chain, count
 from types import MappingProxyType
 from typing import IO, Any, NamedTuple
 
@@ -92,8 +92,8 @@ class Entry(_Located):
         return TraceError(f"{self.where} {problem}: {advice}.")
 
 
-def entries_of(text: str, name: str) -> list[Entry]:
-    """Split text in any supported format into entries."""
+def entries_of(text: str, name: str, report: Report | None = None) -> list[Entry]:
+    """Split text in any supported format into entries, and tell `report` how names are spelled."""
     text = _cleaned(text)
     if parser := _parser(text):
         forms = list(parser(text, name))
@@ -103,7 +103,12 @@ def entries_of(text: str, name: str) -> list[Entry]:
         forms = [Entry(f"line {line} of {name}", fields, part) for line, part, fields in table]
     else:
         raise unknown_format_error(text, name)
-    return [normalized(form) for form in (_unpack(forms[0], name) if len(forms) == 1 else forms)]
+    if len(forms) == 1:
+        forms = list(_unpack(forms[0], name))
+    if report is not None:
+        written = dict.fromkeys(chain.from_iterable(form.fields for form in forms))
+        report._spellings = {normalize_name(key): str(key).removeprefix(":") for key in written}
+    return [normalized(form) for form in forms]
 
 
 def sample_of(file: IO[str], size: int) -> str:

@@ -207,7 +207,7 @@ class Reader:
 
     def split(self, text: str) -> Sequence[Entry]:
         """Split text in any supported format into entries."""
-        return spans_to_entries(entries_of(text, self.name), self.name, self.report)
+        return spans_to_entries(entries_of(text, self.name, self.report), self.name, self.report)
 
     def records(self, everything: Sequence[Entry]) -> list[RawOperation]:
         """Return the client operations that the entries describe."""
@@ -241,7 +241,8 @@ class Reader:
     def reading(self) -> Iterator[None]:
         """Report oversized values that aren't caught with a line number elsewhere, such as times.
 
-        Also keep the garbage collector from repeatedly scanning millions of live objects.
+        Also spell an error's field names as the file does, and keep the garbage collector from
+        repeatedly scanning millions of live objects.
         """
         try:
             with no_garbage_collection():
@@ -252,6 +253,9 @@ class Reader:
             raise oversized_error(self.name, TOO_LONG) from None
         except OversizedValueError as error:
             raise oversized_error(self.name, str(error)) from None
+        except TraceError as error:
+            error.args = (self.report._respelled(str(error)),)
+            raise
 
 
 def _are_timed(entries: Sequence[Entry]) -> bool:

@@ -1,5 +1,6 @@
 """The assumptions and omissions made while reading a history. They are printed with the verdict."""
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -51,6 +52,12 @@ class Report:
     """Why the real-time order is unknown. Only transactions can be checked without it."""
     no_process_order: str = ""
     """Why the order of each process's transactions is unknown."""
+    _spellings: dict[str, str] = field(default_factory=dict, init=False, repr=False, compare=False)
+    """The file's own spelling of each normalized field name."""
+
+    def _respelled(self, text: str) -> str:
+        """Spell the field names that a text quotes as the file does: `startms` is `start_ms`."""
+        return re.sub(r"`(\w+)`", lambda name: f"`{self._spellings.get(name[1], name[1])}`", text)
 
     def lacks_real_time(self, reason: str) -> None:
         """Record why the real-time order is unknown, unless there already is a reason."""
@@ -90,12 +97,13 @@ class Report:
             "Fields not used": [f"`{name[:40]}`" for name in sorted(self.unused - used)],
         }
         source = [self.real_time] if uses_real_time and self.real_time else []
-        return [
+        lines = [
             summary,
             *(f"{title}: {_listed(items)}." for title, items in lists.items() if items),
             *(f"{text}{f' ({n} times)' if n > 1 else ''}." for text, n in self.remarks.items()),
             *(f"Real-time order comes from {fields}." for fields in source),
         ]
+        return [*map(self._respelled, lines)]
 
 
 def _listed(items: Iterable[str]) -> str:

@@ -312,7 +312,8 @@ def _spans(entries: Sequence[Entry]) -> list[_Span]:
         begin, end = cast(float, times[number]), times[len(begins) + number]
         if end is not None and end < begin:
             advice = "swap the times, or omit the return time if there was no response"
-            raise entry.error(f"returns (at {end}) before it is called (at {begin})", advice)
+            cells = (f"`{field}` is {entry.fields.get(field)}" for field in (name, ends[number][0]))
+            raise entry.error(f"returns before it is called ({' and '.join(cells)})", advice)
         spans.append(((name, begin), (ends[number][0], end)))
     return spans
 
@@ -320,7 +321,9 @@ def _spans(entries: Sequence[Entry]) -> list[_Span]:
 def _begin(entry: Entry) -> _Time:
     begin = find_time(entry, BEGIN)
     if begin is None or abs(begin[1]) == inf:
-        raise entry.error("has no call time", "add a field `call`, or remove the entry")
+        blank = next((name for name in entry.fields if _unit(BEGIN, name)), None)
+        advice = f"put a time in `{blank}`" if blank else "add a field `call`"
+        raise entry.error("has no call time", f"{advice}, or remove the entry")
     return begin
 
 
