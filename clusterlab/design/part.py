@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import math
 import re
+import unicodedata
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, MISSING, dataclass, field, fields
 from typing import Any, ClassVar, Protocol, Self
@@ -18,6 +19,12 @@ from clusterlab.protocols.services.requester import Route
 
 MACHINES_MAX = 100
 """The most machines in a design."""
+
+
+def _is_valid_name(name: str) -> bool:
+    """Whether a part may have this name. Accents and vowel signs count as parts of their letter."""
+    rest = (char for char in name[1:] if not unicodedata.category(char).startswith("M"))
+    return bool(re.fullmatch(r"[^\W\d][\w-]{0,29}", name[:1] + "".join(rest)))
 
 
 class Wiring(Protocol):
@@ -80,7 +87,7 @@ class Part:
     def __post_init__(self) -> None:
         name: object = self.name  # the checks below are for callers who ignore the annotations
         node: object = self.node
-        if not isinstance(name, str) or not re.fullmatch(r"[^\W\d][\w-]{0,29}", name):
+        if not isinstance(name, str) or not _is_valid_name(name):
             raise ScenarioError(
                 f"{type(self).__name__} has name={self.name!r}. Start a name with a letter, and "
                 "use up to 30 letters, digits, hyphens and underscores."

@@ -370,3 +370,11 @@ def test_a_comparison_marks_the_best_and_keeps_names_as_text(failover):
 def test_mistakes_are_explained(call, message):
     with pytest.raises(ClusterlabError, match=message):
         call(shop(Database()))
+
+
+@pytest.mark.parametrize("name", ["db", "भंडार", "donne\u0301es"])
+def test_fault_times_that_look_like_seconds_get_a_remark_whatever_a_part_is_called(name):
+    design = Design(Users(to=name, requests_per_s=5), Database(name=name))
+    early, late = (design.run(3, faults=[(at, Kill(name))]).explain() for at in (2, 2000))
+    assert "write 2000 if you meant seconds" in " ".join(early.split())
+    assert "Times of faults" not in late

@@ -194,6 +194,11 @@ class Scorecard(Result):
         remarks = [f"{text}: {count:,}." for text, count in jobs.items() if count]
         if "availability" in self.unmet or (self.availability or 0) < ERRORS_SHOWN_BELOW:
             remarks.append(self._common_error())
+        if 0 < (last_ms := max((ms for ms, _ in self.faults), default=0)) <= self.seconds:
+            remarks.append(
+                f"The last fault comes after only {last_ms:g} ms. Times of faults are in ms, so "
+                f"write {last_ms * 1000:.0f} if you meant seconds."
+            )
         remarks += self._describe_gaps(self._rows(self.requirements))
         has_handler = any(getattr(part, "handler", None) for part in self._script.design.parts)
         if has_handler and self.invalid_results is None:

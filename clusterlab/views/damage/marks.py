@@ -37,8 +37,8 @@ def stale_read(read: Operation, missed: Operation) -> str:
     """Describe a stale read."""
     value = brief(repr(read.value) if isinstance(read.value, str) else read.value)
     return (
-        f"{read.client}'s {format_call(read.call)} returned {value}, "
-        f"although {missed.client}'s {format_call(missed.call)} had already been acknowledged."
+        f"{_with_client(read)} returned {value}, "
+        f"although {_with_client(missed)} had already been acknowledged."
     )
 
 
@@ -57,13 +57,19 @@ def recovered_writes(event: AnyEvent, writes: list[Operation]) -> str:
     return f"{event.node} stored {_name(writes)} again."
 
 
+def _with_client(operation: Operation) -> str:
+    """Name an operation: `west's Put('x', 1)`, or `users' Get('x')`."""
+    ending = "'" if str(operation.client).endswith("s") else "'s"
+    return f"{operation.client}{ending} {format_call(operation.call)}"
+
+
 def _name(writes: list[Operation]) -> str:
     """Name some writes: `west's Put('x', 1)`, or `3 writes, from ... to ...`."""
     first, last = writes[0], writes[-1]
-    start = f"{first.client}'s {format_call(first.call)}"
+    start = _with_client(first)
     if len(writes) == 1:
         return start
-    end = ("" if last.client == first.client else f"{last.client}'s ") + format_call(last.call)
+    end = format_call(last.call) if last.client == first.client else _with_client(last)
     return (
         f"{start} and {end}" if len(writes) == 2 else f"{len(writes)} writes, from {start} to {end}"
     )
