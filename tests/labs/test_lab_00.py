@@ -12,6 +12,7 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
+from tests.browser import LIMIT_MS
 from tests.effort import THOROUGH
 from tests.labs.jupyter import (
     browser_page,
@@ -71,8 +72,11 @@ def wait_for_view(page: Page) -> None:
 def run_the_lab_and_break_it(page: Page) -> None:
     """Run all cells, then kill the leader and partition and heal the network in the view."""
     run_all(page)
-    page.wait_for_timeout(200)
-    scroll_to(page, 0)
+    for _ in range(LIMIT_MS // 500):  # JupyterLab scrolls to the last cell, sooner or later
+        page.wait_for_timeout(500)
+        scroll_to(page, 0)
+        if nodes(page).count():
+            break
     # The view is updated while a cell runs.
     expect(nodes(page)).to_have_count(5)
     expect(nodes(page, role="leader").first).to_be_visible()
