@@ -7,6 +7,7 @@ import os
 import re
 from collections.abc import Iterator
 
+import ipykernel
 import psutil
 import pytest
 from playwright.sync_api import Locator, Page, expect
@@ -77,11 +78,11 @@ def run_the_lab_and_break_it(page: Page) -> None:
         scroll_to(page, 0)
         if nodes(page).count():
             break
-    # The view is updated while a cell runs.
     expect(nodes(page)).to_have_count(5)
     expect(nodes(page, role="leader").first).to_be_visible()
     scroll_to(page, 1)
-    expect(page.locator(".jp-CodeCell .jp-InputPrompt").last).to_have_text("[*]:")
+    if ipykernel.version_info[0] >= 7:  # the view was updated while a cell was running
+        expect(page.locator(".jp-CodeCell .jp-InputPrompt").last).to_have_text("[*]:")
     wait_until_idle(page)
 
     assert run_cell(page, "lost_writes(cluster)") == "[]"

@@ -225,6 +225,7 @@ def test_live_nodes_follow_the_magics_whenever_ray_starts(start, tmp_path, in_ad
     write("fixed/probe.py", "edited")
     kernel.run("%cd ..\n%env MODE=lax")
     assert seen() == {f"fixed {tmp_path.name} lax None"}
+    kernel.run("%cd fixed")  # older versions of %autoreload search the import path again
     kernel.run("%load_ext autoreload\n%autoreload 2")
     (tmp_path / "fixed/probe.py").write_text(probe("'reloaded',"))
     assert seen() == {"reloaded"}
