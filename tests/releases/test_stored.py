@@ -45,6 +45,9 @@ def inventory(release, monkeypatch):
 
 
 def test_a_trace_keeps_every_value(release):
+    class Place:
+        """An unrelated class with the name of one in the trace."""
+
     _, *events = map(json.loads, read("values/trace.jsonl").splitlines())
     trace = Trace.load("values/trace.jsonl")
     assert [event.to_json() for event in trace] == events

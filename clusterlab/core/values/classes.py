@@ -84,7 +84,7 @@ class TraceClasses(Mapping[str, Any]):
         return len(self._cache)
 
     def _by_origin(self, module: str, qualified: str) -> list[Any]:
-        package, name = module.partition(".")[0], qualified.rpartition(".")[2]
+        package = module.partition(".")[0]
         is_library = f"{package.lstrip('_')}.{qualified}" in _ALLOWED_STDLIB_NAMES
         if is_library or (_IMPORTABLE_MODULES.match(module) and "__main__" not in module):
             with suppress(ImportError):
@@ -109,7 +109,7 @@ class TraceClasses(Mapping[str, Any]):
         # The class may be local to a function, or may have moved, as from a script to a module.
         others = [
             cls
-            for cls in self._loaded_classes(name)
+            for cls in self._loaded_classes(qualified)
             if (cls.__module__.partition(".")[0] == "clusterlab") == (package == "clusterlab")
         ]
         others.sort(key=lambda cls: (cls.__module__, cls.__qualname__) != (module, qualified))
@@ -138,11 +138,18 @@ class TraceClasses(Mapping[str, Any]):
             v.__module__ for v in visible if isinstance(v, type) and issubclass(v, Message)
         }
 
-    def _loaded_classes(self, name: str) -> list[type]:
-        """Return the classes of this name that a trace may create, newest first."""
+    def _loaded_classes(self, qualified: str) -> list[type]:
+        """Return the classes of this name that a trace may create, newest first.
+
+        A plain class declares no fields to compare, so its whole qualified name has to match.
+        """
+        name = qualified.rpartition(".")[2]
         matching = [cls for cls in self._all_classes if cls.__name__ == name]
         return [
-            cls for cls in matching if _is_data_class(cls) or _is_user_module(str(cls.__module__))
+            cls
+            for cls in matching
+            if _is_data_class(cls)
+            or (cls.__qualname__ == qualified and _is_user_module(str(cls.__module__)))
         ]
 
     @cached_property
