@@ -15,7 +15,7 @@ SHORTEST_S = 0.1
 """Shorter tests aren't recorded."""
 UNRECORDED_S = 0.015
 """The mean duration of the shorter tests. A new test counts as one of them."""
-LONG_CASE_S = 1.0
+LONG_CASE_S = 0.5
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
 QUICK_S = 220.0
 """The sum of the durations in a quick run. Three workers need under two minutes for it."""

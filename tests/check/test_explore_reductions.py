@@ -77,6 +77,7 @@ def assert_reproducible(report: Report, nodes: list[Any], properties: Any, **opt
 
 @hypothesis_settings
 @given(st.tuples(RULES, RULES), BOUNDS, st.sampled_from(["a", "ab"]))
+@pytest.mark.long
 def test_partial_order_reduction_preserves_the_verdict(
     rules: Any, options: Any, watched: str
 ) -> None:

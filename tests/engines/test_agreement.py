@@ -49,6 +49,7 @@ def test_a_crash_after_any_step_finds_every_change_on_the_disk(module, seed):
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_ray_agrees_for_classes_in_a_module(module):
     compare(module(200), 200, live=True, checks_crashes=False)
 

@@ -133,7 +133,9 @@ def inject_examples(cluster, convert):
     """Inject every example, let the nodes run after each one, and finally make a node fail."""
     cluster.run_until(lambda: cluster.trace.of("deliver"))
     cluster.link("b", "a", delay_ms=(600_000, 600_000), reorder=1.0)  # these stay in flight
-    cluster.run_until(lambda: cluster.trace.of("send", node="b")[-1].data.get("reordered"))
+    cluster.run_until(
+        lambda: any(e.data.get("reordered") for e in cluster.trace.of("send", node="b"))
+    )
     message = cluster.trace.of("send", node="b")[-1].seq
     for example in EXAMPLES:
         fault = example

@@ -1,5 +1,7 @@
 """The deep search's runs with one precise fault, and its model checks from prepared states."""
 
+import pytest
+
 from clusterlab import Faults, Message, Model, Node, Timer, deep_search, durable, volatile
 from clusterlab.check import always
 from clusterlab.core.faults import Link, Skew
@@ -40,6 +42,7 @@ class Counter(Node):
         self.latest = m.number
 
 
+@pytest.mark.long
 def test_a_search_from_a_prepared_state_finds_what_one_from_the_start_cannot():
     model = Model(
         lambda: [Counter("a", friend="b"), Counter("b", friend="a")],

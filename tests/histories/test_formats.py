@@ -137,6 +137,7 @@ def test_a_saved_trace_gives_the_correct_verdict(file, seed):
 
 @settings(max_examples=scaled(240))
 @given(SEEDS)
+@pytest.mark.long
 def test_unknown_fields_and_statuses_give_the_correct_verdict_or_a_refusal(file, seed):
     """If a refusal suggests --ignore, following that advice must not change the verdict either."""
     random = Random(seed)

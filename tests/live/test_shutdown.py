@@ -227,6 +227,7 @@ def test_a_programs_own_signal_handlers_keep_working(start: Callable[..., Progra
     assert temporary(program) == []
 
 
+@pytest.mark.long
 def test_killing_the_driver_ends_all_its_processes(start: Callable[..., Program]) -> None:
     program = start("-c", PROGRAM + PAUSED)
     program.wait_for("paused")

@@ -4,7 +4,7 @@ import queue
 import socket
 import sys
 import threading
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
 
@@ -25,7 +25,9 @@ def on_real_sockets(name):
             served.set_exception(error)
 
     threading.Thread(target=serve, daemon=True).start()
-    observed = scenarios.finish(client((LOOPBACK, ports.get(timeout=60))))
+    address = LOOPBACK, ports.get(timeout=60)
+    with ThreadPoolExecutor(1) as pool:  # a shared browser keeps an event loop in the main thread
+        observed = pool.submit(lambda: scenarios.finish(client(address))).result()
     return served.result(timeout=60), observed
 
 

@@ -131,6 +131,7 @@ def test_an_unknown_path_raises_an_error(etcd: EtcdCluster) -> None:
         etcd.ask("n1", "/kv/rang", {})
 
 
+@pytest.mark.long
 def test_histories_match_etcds_consistency_guarantees() -> None:
     outcome = ON_REAL_SERVERS["etcd-partition"]().run()
     assert outcome.ok, outcome.failures()

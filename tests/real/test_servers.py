@@ -87,6 +87,7 @@ def wait_for_label(cluster: ValkeyCluster, node: str, label: str) -> None:
 
 
 @pytest.mark.real
+@pytest.mark.long
 def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() -> None:
     with ValkeyCluster(3, node_timeout_ms=NODE_TIMEOUT_MS) as cluster:
         keys = {master: cluster.key_of(master) for master in cluster.masters}

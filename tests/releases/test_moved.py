@@ -96,6 +96,7 @@ def run_python(*arguments):
     return done.stdout
 
 
+@pytest.mark.long
 def test_every_old_module_is_an_attribute_of_its_old_package():
     # This needs a new process, because an import statement would set the attribute by itself.
     record = json.loads((Path(__file__).parent / "b263d25" / "offer.json").read_text("utf-8"))

@@ -157,7 +157,7 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.real.etcd.EtcdCluster":
         "scheme",
     "clusterlab.replay.reconstruct.Reconstruction":
-        "lives",
+        "copy lives recap",
     "clusterlab.sim.recording.Recording":
         "outline rare_events told",
     "clusterlab.sim.simulation.Simulation":
