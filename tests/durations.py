@@ -17,7 +17,7 @@ UNRECORDED_S = 0.015
 """The mean duration of the shorter tests. A new test counts as one of them."""
 LONG_CASE_S = 0.5
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
-QUICK_S = 220.0
+QUICK_S = 135.0
 """The sum of the durations in a quick run. Three workers need under two minutes for it."""
 
 OTHER_PLACES = {
@@ -133,11 +133,12 @@ def select(costs: Mapping[str, float], places: tuple[str, ...], budget_s: float)
 
 def summary(ran: Mapping[str, float], places: tuple[str, ...]) -> str:
     """Say what a quick run has left out, and whether the recorded durations are out of date."""
-    lines = [f"Ran the shortest tests{', and those in ' + ' '.join(places) if places else ''}."]
+    changed = f"the tests in {', '.join(places)}, and " if places else ""
+    lines = [f"Ran {changed}the shortest tests. `make test` runs many more."]
     left_out = [test for test in recorded() if test.startswith(places) and test not in ran]
     if files := sorted(set(map(file_of, left_out))):
         command = f"make test ARGS=\"-m 'not notebook' {' '.join(files)}\""
         lines.append(f"Some tests of the changed code were left out. To run them: {command}")
-    if sum(seconds for test, seconds in ran.items() if test not in recorded()) > 2 * QUICK_S:
+    if sum(seconds for test, seconds in ran.items() if test not in recorded()) > 3 * QUICK_S:
         lines.append("To update the recorded durations: make test ARGS=--record-durations")
     return "\n".join(lines)

@@ -27,7 +27,7 @@ def test_the_changed_packages_come_first_and_the_shortest_others_fill_the_rest(r
     assert chosen == {*others, "tests/sim/a.py::slow"}
     summary = durations.summary(dict.fromkeys(chosen, 1.0), ("tests/sim/",))
     assert summary.endswith(' tests/sim/a.py"')
-    assert "make test" not in durations.summary(dict.fromkeys(tests, 1.0), ("tests/sim/",))
+    assert "left out" not in durations.summary(dict.fromkeys(tests, 1.0), ("tests/sim/",))
 
 
 def test_every_test_function_keeps_a_case_in_make_test(recorded):

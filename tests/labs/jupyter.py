@@ -148,4 +148,5 @@ def run_cell(page: Page, code: str, limit_ms: float | None = None) -> str:
     cell = add_cell(page, code)
     output = cell.locator(".jp-OutputArea-executeResult .jp-OutputArea-output")
     output.wait_for(timeout=limit_ms)
+    expect(output).to_contain_text(re.compile(r"\S"), use_inner_text=True)  # a later frame fills it
     return output.inner_text().strip()
