@@ -15,7 +15,7 @@ from clusterlab.core.node import Node
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
-from clusterlab.exercises.stubs import modules_with, replace_with_stubs
+from clusterlab.exercises.stubs import forget_original, modules_with, replace_with_stubs
 from clusterlab.runner.output import FirstLines
 from clusterlab.runner.timeouts import stop_watchdog
 
@@ -64,6 +64,7 @@ def _restoring_classes(exercise: Exercise, answer: Answer) -> Iterator[None]:
                     setattr(cls, name, value)
         for module, part in holders:
             setattr(module, part.__name__, part)
+        forget_original(exercise.base)
         _forget_handlers(classes)
 
 

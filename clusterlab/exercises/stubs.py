@@ -82,6 +82,11 @@ _originals: dict[type[Any], type[Any]] = {}
 """Maps each class that had methods removed to a subclass that still has those methods."""
 
 
+def forget_original(base: type[Any]) -> None:
+    """Record that a class has its own methods again, so that it no longer needs a substitute."""
+    _originals.pop(base, None)
+
+
 def reference_class(answer: type[Any]) -> type[Any]:
     """Return the reference implementation that an answer derives from, with all of its methods.
 

@@ -5,6 +5,7 @@ import sys
 from clusterlab import Acceptor
 from clusterlab.exercises import in_place
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
+from clusterlab.exercises.stubs import reference_class
 from clusterlab.protocols import convergent
 from clusterlab.runner import timeouts
 from tests.exercises.answers import acceptor, acceptor_that_accepts
@@ -19,6 +20,7 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     assert wrong["property"] == "Agreement"
     assert wrong["trace"]
     assert {cls: dict(vars(cls)) for cls in before} == before
+    assert reference_class(answer) is Acceptor
 
 
 def test_a_hidden_function_is_restored():
