@@ -4,16 +4,23 @@ import json
 
 import pytest
 
+from clusterlab import Message
 from clusterlab.core import trace_format
 from clusterlab.core.errors import TraceError
-from clusterlab.core.spec import Put
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_format import FORMAT_VERSION, UPGRADES, Upgrade
 
 
+class VersionedPut(Message):
+    """A file without origins gets the newest class of a name, so no other test may use this one."""
+
+    key: str
+    value: int
+
+
 def saved_lines(*, has_origins=True):
     trace = Trace(engine="sim")
-    trace.append(5, "n1", "deliver", {"src": "n2", "msg": Put("x", 1)})
+    trace.append(5, "n1", "deliver", {"src": "n2", "msg": VersionedPut("x", 1)})
     trace._has_origins = has_origins
     return list(trace.lines())
 
@@ -43,9 +50,9 @@ def test_upgrades_are_applied_in_order_from_the_version_of_the_file(monkeypatch,
     add_version(monkeypatch, renaming("message", "body"))
 
     upgraded = Trace.parse(oldest)
-    assert upgraded[0].data == {"src": "n2", "body": Put("x", 1)}
+    assert upgraded[0].data == {"src": "n2", "body": VersionedPut("x", 1)}
     assert upgraded.meta == {"engine": "sim", "message": True, "body": True}
-    assert Trace.parse(middle)[0].data == {"src": "n2", "msg": Put("x", 1)}
+    assert Trace.parse(middle)[0].data == {"src": "n2", "msg": VersionedPut("x", 1)}
     assert Trace.parse(middle).meta == {"engine": "sim", "body": True}
 
     saved_again = list(upgraded.lines())
@@ -56,7 +63,7 @@ def test_upgrades_are_applied_in_order_from_the_version_of_the_file(monkeypatch,
 def test_a_file_without_origins_is_loaded_and_saved_unchanged():
     lines = saved_lines(has_origins=False)
     assert "origins" not in lines[0]
-    assert Trace.parse(lines)[0].data["msg"] == Put("x", 1)
+    assert Trace.parse(lines)[0].data["msg"] == VersionedPut("x", 1)
     assert list(Trace.parse(lines).lines()) == lines
 
 
