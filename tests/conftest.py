@@ -40,7 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--quick",
         action="store_true",
-        help="run the tests of the changed packages, and the shortest others, for two minutes",
+        help="run the tests of the changed packages, and the shortest others",
     )
     parser.addoption(
         "--record-durations",

@@ -18,7 +18,7 @@ UNRECORDED_S = 0.015
 LONG_CASE_S = 0.5
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
 QUICK_S = 135.0
-"""The sum of the durations in a quick run. Three workers need under two minutes for it."""
+"""The sum of the recorded durations in a quick run."""
 
 OTHER_PLACES = {
     "clusterlab/_compat": "tests/releases/",

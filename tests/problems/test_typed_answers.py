@@ -17,7 +17,7 @@ VECTOR = integers("", 5, 2, 0, names=("P1", "P2", "P3"))
 LOG = integers("List the terms.", 1, 1, 3)
 DURATION = integers("For how many ms is the lease in use?", 5420)
 
-# For each part: texts that are correct, that are wrong, and that are asked again.
+# For each part: texts that are correct, that are wrong, and that are ambiguous.
 CASES = [
     (NO, "inconsistent|not consistent|It isn't consistent.", "consistent", "not inconsistent"),
     (MODEL, "sequential consistency|sequentially consistent, not linearizable", "1", "not"),
@@ -139,12 +139,12 @@ def verdict(part, text):
     try:
         return "correct" if part.is_correct(part.parse(text)) else "wrong"
     except ScenarioError:
-        return "asked again"
+        return "ambiguous"
 
 
 @pytest.mark.parametrize(("part", "correct", "wrong", "unclear"), CASES)
 def test_only_an_unclear_answer_is_asked_again(part, correct, wrong, unclear):
-    groups = {"correct": correct, "wrong": wrong, "asked again": unclear}
+    groups = {"correct": correct, "wrong": wrong, "ambiguous": unclear}
     expected = {text: name for name, texts in groups.items() for text in texts.split("|")}
     assert {text: verdict(part, text) for text in expected} == expected
 
