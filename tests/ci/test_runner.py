@@ -9,6 +9,7 @@ import pytest
 from clusterlab.live.machine import is_alive
 from tests.ci import __main__ as command_line
 from tests.ci import runner as runner_module
+from tests.ci import steps
 from tests.ci.requirements import Requirement
 from tests.ci.runner import INTERRUPTED, Runner, Step
 
@@ -149,4 +150,5 @@ def test_steps_are_selected_by_name_or_pattern(capsys):
     assert capsys.readouterr().out.startswith('["fuzz", "python-3.14"')
     with pytest.raises(SystemExit):
         command_line.main("ci", ["tets"])
-    assert "no step matches 'tets'; choose from check, tests" in capsys.readouterr().err
+    names = ", ".join(step.name for step in steps.CI)
+    assert f"no step matches 'tets'; choose from {names}" in capsys.readouterr().err
