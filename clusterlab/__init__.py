@@ -71,7 +71,7 @@ if TYPE_CHECKING:
     )
     from clusterlab.core.quorum import majority
     from clusterlab.core.replica import ReplicaState
-    from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec, Txn
+    from clusterlab.core.spec import Buy, CompareAndSet, Get, KeyValue, Put, Register, Spec, Txn
     from clusterlab.core.trace import Trace
     from clusterlab.exercises import check_exercise
     from clusterlab.exercises.courses import use_course
@@ -121,7 +121,7 @@ _HOMES = {
     "core.display.plot": "Plot",
     "core.quorum": "majority",
     "core.replica": "ReplicaState",
-    "core.spec": "CompareAndSet Get KeyValue Put Register Spec Txn",
+    "core.spec": "Buy CompareAndSet Get KeyValue Put Register Spec Txn",
     "core.trace": "Trace",
     "exercises": "check_exercise",
     "experiments": "compare run_experiment",
@@ -165,6 +165,7 @@ __all__ = [
     "BadValue",
     "BaseClient",
     "Bounds",
+    "Buy",
     "CallReply",
     "Caller",
     "Client",

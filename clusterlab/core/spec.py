@@ -10,7 +10,7 @@ exception for an operation that is invalid in the given state. The client's oper
 """
 
 from collections.abc import Hashable
-from typing import Any, Protocol
+from typing import Any, ClassVar, Protocol
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.naming.aliases import aliases
@@ -37,6 +37,26 @@ class CompareAndSet(Message, says="If {key} is {expected}, write {key}={new}"):
     key: str
     expected: Any
     new: Any
+
+
+class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
+    """Sell `seat` to `customer` unless it is taken. Returns whether the customer got the ticket.
+
+    This is a compare-and-set on the key `seat 7`, so any key-value store that has that operation
+    can run the ticket shop.
+
+    >>> seats, is_sold = KeyValue().apply({}, Buy(7, "Ada"))
+    >>> seats, is_sold, KeyValue().apply(seats, Buy(7, "Bob"))[1]
+    ({'seat 7': 'Ada'}, True, False)
+    """
+
+    seat: int
+    customer: str
+
+    # As class variables, the inherited fields are no longer arguments of the constructor.
+    key: ClassVar[Any] = property(lambda buy: f"seat {buy.seat}")  # type: ignore[misc]
+    expected: ClassVar[None] = None  # type: ignore[misc]
+    new: ClassVar[Any] = property(lambda buy: buy.customer)  # type: ignore[misc]
 
 
 class Write(Message):

@@ -1,11 +1,12 @@
 """Find duplicates: effects that happened more often than they were requested.
 
-There are three kinds of evidence:
+There are four kinds of evidence:
 
 - Nodes report the same effect twice (`Effects`).
 - A log holds an increment or an append twice for one request (`repeated_writes`).
 - A counter or a queue holds more than the clients put in (`Surplus`, and `Counter.most` in
   `writes`).
+- Two customers have a ticket for the same seat (`Seats`).
 """
 
 from collections import Counter
@@ -14,7 +15,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.spec import Add, Dequeue, Enqueue, Read
+from clusterlab.core.spec import Add, Buy, Dequeue, Enqueue, Read
 from clusterlab.core.trace_events import NoteEvent
 from clusterlab.histories.writes import Register, key_of, kind_of
 
@@ -84,6 +85,20 @@ def repeated_writes(
         if origin is not None and kind_of(call) is not Register
     )
     return {write: count - 1 for write, count in counts.items() if count > 1}
+
+
+class Seats:
+    """The first ticket that was sold for each seat."""
+
+    def __init__(self) -> None:
+        self._first: dict[Hashable, Operation] = {}
+
+    def returned(self, operation: Operation) -> Operation | None:
+        """Record a result. If it is a ticket for a seat that was sold before, return that sale."""
+        if not isinstance(operation.call, Buy) or operation.value is not True:
+            return None
+        first = self._first.setdefault(operation.call.key, operation)
+        return None if first is operation else first
 
 
 class Surplus:

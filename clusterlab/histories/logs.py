@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.spec import Get, Read
+from clusterlab.core.spec import Buy, Get, Read
 from clusterlab.core.trace_events import AnyEvent, SaveEvent, fault_of
 from clusterlab.core.values import Patch, Splice
 from clusterlab.core.values.saving import apply_change, common_prefix_length
@@ -230,6 +230,8 @@ def _may_be_compaction(old_tail: list[Any], splice: Splice) -> bool:
 
 def _may_be_map(log: _Log, removed: list[_Write], added: list[_Write]) -> bool:
     """Whether the field may just hold the latest write of each key, and has replaced some."""
+    if isinstance(removed[0].call, Buy):
+        return False  # a sale never replaces another one
     registers = [_register(write) for pairs in log.writes for write, _ in pairs]
     replaced = [*map(_register, removed)]
     return (

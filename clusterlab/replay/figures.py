@@ -16,6 +16,7 @@ from zlib import crc32
 from clusterlab.core.display import draw
 from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
+from clusterlab.core.spec import Buy
 from clusterlab.core.values import is_immutable, sort_key
 
 FigureJson: TypeAlias = dict[str, Any]
@@ -109,6 +110,8 @@ def label_of(entry: Any, depth: int = 0) -> str:
     >>> label_of((1, {"voters": ["n1", "n2"]})), label_of((1, {"voters": ["n2"], "old": ["n1"]}))
     ('config', 'joint')
     """
+    if isinstance(entry, Buy):
+        return distinct_line(f"#{entry.seat} {entry.customer}")
     parts = _parts(entry) if depth < DEPTH_MAX else {}
     if "voters" in parts:
         return "joint" if parts.get("old") else "config"

@@ -1,9 +1,9 @@
 """Find the damage in a run, so that views can keep showing it after the cluster has recovered.
 
-Damage is an acknowledged write that was lost, a stale read, an effect that happened twice, or a
-violation that somebody reported. The detectors in `clusterlab.histories` derive it from the trace,
-one event at a time, and without knowing the protocol. Where the trace leaves room for doubt,
-nothing is marked, so the marks are no substitute for checking the history.
+Damage is an acknowledged write that was lost, a stale read, an effect that happened twice, a seat
+that was sold twice, or a violation that somebody reported. The detectors in `clusterlab.histories`
+derive it from the trace, one event at a time, and without knowing the protocol. Where the trace
+leaves room for doubt, nothing is marked, so the marks are no substitute for checking the history.
 """
 
 import threading
@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import is_external
-from clusterlab.views.damage.marks import NOUNS, Mark
+from clusterlab.views.damage.marks import Kind, Mark
 from clusterlab.views.damage.tracker import Tracker
 from clusterlab.views.records import truncate
 
@@ -37,6 +37,11 @@ def damage_in(trace: Trace, start: int = 0) -> list[Mark]:
         return _follow(trace).marks[start:]
 
 
+def _nouns(trace: Trace) -> dict[Kind, tuple[str, str]]:
+    with _lock:
+        return _follow(trace).nouns
+
+
 def mark_violation(trace: Trace, text: str) -> None:
     """Mark the latest event of a trace as a violation that no single node could have noticed.
 
@@ -53,14 +58,14 @@ def mark_violation(trace: Trace, text: str) -> None:
 def damage_message(trace: Trace, start: int = 0) -> dict[str, Any]:
     """Return the marks after the first `start` as JSON for the browser."""
     marks = [mark._asdict() for mark in damage_in(trace, start)]
-    return {"start": start, "marks": marks, **({"nouns": NOUNS} if marks else {})}
+    return {"start": start, "marks": marks, **({"nouns": _nouns(trace)} if marks else {})}
 
 
 def describe_damage(trace: Trace) -> list[tuple[str, str]]:
     """Return a total and the latest example for each kind of damage at the end of a trace."""
     marks = damage_in(trace)
     lines = []
-    for kind, (singular, plural) in NOUNS.items():
+    for kind, (singular, plural) in _nouns(trace).items():
         of_kind = [mark for mark in marks if mark.kind == kind]
         if total := sum(mark.amount for mark in of_kind):
             latest = next(mark for mark in reversed(of_kind) if mark.amount > 0)

@@ -4,11 +4,11 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message
-from clusterlab.core.spec import Dequeue
+from clusterlab.core.spec import Buy, Dequeue
 from clusterlab.core.trace_events import AnyEvent, NoteEvent
 from clusterlab.views.records import brief, format_call
 
-Kind: TypeAlias = Literal["lost", "stale", "duplicate", "violation"]
+Kind: TypeAlias = Literal["lost", "stale", "duplicate", "oversold", "violation"]
 
 NOUNS: dict[Kind, tuple[str, str]] = {
     "lost": ("acknowledged write lost", "acknowledged writes lost"),
@@ -17,6 +17,13 @@ NOUNS: dict[Kind, tuple[str, str]] = {
     "violation": ("violation", "violations"),
 }
 """The singular and plural names of each kind of damage."""
+SHOP_NOUNS: dict[Kind, tuple[str, str]] = {
+    "oversold": ("seat sold twice", "seats sold twice"),
+    **NOUNS,
+    "lost": ("ticket lost", "tickets lost"),
+}
+"""The names in a run whose clients buy tickets."""
+SEATS_LISTED = 6
 
 
 class Mark(NamedTuple):
@@ -57,8 +64,18 @@ def recovered_writes(event: AnyEvent, writes: list[Operation]) -> str:
     return f"{event.node} stored {_name(writes)} again."
 
 
+def sold_twice(first: Operation, second: Operation) -> str:
+    """Describe a second ticket for one seat."""
+    assert isinstance(first.call, Buy)
+    assert isinstance(second.call, Buy)
+    customers = f"{brief(first.call.customer)} and {brief(second.call.customer)}"
+    return f"{customers} both have a ticket for seat {brief(second.call.seat)}."
+
+
 def _with_client(operation: Operation) -> str:
-    """Name an operation: `west's Put('x', 1)`, or `users' Get('x')`."""
+    """Name an operation: `west's Put('x', 1)`, `users' Get('x')` or `Ada's ticket for seat 7`."""
+    if isinstance(operation.call, Buy):
+        return f"{brief(operation.call.customer)}'s ticket for seat {brief(operation.call.seat)}"
     ending = "'" if str(operation.client).endswith("s") else "'s"
     return f"{operation.client}{ending} {format_call(operation.call)}"
 
@@ -69,6 +86,10 @@ def _name(writes: list[Operation]) -> str:
     start = _with_client(first)
     if len(writes) == 1:
         return start
+    seats = [brief(write.call.seat) for write in writes if isinstance(write.call, Buy)]
+    if len(seats) == len(writes):
+        listed = seats if len(seats) <= SEATS_LISTED else [*seats[:2], "…", *seats[-2:]]
+        return f"the tickets for seats {', '.join(listed[:-1])} and {listed[-1]}"
     end = format_call(last.call) if last.client == first.client else _with_client(last)
     return (
         f"{start} and {end}" if len(writes) == 2 else f"{len(writes)} writes, from {start} to {end}"

@@ -7,10 +7,10 @@ from dataclasses import replace
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import AdminOperation, OpenCalls, Operation
 from clusterlab.core.node import NodeId
-from clusterlab.core.spec import Get, Read
+from clusterlab.core.spec import Buy, Get, Read
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, InvokeEvent, NoteEvent, ReturnEvent, fault_of
-from clusterlab.histories.duplicates import Effects, Origin, Surplus, origin_of
+from clusterlab.histories.duplicates import Effects, Origin, Seats, Surplus, origin_of
 from clusterlab.histories.logs import LogDamage, Logs
 from clusterlab.histories.writes import (
     Register,
@@ -36,11 +36,12 @@ class Tracker:
         self.marks: list[Mark] = []
         self.count = 0
         """How many events have been processed."""
+        self.nouns = marks.NOUNS
         self._latest: AnyEvent | None = None
         self._latest_violation = ""
         self._open_calls: defaultdict[NodeId | None, OpenCalls] = defaultdict(OpenCalls)
         self._pending: dict[int, tuple[Operation, Origin | None]] = {}
-        self._logs, self._surplus = Logs(), Surplus()
+        self._logs, self._surplus, self._seats = Logs(), Surplus(), Seats()
         self._keys: dict[Hashable, Writes] | None = {}
         """None after an unknown operation, which may restore an old value as a delete does."""
         self._effects: Effects | None = Effects()
@@ -89,6 +90,8 @@ class Tracker:
         operation = Operation(event.node, call, event.at_ms, invoke_seq=event.seq)
         self._pending[event.seq] = operation, origin
         self._clients.add(event.node)
+        if isinstance(call, Buy):
+            self.nouns = marks.SHOP_NOUNS
         self._logs.invoked(operation, origin)
         self._surplus.invoked(operation)
         if self._keys is not None and not isinstance(call, Get | Read):
@@ -115,6 +118,8 @@ class Tracker:
             elif outcome == "ok" and (missed := next(writes.missed_by(operation), None)):
                 missed = writes.newest_before(operation) if isinstance(writes, Register) else missed
                 self._mark(event, "stale", 1, marks.stale_read(operation, missed), [operation])
+        if first := self._seats.returned(operation):
+            self._mark(event, "oversold", 1, marks.sold_twice(first, operation), [first, operation])
         if self._surplus.returned(operation):
             text = marks.surplus(operation, self._surplus.added)
             self._mark(event, "duplicate", 1, text, [operation])
