@@ -88,6 +88,7 @@ if TYPE_CHECKING:
     from clusterlab.notebook.overview import progress
     from clusterlab.notebook.practice_card import practice
     from clusterlab.notebook.prediction import check_prediction, predict
+    from clusterlab.notebook.processes import show_process
     from clusterlab.notebook.run_answer import run_answer
     from clusterlab.notebook.traffic import watch_traffic
     from clusterlab.notebook.traitor_game import be_the_traitor
@@ -142,6 +143,7 @@ _HOMES = {
     "notebook.observation": "observe",
     "notebook.practice_card": "practice",
     "notebook.prediction": "check_prediction predict",
+    "notebook.processes": "show_process",
     "notebook.run_answer": "run_answer",
     "notebook.traffic": "watch_traffic",
     "protocols": "load_balancing",
@@ -256,6 +258,7 @@ __all__ = [
     "save_html",
     "share",
     "show",
+    "show_process",
     "sometimes",
     "step",
     "use_course",

@@ -4,10 +4,10 @@ import json
 import re
 
 from clusterlab.core.naming.aliases import NEW_EXPERIMENT_NAMES, NEW_QUESTION_NAMES, question_name
-from clusterlab.exercises.catalog import asked_in, challenges, exercises
+from clusterlab.exercises.catalog import asked_in, challenges, exercises, optional_in
 from clusterlab.notebook.course_map import map_html
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
-from clusterlab.workspace.progress import STAND_INS
+from clusterlab.workspace.progress import STAND_INS, SUCCESSORS
 from website import lab_pages
 from website.links import relink
 from website.paths import ROOT
@@ -39,7 +39,7 @@ def _tables() -> str:
 
 
 def lab_steps() -> dict[str, list[list[str]]]:
-    """Return the experiments and exercises of each lab, by its number.
+    """Return the required experiments and exercises of each lab, by its number.
 
     Each step lists the records that complete it, because a question may have been renamed.
     """
@@ -55,4 +55,6 @@ def _steps_of(lab: str) -> list[list[str]]:
     records |= {name: [f"passed {name}"] for name in (*exercises(lab), *challenges(lab))}
     for name in records.keys() & STAND_INS.keys():
         records[name] += [f"earlier {alias}" for alias in spellings(STAND_INS[name])]
-    return list(records.values())
+    for name in records.keys() & SUCCESSORS.keys():
+        records[name] += [f"guessed {alias}" for alias in spellings(SUCCESSORS[name])]
+    return [step for name, step in records.items() if name not in optional_in(lab)]

@@ -108,11 +108,10 @@ def _next_steps(number: str, groups: list[LabGroup]) -> str:
 
 
 def _after_the_core(electives: list[LabGroup]) -> Iterator[str]:
-    yield "You have reached the end of the core course."
     if electives:
         first, *others = electives
         yield (
-            f"The other labs are electives. To go deeper into *{first.title}*, continue with "
+            f"The remaining labs are electives. To go deeper into *{first.title}*, continue with "
             f"**{_link(first.labs[0])}**. Or start any other subject:"
         )
         yield "\n".join(f"- {group.title}: {_link(group.labs[0])}" for group in others)

@@ -9,6 +9,7 @@
 | `planted_bugs/` | protocols with a deliberate bug, for the bug hunt and for testing the checkers |
 | `game_levels/` | the levels of "Break the cluster" |
 | `puzzles.py` | ready-made games for `be_the_network` |
+| `shop.py` | counts the tickets of the core course's shop |
 | `kubernetes_puzzles.py` | games in which the learner operates a Kubernetes cluster |
 | `traitor_puzzles.py` | ready-made games for `be_the_traitor` |
 """

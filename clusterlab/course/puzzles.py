@@ -11,7 +11,9 @@ puzzles (14 to 17, and 21) have hints and a solution for each one.
 True
 """
 
-from clusterlab.core.node import Node, NodeId
+from functools import partial
+
+from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
 from clusterlab.course.puzzle_setup import deliver_within, drop_all, elect, links_in_use, puzzle
@@ -24,13 +26,16 @@ from clusterlab.protocols.paxos import (
     Ballot,
     Nack,
     Propose,
+    Proposer,
     paxos_cluster,
 )
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.membership import ChangeMembers, Membership
+from clusterlab.replay.figures import label_of
 from clusterlab.sim import Simulation
 
 __all__ = [
+    "choose_bob",
     "choose_green",
     "choose_two_values",
     "duel",
@@ -40,12 +45,14 @@ __all__ = [
     "half_accepted",
     "stale_candidate",
     "stale_read",
+    "vote_again",
     "vote_twice",
 ]
 
 ACCEPTORS = ("a1", "a2", "a3")
 THREE = ("n1", "n2", "n3")
 FIVE = (*THREE, "n4", "n5")
+WRITE = Put("x", 1)
 
 
 # --- Paxos ---------------------------------------------------------------------------------------
@@ -71,11 +78,11 @@ def _phase_1(sim: Simulation, proposer: NodeId, value: str, quorum: tuple[NodeId
             sim.drop(proposer, acceptor, "Prepare")
 
 
-def _only_a1_accepts(sim: Simulation) -> None:
-    _phase_1(sim, "p1", "red", ("a1", "a2"))
+def _only_a1_accepts(first: str, second: str, sim: Simulation) -> None:
+    _phase_1(sim, "p1", first, ("a1", "a2"))
     sim.deliver("p1", "a1", "Accept")
     drop_all(sim)
-    _propose(sim, "p2", "green")
+    _propose(sim, "p2", second)
 
 
 def _chosen(sim: Simulation) -> set[str]:
@@ -86,39 +93,61 @@ def _chosen(sim: Simulation) -> set[str]:
     return {accepted.value for accepted, who in voters.items() if len(who) >= 2}
 
 
-def half_accepted() -> NetworkGame:
-    """Only a1 has accepted red, and p2 wants green. Complete p2's phase 1 with a1 and a2."""
+def vote_again(proposer: type[Proposer]) -> NetworkGame:
+    """Two proposers have started, for Ada and Bob. Get both chosen, if `proposer` allows it."""
+
+    def setup(sim: Simulation) -> None:
+        _propose(sim, "p1", "Ada")
+        _propose(sim, "p2", "Bob")
+
+    nodes = [*(proposer(name, acceptors=ACCEPTORS) for name in ("p1", "p2")), *_paxos()[2:]]
+    return puzzle(nodes, setup, lambda sim: len(_chosen(sim)) > 1, "Get both Ada and Bob chosen.")
+
+
+def half_accepted(first: str = "red", second: str = "green") -> NetworkGame:
+    """Only a1 has accepted `first`, and p2 wants `second`. Complete its phase 1 with a1 and a2."""
     return puzzle(
         _paxos(),
-        _only_a1_accepts,
+        partial(_only_a1_accepts, first, second),
         lambda sim: {*sim.state("p2")["promises"]} == {"a1", "a2"},
         "Give p2 the promises of a1 and a2.",
     )
 
 
+def _choose_second(first: str, second: str) -> NetworkGame:
+    setup = partial(_only_a1_accepts, first, second)
+    return puzzle(_paxos(), setup, lambda sim: second in _chosen(sim), f"Get {second} chosen.")
+
+
 def choose_green() -> NetworkGame:
     """Only a1 has accepted red, and p2 wants green. Get green chosen."""
-    goal = "Get green chosen."
-    return puzzle(_paxos(), _only_a1_accepts, lambda sim: "green" in _chosen(sim), goal)
+    return _choose_second("red", "green")
 
 
-def choose_two_values(acceptor: type[Acceptor]) -> NetworkGame:
+def choose_bob() -> NetworkGame:
+    """Only a1 has accepted Ada, and p2 wants Bob. Get Bob chosen."""
+    return _choose_second("Ada", "Bob")
+
+
+def choose_two_values(
+    acceptor: type[Acceptor], first: str = "red", second: str = "green"
+) -> NetworkGame:
     """Both proposers have finished phase 1. Get both values chosen, if `acceptor` allows it."""
 
     def setup(sim: Simulation) -> None:
-        _phase_1(sim, "p1", "red", ("a1", "a2"))
-        _phase_1(sim, "p2", "green", ("a2", "a3"))
+        _phase_1(sim, "p1", first, ("a1", "a2"))
+        _phase_1(sim, "p2", second, ("a2", "a3"))
 
-    goal = "Get both red and green chosen."
+    goal = f"Get both {first} and {second} chosen."
     return puzzle(_paxos(acceptor), setup, lambda sim: len(_chosen(sim)) > 1, goal, crashes=True)
 
 
-def duel() -> NetworkGame:
+def duel(first: str = "red", second: str = "green") -> NetworkGame:
     """Two proposers compete. Make each of them fail in phase 2."""
 
     def setup(sim: Simulation) -> None:
-        _phase_1(sim, "p1", "red", ("a1", "a2"))
-        _propose(sim, "p2", "green")
+        _phase_1(sim, "p1", first, ("a1", "a2"))
+        _propose(sim, "p2", second)
 
     def both_failed(sim: Simulation) -> bool:
         rejecting: dict[Ballot, set[NodeId | None]] = {}
@@ -150,10 +179,10 @@ def _holders(sim: Simulation) -> list[NodeId]:
     return [node for node in THREE if any(entry.command for entry in sim.state(node)["log"])]
 
 
-def _n3_misses_a_write(sim: Simulation) -> None:
+def _n3_misses(write: Message, sim: Simulation) -> None:
     _n1_leads(sim)
     _add_client(sim, "client", "n1")
-    sim.submit("client", Put("x", 1))
+    sim.submit("client", write)
     deliver_within(sim, "client", "n1", "n2")
     drop_all(sim)
     sim.kill("n1")
@@ -165,7 +194,7 @@ def _about_elections(game: NetworkGame) -> NetworkGame:
     return game
 
 
-def stale_candidate() -> NetworkGame:
+def stale_candidate(write: Message = WRITE) -> NetworkGame:
     """The leader has crashed, and n3 lacks a committed write. Make n3 ask n2 for its vote."""
 
     def has_reply(sim: Simulation) -> bool:
@@ -173,13 +202,14 @@ def stale_candidate() -> NetworkGame:
         return any(type(data["msg"]).__name__ == "VoteReply" for data in arrived)
 
     goal = "Make n3 ask n2 for its vote, and deliver the reply."
-    return _about_elections(puzzle(Raft.group(3), _n3_misses_a_write, has_reply, goal))
+    return _about_elections(puzzle(Raft.group(3), partial(_n3_misses, write), has_reply, goal))
 
 
-def erase_a_write(server: type[Raft]) -> NetworkGame:
+def erase_a_write(server: type[Raft], write: Message = WRITE) -> NetworkGame:
     """Start as in `stale_candidate`, and erase the write from n2's log, if `server` allows it."""
     goal = "Erase the acknowledged write from n2's log."
-    game = puzzle(server.group(3), _n3_misses_a_write, lambda sim: "n2" not in _holders(sim), goal)
+    setup = partial(_n3_misses, write)
+    game = puzzle(server.group(3), setup, lambda sim: "n2" not in _holders(sim), goal)
     return _about_elections(game)
 
 
@@ -189,7 +219,7 @@ def vote_twice() -> NetworkGame:
     return _about_elections(be_the_network(FreesItsVote.group(3), "ElectionSafety", goal))
 
 
-def figure_8() -> NetworkGame:
+def figure_8(write: Message = WRITE) -> NetworkGame:
     """Replicate an entry to a majority and then overwrite it, as in the Raft paper's Figure 8."""
     most_holders = 0
 
@@ -198,7 +228,7 @@ def figure_8() -> NetworkGame:
         most_holders = 0
         _n1_leads(sim)
         _add_client(sim, "client", "n1")
-        sim.submit("client", Put("x", 1))
+        sim.submit("client", write)
         deliver_within(sim, "client", "n1")
         drop_all(sim)
         elect(sim, "n3", "n2")
@@ -215,7 +245,7 @@ def figure_8() -> NetworkGame:
         most_holders = max(most_holders, holders)
         return holders < 2 <= most_holders
 
-    goal = "Get x=1 onto a majority, and then get it overwritten."
+    goal = f"Get {label_of(write)} onto a majority, and then get it overwritten."
     return puzzle(Raft.group(3, entries_max=1), setup, is_overwritten, goal)
 
 

@@ -16,6 +16,7 @@ The name of a question or an exercise starts with the lab's number, as in `14/ac
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 from difflib import get_close_matches
@@ -54,9 +55,22 @@ DESIGN_CHALLENGES = {
 @cache
 def asked_in(lab: str) -> tuple[str, ...]:
     """Return the names of the questions that a lab's notebook asks."""
+    return tuple(map(question_name, re.findall(r'predict\("([^"]+)', _text_of(lab))))
+
+
+@cache
+def optional_in(lab: str) -> frozenset[str]:
+    """Return the questions and exercises in the sections whose headings end in "(optional)"."""
+    sections = re.split(r"(?m)^## ", _text_of(lab))
+    optional = (text for text in sections if text.partition("\n")[0].endswith("(optional)"))
+    names = re.findall(r'(predict|check_exercise)\("([^"]+)', "".join(optional))
+    return frozenset(question_name(name) if call == "predict" else name for call, name in names)
+
+
+def _text_of(lab: str) -> str:
     (path,) = labs_folder().glob(f"{lab}_*/*.ipynb")
-    names = re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8-sig"))
-    return tuple(map(question_name, names))
+    cells = json.loads(path.read_text(encoding="utf-8-sig")).get("cells", ())
+    return "\n".join("".join(cell["source"]) for cell in cells)
 
 
 class Lab(NamedTuple):

@@ -12,7 +12,7 @@ from clusterlab.views.page import style
 from clusterlab.workspace.lab_list import LabGroup, ListedLab, State, next_step
 
 IMAGE_WIDTH = 940
-IMAGE_CORE_HEIGHT, IMAGE_GROUP_HEIGHT = 200, 62
+IMAGE_CORE_HEIGHT, IMAGE_GROUP_HEIGHT = 218, 62
 """The room in the image for the core course and the headings, and for each group of electives."""
 
 
@@ -48,9 +48,9 @@ def map_html(
                 urls.get(lab.number, ""),
                 known.get(lab.number, LabStatus()),
                 is_next=lab == upcoming,
-                is_elective=group is not groups[0],
+                step=step if group is groups[0] else None,
             )
-            for lab in group.labs
+            for step, lab in enumerate(group.labs, 1)
         )
         return f'<ol aria-label="{escape(group.title)}">{"".join(items)}</ol>'
 
@@ -95,20 +95,24 @@ def _next_step_line(
     )
 
 
-def _stop(lab: ListedLab, url: str, status: LabStatus, *, is_next: bool, is_elective: bool) -> str:
-    """One lab on the map. Its note shows the progress, or the length if there is no progress."""
+def _stop(lab: ListedLab, url: str, status: LabStatus, *, is_next: bool, step: int | None) -> str:
+    """One lab on the map. Its note shows the progress, or the length if there is no progress.
+
+    A lab of the core course has a `step`, which its circle shows instead of the lab's number.
+    """
     note = f"{lab.minutes} min"
-    if is_elective and (needed := max(lab.builds_on, default="00")) != "00":
+    if step is None and (needed := max(lab.builds_on, default="00")) != "00":
         note += f", after lab\N{NO-BREAK SPACE}{needed}"
     if status.state:
         note = "✓ done" if status.state == "done" else f"{status.done} of {status.total} done"
     percent = 100 * status.done // (status.total or 1)
+    number = "" if step is None else f'<span class="cl-map-lab">lab {lab.number}</span> '
     current = ' aria-current="step"' if is_next else ""
     return (
         f'<li data-lab="{lab.number}" data-state="{status.state}" style="--done:{percent}%">'
         f'<a{_href(url)}{current} title="{_description(lab)}">'
-        f'<span class="cl-map-number">{lab.number}</span> '
-        f'<span class="cl-map-title">{escape(lab.title)}</span> '
+        f'<span class="cl-map-number">{step or lab.number}</span> '
+        f'<span class="cl-map-title">{escape(lab.title)}</span> {number}'
         f'<span class="cl-map-note">{escape(note)}</span></a></li>'
     )
 

@@ -10,7 +10,13 @@ from typing import Any, NamedTuple
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES, asked_in, challenges, exercises
+from clusterlab.exercises.catalog import (
+    DESIGN_CHALLENGES,
+    asked_in,
+    challenges,
+    exercises,
+    optional_in,
+)
 from clusterlab.notebook.course_map import LabStatus, map_html
 from clusterlab.workspace.lab_list import ListedLab, State, lab_groups, next_step
 from clusterlab.workspace.my_labs import PROJECT, copy_lab, labs_folder, workspace_around
@@ -42,11 +48,12 @@ class _Progress(NamedTuple):
     """The predictions whose experiments were done, too."""
     correct: _Count
     passed: _Count
+    required: _Count
+    """The experiments and exercises outside the lab's optional sections."""
 
     @property
     def status(self) -> LabStatus:
-        done = self.finished.done + self.passed.done
-        total = self.finished.total + self.passed.total
+        done, total = self.required
         state: State = "done" if done == total else "started"
         return LabStatus(state if self.predicted.done + self.passed.done else "", done, total)
 
@@ -72,11 +79,15 @@ def _progress_in(labs: list[ListedLab]) -> dict[ListedLab, _Progress]:
     for lab in labs:
         lab_questions, lab_exercises = asked_in(lab.number), _exercises_in(lab)
         seen = [name for name in lab_questions if name in saw]
+        done = {name: name in finished for name in lab_questions}
+        done |= {name: name in passed for name in lab_exercises}
+        required = [done[name] for name in done.keys() - optional_in(lab.number)]
         found[lab] = _Progress(
             _Count(sum(name in guessed for name in lab_questions), len(lab_questions)),
             _Count(len(finished.intersection(lab_questions)), len(lab_questions)),
             _Count(sum(guessed.get(name) == saw[name] for name in seen), len(seen)),
             _Count(sum(name in passed for name in lab_exercises), len(lab_exercises)),
+            _Count(sum(required), len(required)),
         )
     return found
 
@@ -158,6 +169,8 @@ class _CourseMap(Table):
             counts = {"experiments": done.finished, "exercises": done.passed}
             parts = " and ".join(f"{count} {name}" for name, count in counts.items() if count.total)
             notes.append(f"In lab {self._next.number}, you have done {parts}.")
+            if optional_in(self._next.number):
+                notes.append("The map doesn't count those in optional sections.")
         studio = _link("lab 22", urls.get("22", ""))
         notes.append(f"Design challenges in {studio}: {_challenges_solved()} solved.")
         if (labs_folder() / PROJECT).exists() and (url := _url_of(Path(PROJECT))):

@@ -1,18 +1,13 @@
-"""A small HTTP API for a running cluster, so that learners can use their store with curl.
-
-It listens on the loopback interface only, and it refuses requests that come from web pages.
-"""
+"""A small HTTP API for a running cluster, so that learners can use their store with curl."""
 
 import json
 import queue
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler
-from socketserver import ThreadingTCPServer
 from typing import Any
-from urllib.parse import unquote, urlsplit
 
+from clusterlab._runtime.local_api import HOST, LocalApi
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.errors import ClusterlabError, OperationUnknown, ScenarioError
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
@@ -27,8 +22,6 @@ from clusterlab.project.operations import (
 )
 from clusterlab.project.systems import CLIENTS
 
-HOST = "127.0.0.1"
-BODY_BYTES_MAX = 100_000
 WAIT_MS = 5_000
 GROUPS = ("g1", "g2")
 
@@ -48,24 +41,17 @@ _EXAMPLES = (
 )
 
 
-class Api(ThreadingTCPServer):
-    """The HTTP server for one stage's cluster. Port 0 picks a free port.
-
-    This isn't an `HTTPServer`, whose reverse DNS lookup can block for half a minute on macOS.
-    """
-
-    allow_reuse_address = daemon_threads = True
+class Api(LocalApi):
+    """The HTTP server for one stage's cluster. Port 0 picks a free port."""
 
     def __init__(self, stage: int, port: int) -> None:
         try:
-            super().__init__((HOST, port), _Handler)
+            super().__init__(port)
         except (OSError, OverflowError) as error:
             raise ScenarioError(
                 f"Can't listen on {HOST}:{port} ({error}). Choose another port with --port."
             ) from error
         self.stage = stage
-        self.server_port = self.server_address[1]
-        self.url = f"http://{HOST}:{self.server_port}"
         self._idle_clients: queue.SimpleQueue[NodeId] = queue.SimpleQueue()
         for name in CLIENTS:
             self._idle_clients.put(name)
@@ -141,47 +127,3 @@ def _transaction(body: str) -> Transaction:
             case _:
                 raise wrong
     return Transaction(tuple(operations))
-
-
-class _Handler(BaseHTTPRequestHandler):
-    server: Api
-    timeout = 10
-
-    def do_GET(self) -> None:
-        """Handle a request of any method."""
-        try:
-            status, content = self._respond()
-        except OperationUnknown as error:
-            status, content = HTTPStatus.GATEWAY_TIMEOUT, {"error": str(error)}
-        except ScenarioError as error:
-            status, content = HTTPStatus.BAD_REQUEST, {"error": str(error)}
-        except ClusterlabError as error:
-            status, content = HTTPStatus.INTERNAL_SERVER_ERROR, {"error": str(error)}
-        body = f"{json.dumps(content, default=repr)}\n".encode()
-        self.send_response(status)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815 - the base class chose these names
-
-    def _respond(self) -> tuple[HTTPStatus, Any]:
-        host = self.headers.get("Host", "").partition(":")[0]
-        if "Origin" in self.headers or host not in (HOST, "localhost"):
-            return HTTPStatus.FORBIDDEN, {"error": f"Use a program such as curl, with {HOST}."}
-        length = self.headers.get("Content-Length", "0")
-        if "Transfer-Encoding" in self.headers or not (length.isdecimal() and len(length) < 20):
-            return HTTPStatus.LENGTH_REQUIRED, {"error": "Send a valid Content-Length header."}
-        if int(length) > BODY_BYTES_MAX:
-            message = f"The body can have at most {BODY_BYTES_MAX:,} bytes."
-            return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, {"error": message}
-        try:
-            body = self.rfile.read(int(length)).decode()
-        except UnicodeDecodeError:
-            return HTTPStatus.BAD_REQUEST, {"error": "The body must be text in UTF-8."}
-        path = [unquote(part) for part in urlsplit(self.path).path.strip("/").split("/")]
-        return self.server.respond(self.command, path, body)
-
-    def log_message(self, *_: Any) -> None:
-        """Print nothing, because the terminal shows the cluster's events."""

@@ -61,6 +61,17 @@ STAND_INS = {
 This keeps a lab done for a learner who finished it in that release.
 """
 
+SUCCESSORS = {
+    "01/three-shops": "01/hedge-at-once",
+    "14/ask-first": "14/second-proposal",
+    "14/half-sold": "14/half-accepted",
+    "14/second-customer": "14/second-proposal",
+}
+"""Questions that count as done for a learner who has finished an earlier question instead.
+
+This keeps a lab done for those who finished, or still use, a copy from release 441d99c3 or earlier.
+"""
+
 _unsaved: list[dict[str, Any]] = []
 """Records that couldn't be written to the file. They are kept in memory instead."""
 
@@ -141,9 +152,12 @@ def chosen_options(kind: Literal["guessed", "saw"]) -> dict[str, str]:
 
 
 def tasks_done_earlier() -> set[str]:
-    """The tasks that count as done because of a prediction that an earlier release saved."""
+    """The tasks that count as done because of a prediction in an earlier release of the lab."""
     earlier = chosen_options("guessed").keys() - latest_values("awaited").keys()
-    return {task for task, question in STAND_INS.items() if question in earlier}
+    finished = finished_questions()
+    return {task for task, question in STAND_INS.items() if question in earlier} | {
+        task for task, question in SUCCESSORS.items() if question in finished
+    }
 
 
 def finished_questions() -> set[str]:

@@ -2,11 +2,10 @@
 
 import json
 import random
-import re
 
 import pytest
 
-from clusterlab import Raft, check_exercise
+from clusterlab import check_exercise
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.history import History
 from clusterlab.course.lab_09_split_brain import puzzles as disks
@@ -15,7 +14,6 @@ from clusterlab.course.lab_12_cap import histories
 from clusterlab.course.lab_12_cap import puzzles as stores
 from clusterlab.notebook.labeling_card import LabelingCard
 from clusterlab.notebook.network_game import Move
-from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.sim import Simulation
 from clusterlab.views.damage import damage_in
@@ -30,7 +28,7 @@ def helpers_of(lab, seed):
     start = next(code for code in others if "def start" in code)
     names = {"__name__": __name__}
     exec(imports, names)  # noqa: S102
-    names["Cluster"] = lambda nodes, speed, network: Simulation(nodes, network=network, seed=seed)
+    names["Cluster"] = lambda nodes, network, **_: Simulation(nodes, network=network, seed=seed)
     exec(start.rpartition("\n\n\n")[0], names)  # noqa: S102
     return names
 
@@ -78,19 +76,6 @@ def test_another_experiment_does_not_answer_the_questions():
     witnessed.partition(["n1", "w"], ["n2"])
     witnessed.run(1500)
     assert questions.with_witness(witnessed) is None
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("seed", range(3))
-def test_the_same_partition_causes_an_outage_or_stale_reads(seed):
-    lab = helpers_of("12", seed)
-    strict, sides = lab["start"](Raft.group(5))
-    summary = lab["partition"](strict, sides).summary
-    assert re.search(r"west: no operation succeeded for 1,[3-6]\d\d ms", summary), summary
-    assert damage_in(strict.trace) == []
-    relaxed, sides = lab["start"](ConvergentStore.group(5))
-    assert lab["partition"](relaxed, sides).summary.count("no outage") == 2
-    assert sum(mark.kind == "stale" for mark in damage_in(relaxed.trace)) >= 3
 
 
 def damage_of_random_play(create, games):

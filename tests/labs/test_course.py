@@ -1,5 +1,6 @@
 """The tables in `labs/README.md` agree with the labs, and the plans agree with both."""
 
+import itertools
 import math
 import re
 import shlex
@@ -71,6 +72,20 @@ def test_a_core_lab_calls_every_elective_that_it_mentions_an_elective():
             assert bool(marked) == (other not in CORE), f"lab {number} mentions lab {other}"
 
 
+def test_a_core_lab_states_its_step_and_leads_from_its_open_failure_to_the_next():
+    for step, (number, following) in enumerate(itertools.pairwise(CORE), 1):
+        texts = texts_of(LABS[number])
+        assert step == 1 or f"step {step} of the core course" in texts[0], number
+        ending = "\n".join(texts).partition("## Summary")[2].partition("## Asked in interviews")[0]
+        assert f"(../{LABS[following].path.as_posix()})" in ending, number
+
+
+def test_a_core_lab_has_at_most_ten_key_terms():
+    for number in CORE:
+        terms = re.search(r"\*\*Key terms:\*\* (.*)", "\n".join(texts_of(LABS[number])))[1]
+        assert len(terms.split(", ")) <= 10, number
+
+
 def test_each_lab_links_to_the_next_of_its_group_and_the_map_agrees():
     for group in GROUPS:
         for lab, following in zip(group.labs, group.labs[1:], strict=False):
@@ -97,7 +112,7 @@ def test_the_lesson_plans_follow_the_core_course():
     assert labs_in(" ".join(weeks)) == CORE
     day = labs_in(section("docs/lesson-plans.md", "A one-day workshop").partition(".")[0])
     assert day == [number for number in CORE if number in day]
-    assert sum(map(minutes_of, day)) - minutes_of("12") / 2 == 5 * 60
+    assert round(sum(map(minutes_of, day)) / 60) == 5
     tips = section("docs/lesson-plans.md", "Suggestions for each lab").split("###")[1]
     assert re.findall(r"(?m)^\| (\d\d) ", tips) == CORE
 

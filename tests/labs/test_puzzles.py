@@ -78,15 +78,17 @@ def test_the_solution_reaches_the_goal_with_its_last_step(code, steps, question,
     ],
 )
 def test_the_solution_does_not_work_against_the_correct_protocol(puzzle, correct):
-    (steps,) = [one.values[1] for one in PUZZLES if f"puzzles.{puzzle}(" in one.values[0]]
-    game = getattr(puzzles, puzzle)(correct)
-    for step in steps:
-        try:
-            play(game, step)
-        except AssertionError:  # the correct protocol never sends that message
-            break
-    assert game.moves
-    assert not game.reached
+    solutions = [one.values[1] for one in PUZZLES if f"puzzles.{puzzle}(" in one.values[0]]
+    assert solutions
+    for steps in solutions:
+        game = getattr(puzzles, puzzle)(correct)
+        for step in steps:
+            try:
+                play(game, step)
+            except AssertionError:  # the correct protocol never sends that message
+                break
+        assert game.moves
+        assert not game.reached
 
 
 @pytest.mark.long

@@ -15,6 +15,8 @@ from clusterlab.core.message import Message
 from clusterlab.core.trace_events import AnyEvent, EventKind, fault_of
 from clusterlab.histories.durability import lost_writes
 
+WRITERS = {"office", "writer"}
+"""The client that keeps writing. It has the second name in earlier copies of the lab."""
 LATENCY_FACTOR = 2.0
 """A gap between writes counts as a pause if it exceeds the median gap times this factor."""
 SETTLE_MS = 500
@@ -23,7 +25,7 @@ SETTLE_MS = 500
 
 def _had_write_stall(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) -> bool:
     """Return whether a write that completed in this interval took much longer than usual."""
-    acked_ms = [op.returned_ms or 0.0 for op in cluster.history.ok() if op.client == "writer"]
+    acked_ms = [op.returned_ms or 0.0 for op in cluster.history.ok() if op.client in WRITERS]
     waits = [(b, b - a) for a, b in pairwise(acked_ms)]
     usual = median(wait for _, wait in waits)
     return any(since_ms <= at <= until_ms and wait > LATENCY_FACTOR * usual for at, wait in waits)
@@ -124,7 +126,7 @@ def try_majority_leader(cluster: BaseCluster) -> str | None:
     leader = _leader_at(cluster, partition.at_ms)
     sides = fault_of(partition, Partition).groups
     larger = max(sides, key=lambda side: len(set(side) & set(cluster.servers)))
-    if leader not in larger or any("writer" in side for side in sides if side is not larger):
+    if leader not in larger or any(WRITERS & {*side} for side in sides if side is not larger):
         return None
     # After the partition heals, a server with a higher term may depose the leader. That causes a
     # separate pause, which doesn't count here.

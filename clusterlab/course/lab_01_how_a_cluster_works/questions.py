@@ -5,7 +5,15 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.shop import count_tickets
 from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
+
+
+def three_shops(cluster: BaseCluster) -> str | None:
+    """Report whether a seat that two customers ordered was sold to both."""
+    if count_tickets(cluster).sold_twice:
+        return "sold-twice"
+    return "refused" if any(op.value is False for op in cluster.history.ok()) else None
 
 
 def worker_dies(cluster: BaseCluster) -> str | None:

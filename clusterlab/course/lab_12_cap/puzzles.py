@@ -1,9 +1,11 @@
-"""Lab 12's puzzles: the run from the proof of the CAP theorem, against two stores."""
+"""Lab 12's puzzles: the run from the proof of the CAP theorem, against two stores, and a vote."""
 
 from collections.abc import Sequence
+from typing import Any
 
+from clusterlab.core.display import draw
 from clusterlab.core.history import Operation
-from clusterlab.core.node import Node
+from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.puzzle_setup import deliver_within, drop_all, elect, puzzle
 from clusterlab.notebook.network_game import NetworkGame
@@ -12,7 +14,7 @@ from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.raft import Raft
 from clusterlab.sim import Simulation
 
-__all__ = ["available_store", "consistent_store"]
+__all__ = ["available_store", "consistent_store", "split_vote"]
 
 SERVERS = ("n1", "n2", "n3")
 OLD, NEW = "empty", "book"
@@ -23,19 +25,19 @@ def _west_to_east(servers: Sequence[Node]) -> list[Node]:
     return [*servers[1:], servers[0]]
 
 
-def _share_a_cart(sim: Simulation) -> None:
-    """Give each customer a server, and store the old cart on all servers."""
+def _store_everywhere(sim: Simulation, key: str, old: str) -> None:
+    """Give each client a server, and store the old value on all servers."""
     for customer, server in (("west", "n1"), ("east", "n3")):
         sim.add_client(Client(customer, servers=(server,)))
-    sim.submit("east", Put("cart", OLD))
+    sim.submit("east", Put(key, old))
     deliver_within(sim, "east", *SERVERS)
 
 
-def _write_and_read(sim: Simulation) -> None:
+def _write_and_read(sim: Simulation, key: str, new: str) -> None:
     """Start west's write, and leave it to the player when east's read starts."""
-    sim.submit("west", Put("cart", NEW))
+    sim.submit("west", Put(key, new))
     deliver_within(sim, "west")
-    sim.submit("east", Get("cart"))
+    sim.submit("east", Get(key))
 
 
 def read_after_the_write(operations: list[Operation]) -> Operation | None:
@@ -47,32 +49,32 @@ def read_after_the_write(operations: list[Operation]) -> Operation | None:
     return next((read for read in reads if written and read.invoke_seq > written[0]), None)
 
 
-def available_store() -> NetworkGame:
+def available_store(key: str = "cart", old: str = OLD, new: str = NEW) -> NetworkGame:
     """Three replicas answer without asking each other. Cause a stale read."""
 
     def setup(sim: Simulation) -> None:
-        _share_a_cart(sim)
-        _write_and_read(sim)
+        _store_everywhere(sim, key, old)
+        _write_and_read(sim, key, new)
 
     def is_stale(sim: Simulation) -> bool:
         read = read_after_the_write(sim.history.operations)
-        return read is not None and read.value == OLD
+        return read is not None and read.value == old
 
-    goal = f"Get west's '{NEW}' acknowledged. Then start east's read, and make it return '{OLD}'."
+    goal = f"Get west's '{new}' acknowledged. Then start east's read, and make it return '{old}'."
     return puzzle(_west_to_east(ConvergentStore.group(3)), setup, is_stale, goal)
 
 
-def consistent_store() -> NetworkGame:
+def consistent_store(key: str = "cart", old: str = OLD, new: str = NEW) -> NetworkGame:
     """Raft's former leader n3 doesn't know that n1 has replaced it. Try to cause a stale read."""
 
     def setup(sim: Simulation) -> None:
         elect(sim, "n3", "n2")
         deliver_within(sim, *SERVERS)
-        _share_a_cart(sim)
+        _store_everywhere(sim, key, old)
         elect(sim, "n1", "n2")
         deliver_within(sim, "n1", "n2")
         drop_all(sim)
-        _write_and_read(sim)
+        _write_and_read(sim, key, new)
 
     def is_over(sim: Simulation) -> bool:
         arrived = (event.data["msg"] for event in sim.trace.of("deliver", node="n3"))
@@ -84,3 +86,70 @@ def consistent_store() -> NetworkGame:
     game = puzzle(_west_to_east(Raft.group(3)), setup, is_over, goal)
     game.hide = "index"
     return game
+
+
+# --- A vote that can end in a tie ----------------------------------------------------------------
+
+
+class AskForVote(Message, says="Give the last seat to {customer}"):
+    """Office to voters: asks for a vote for this customer."""
+
+    customer: str
+
+
+class VoteFor(Message, says="My vote is for {customer}"):
+    """Voter to office: reports the voter's only vote."""
+
+    customer: str
+
+
+class _Voter(Node):
+    """Votes for the first customer that it hears of, and never changes its vote."""
+
+    vote: str | None = durable(None)
+
+    def on_ask_for_vote(self, src: NodeId, m: AskForVote) -> None:
+        self.vote = self.vote or m.customer
+        self.send(src, VoteFor(self.vote))
+
+    def status(self) -> dict[str, Any]:
+        return {"role": "voter"}
+
+    def drawing(self) -> list[draw.Figure]:
+        return [draw.Value("vote", self.vote)]
+
+
+class _Office(Node):
+    """Asks all voters to give the seat to its customer."""
+
+    customer: str
+    votes: set[NodeId] = volatile(set())
+
+    def on_start(self) -> None:
+        self.broadcast(AskForVote(self.customer), SERVERS)
+
+    def on_vote_for(self, src: NodeId, m: VoteFor) -> None:
+        if m.customer == self.customer:
+            self.votes.add(src)
+
+    def status(self) -> dict[str, Any]:
+        return {"role": "office", "label": f"for {self.customer}"}
+
+    def drawing(self) -> list[draw.Figure]:
+        return [draw.Quorum("votes", self.votes, SERVERS)]
+
+
+def split_vote() -> NetworkGame:
+    """Three servers vote once on who gets the last seat, and one has crashed. Cause a tie."""
+
+    def setup(sim: Simulation) -> None:
+        sim.kill("n3")
+        for office in ("west", "east"):
+            sim.drop(office, "n3")
+
+    def is_tied(sim: Simulation) -> bool:
+        return {sim.state(voter)["vote"] for voter in ("n1", "n2")} == {"Ada", "Bob"}
+
+    offices = [_Office("west", customer="Ada"), _Office("east", customer="Bob")]
+    goal = "Make it impossible for Ada or Bob to get two votes."
+    return puzzle([*offices, *map(_Voter, SERVERS)], setup, is_tied, goal)

@@ -9,8 +9,9 @@ from collections.abc import Mapping, Sequence
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.display.tables import Table
 from clusterlab.core.history import History
-from clusterlab.course.lab_12_cap.puzzles import OLD, read_after_the_write
+from clusterlab.course.lab_12_cap.puzzles import read_after_the_write
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.histories.writes import value_written
 from clusterlab.notebook.network_game import NetworkGame
 
 MINORITY_AVAILABILITY = "smaller side answered, %"
@@ -19,7 +20,7 @@ MINORITY_AVAILABILITY = "smaller side answered, %"
 def after_healing(carts: Mapping[str, Sequence[str]]) -> str:
     """Report whose writes survived.
 
-    `carts` contains each replica's items. An item names its writer, as in `east: pen`.
+    `carts` contains each replica's values. A value names its writer, as in `Ada` or `east: pen`.
     """
     whose = {item.partition(":")[0] for cart in carts.values() for item in cart}
     if len(whose) > 1:
@@ -69,10 +70,11 @@ def minority_side(answered: NetworkGame | Mapping[str, int]) -> str | None:
     partition that left west in the minority.
     """
     if isinstance(answered, NetworkGame):
-        read = read_after_the_write(History.of(answered.trace).operations)
+        operations = History.of(answered.trace).operations
+        read, old = read_after_the_write(operations), value_written(operations[0].call)
         if read is None or not answered.reached:
             return None
-        return "reads-only" if read.value == OLD else "no-service"
+        return "reads-only" if read.value == old else "no-service"
     if answered["west"] == 0:
         return "no-service"
     if answered["west"] >= answered["east"]:

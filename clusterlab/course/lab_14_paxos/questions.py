@@ -15,6 +15,20 @@ def second_proposal(chosen: str) -> str | None:
     return chosen if chosen in ("green", "red") else None
 
 
+def second_customer(chosen: str) -> str | None:
+    return chosen.lower() if chosen in ("Ada", "Bob") else None
+
+
+def ask_first(game: NetworkGame) -> str | None:
+    return "answers-go-stale" if game.reached else None
+
+
+def half_sold(game: NetworkGame) -> str | None:
+    """Report the customer that p2 proposed after promises from a1 and a2."""
+    customer = half_accepted(game)
+    return customer and customer.lower()
+
+
 def forgotten(chosen: str) -> str | None:
     return chosen if chosen in ("blue", "red") else None
 

@@ -12,8 +12,12 @@ from clusterlab.notebook.network_game import NetworkGame
 
 
 def _count_writes(cluster: BaseCluster) -> dict[NodeId, int]:
+    """Count the writes of the first client, which is the old leader's, in each log."""
     logs = {node: cluster.state(node)["log"] for node in cluster.servers}
-    return {node: sum(entry.command is not None for entry in log) for node, log in logs.items()}
+    return {
+        node: sum(getattr(entry.command, "client", None) in cluster.clients[:1] for entry in log)
+        for node, log in logs.items()
+    }
 
 
 def minority_leader(

@@ -5,7 +5,7 @@
 // The listeners are on the window, in the capture phase, so that they run before Jupyter's.
 
 const WIDGETS =
-  ".clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable, .clusterlab-studio, .clusterlab-practice, .clusterlab-room";
+  ".clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable, .clusterlab-studio, .clusterlab-practice, .clusterlab-room, .clusterlab-shop";
 const FOCUSABLE = "a[href], button, input, select, summary, textarea, [tabindex]";
 const TEXT_FIELD = "textarea, input:not([type=range], [type=checkbox], [type=radio])";
 

@@ -1,0 +1,142 @@
+"""The shop's front: a page of seats in the notebook, and the same orders over HTTP."""
+
+import threading
+from html import escape
+from http import HTTPStatus
+from typing import Any
+
+import ipywidgets
+
+from clusterlab._runtime.background import IN_BROWSER
+from clusterlab._runtime.local_api import LocalApi
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import ClusterlabError, ClusterStopped, OperationUnknown, ScenarioError
+from clusterlab.core.node import Message
+from clusterlab.core.spec import Buy, Get
+from clusterlab.protocols.client import Client
+
+SEATS, SEATS_PER_ROW = 12, 6
+SEAT_MAX, NAME_MAX = 1_000_000, 40
+CLIENT = "web"
+GIVE_UP_MS = 2_000
+NO_ANSWER = (
+    "The shop didn't answer, so the order may or may not go through. Is a majority of the "
+    "servers up and connected?"
+)
+
+
+class Counter:
+    """Takes the orders of the page and of the HTTP API, one at a time."""
+
+    def __init__(self, cluster: BaseCluster) -> None:
+        self._cluster, self._lock = cluster, threading.Lock()
+        self.buttons: dict[int, ipywidgets.Button] = {}
+        """The buttons that show who has a seat."""
+        client = Client(CLIENT, servers=cluster.servers, retry_ms=200, give_up_ms=GIVE_UP_MS)
+        cluster.add_client(client)
+
+    def buy(self, seat: int, customer: str) -> tuple[bool, str]:
+        """Order a seat. Return whether it was sold to this order, and who has it now."""
+        customer = customer.strip()
+        if not (0 < len(customer) <= NAME_MAX and customer.isprintable()):
+            raise ScenarioError(f"Give the customer's name, in at most {NAME_MAX} characters.")
+        with self._lock:
+            is_sold = bool(self._invoke(Buy(seat, customer)))
+        self._show(seat, owner := customer if is_sold else self.owner(seat))
+        return is_sold, str(owner)
+
+    def owner(self, seat: int) -> str | None:
+        """Ask the cluster who has a seat."""
+        with self._lock:
+            owner: str | None = self._invoke(Get(Buy(seat, "").key))
+        return owner
+
+    def _invoke(self, operation: Message) -> Any:
+        try:
+            return self._cluster.invoke(CLIENT, operation, 2 * GIVE_UP_MS)
+        except OperationUnknown:
+            raise OperationUnknown(NO_ANSWER) from None
+
+    def _show(self, seat: int, owner: str | None) -> None:
+        if (button := self.buttons.get(seat)) and owner is not None:
+            button.description, button.button_style = f"{seat} {owner}", "success"
+
+
+class ShopApi(LocalApi):
+    """`POST /seats/7` with a name buys that seat, and `GET /seats/7` says who has it."""
+
+    def __init__(self, counter: Counter) -> None:
+        super().__init__(0)
+        self._counter = counter
+        self.example = f"curl -d Bob {self.url}/seats/7"
+
+    def respond(self, method: str, path: list[str], body: str) -> tuple[HTTPStatus, Any]:
+        """Sell or look up a seat."""
+        match method, path:
+            case "GET", ["seats", seat]:
+                return HTTPStatus.OK, {"owner": self._counter.owner(_number_of(seat))}
+            case "POST", ["seats", seat]:
+                is_sold, owner = self._counter.buy(_number_of(seat), body)
+                status = HTTPStatus.OK if is_sold else HTTPStatus.CONFLICT
+                return status, {"ticket": is_sold, "owner": owner}
+        return HTTPStatus.NOT_FOUND, {"error": "No such request.", "try": self.example}
+
+    def close(self) -> None:
+        """Stop listening."""
+        self.shutdown()
+        self.server_close()
+
+
+def _number_of(seat: str) -> int:
+    if not (seat.isascii() and seat.isdecimal() and len(seat) < 10 and 0 < int(seat) <= SEAT_MAX):
+        raise ScenarioError(f"A seat is a number from 1 to {SEAT_MAX:,}, as in /seats/7.")
+    return int(seat)
+
+
+def _serve(cluster: BaseCluster, counter: Counter) -> str:
+    """Serve the HTTP API until the cluster stops, and return the instructions as HTML."""
+    if IN_BROWSER:
+        return "On your own computer, you could also buy tickets with <code>curl</code>."
+    api = ShopApi(counter)
+    threading.Thread(target=api.serve_forever, name="clusterlab-shop", daemon=True).start()
+    cluster.at_stop(api.close)
+    return f"Or, in a terminal: <code>{api.example}</code>"
+
+
+def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
+    """Return a page on which you can buy seats from a cluster, and accept orders over HTTP too.
+
+    The page shows a `curl` command with the address, which is on this machine's loopback interface.
+    It stays open until the cluster stops.
+    """
+    counter = Counter(cluster)
+    name = ipywidgets.Text("Ada", description="Customer")
+    answer = ipywidgets.HTML(_status("Click a seat to buy it."))
+
+    def order(seat: int) -> None:
+        answer.value = _status(f"Ordering seat {seat}…")
+        try:
+            is_sold, owner = counter.buy(seat, name.value)
+            text = f"{owner} has the ticket for seat {seat}."
+            text = text if is_sold else f"Refused: {owner} already has seat {seat}."
+        except ClusterStopped:
+            text = "This shop has been stopped. Start it again, and rerun this cell."
+        except ClusterlabError as error:
+            text = str(error)
+        answer.value = _status(text)
+
+    for seat in range(1, SEATS + 1):
+        button = ipywidgets.Button(description=str(seat), layout={"width": "auto"})
+        button.on_click(lambda _, seat=seat: order(seat))
+        counter.buttons[seat] = button
+    columns = f"repeat({SEATS_PER_ROW}, minmax(0, 90px))"
+    seats = ipywidgets.GridBox(
+        [*counter.buttons.values()], layout={"grid_template_columns": columns}
+    )
+    page = ipywidgets.VBox([name, seats, answer, ipywidgets.HTML(_serve(cluster, counter))])
+    page.add_class("clusterlab-shop")
+    return page
+
+
+def _status(text: str) -> str:
+    return f'<b role="status">{escape(text)}</b>'

@@ -1,0 +1,480 @@
+"""Each "what happened" in the core course is true of the run that it describes."""
+
+from collections import Counter
+
+import pytest
+
+from clusterlab import Acceptor, Buy, Get, check_exercise
+from clusterlab.cluster import ENGINE_VARIABLE
+from clusterlab.core.history import History
+from clusterlab.course import puzzles
+from clusterlab.course.lab_01_how_a_cluster_works.exercises import EXERCISES
+from clusterlab.course.shop import count_tickets
+from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
+from clusterlab.experiments.services import failovers
+from clusterlab.notebook.run_answer import _add_load, demo_of
+from clusterlab.protocols.paxos import Accept, Ballot, Promise
+from clusterlab.protocols.raft import AppendEntries, AppendReply, VoteReply
+from clusterlab.protocols.replication import SemiSynchronous
+from clusterlab.sim import Simulation
+from clusterlab.views.damage import damage_in
+from clusterlab.workspace import progress
+from tests.labs.reader import Reader
+
+
+def leaders(cluster):
+    return [node for node, role in cluster.roles().items() if role == "leader"]
+
+
+def messages(run, kind, event="send", since_ms=0):
+    """The node, the data and the message of each event with a message of this class."""
+    events = (one for one in run.trace.of(event) if one.at_ms >= since_ms)
+    return [(e.node, e.data, e.data["msg"]) for e in events if isinstance(e.data["msg"], kind)]
+
+
+def sellers(cluster, since_ms, until_ms=float("inf")):
+    """Count the tickets that each server issued for the orders of a period."""
+    events, invoked_ms, counts = cluster.trace.events, {}, Counter()
+    for event in cluster.trace.of("invoke", "return"):
+        if event.kind == "invoke":
+            invoked_ms[event.node] = event.at_ms
+        elif event.data.get("value") is True and since_ms < invoked_ms[event.node]:
+            counts[events[event.cause].data["src"]] += event.at_ms < until_ms
+    return +counts
+
+
+def buyers(cluster, since_ms, until_ms=float("inf")):
+    """The clients that got a ticket for an order of a period."""
+    done = (op for op in cluster.history.ok() if op.value is True)
+    return {op.client for op in done if since_ms < op.invoked_ms and op.returned_ms < until_ms}
+
+
+def last_ms(cluster, kind):
+    return cluster.trace.of(kind)[-1].at_ms
+
+
+def orders_in(run, node):
+    log = run.state(node)["log"]
+    commands = (getattr(entry, "command", entry) for entry in log)
+    return [command.operation for command in commands if command and command.operation]
+
+
+def is_undamaged(cluster):
+    tickets = count_tickets(cluster)
+    return tickets.sold and not tickets.lost and not tickets.sold_twice
+
+
+def damage_of(run):
+    return {mark.kind for mark in damage_in(run.trace)}
+
+
+def lab_00(lab):
+    printed = lab.run_through("for customer in").printed
+    cluster = lab.cluster
+    orders = orders_in(cluster, cluster.leader())
+    lab.says("it comes after Ada's, so it was refused", printed == "Ada True\nBob False\n")
+    lab.says("Bob's order is in the log too", orders == [Buy(1, "Ada"), Buy(1, "Bob")])
+    lab.run_through('check_prediction("00/leader-dies"')
+    is_down = cluster.health(lab.crash.node) == "dead"
+    lab.says(
+        "Sales resumed while the old leader was still down",
+        is_down,
+        buyers(cluster, lab.crash.at_ms),
+    )
+    lab.says("and no ticket was lost", is_undamaged(cluster))
+    timers = {
+        type(e.data["timer"]).__name__
+        for e in cluster.trace.of("timer")
+        if e.at_ms > lab.crash.at_ms
+    }
+    lab.says("waiting for timeouts", {"ElectionTimeout", "AnswerOverdue"} <= timers)
+    printed = lab.run_through("show_process(cluster, crash.node)").printed
+    lab.says("The node's log has survived", "entries, ending with #" in printed)
+    lab.run_through("cluster.partition(")
+    old, new = lab.leader, cluster.leader()
+    lab.says("Two nodes now claim to be the leader", sorted(leaders(cluster)) == sorted([old, new]))
+    lab.says(
+        "only the new leader sells tickets",
+        {*sellers(cluster, last_ms(cluster, "partition"))} == {new},
+    )
+    lab.run_through("cluster.heal()")
+    lab.says("saw the higher term and became a follower", cluster.roles()[old] == "follower")
+    lab.run_through("single.finish")
+    before = [
+        op.call for op in lab.single.history.ok() if op.returned_ms < last_ms(lab.single, "kill")
+    ]
+    lab.says(
+        "came back without any of its earlier sales",
+        before,
+        count_tickets(lab.single).lost == before,
+    )
+
+
+def lab_01(lab):
+    tickets = lab.run_through('01/three-shops", shops').value
+    lab.says("The two orders went to different servers", len(sellers(lab.shops, -1)) == 2)
+    lab.says("each server sold seat 7", tickets.sold_twice == {7: ["Ada", "Bob"]})
+    lab.run_through('01/worker-dies", search')
+    since_ms = last_ms(lab.search, "kill")
+    working = {event.node for event in lab.search.trace.of("send") if event.at_ms > since_ms}
+    lab.says(
+        "finish their parts, yet no search completes",
+        {"n1", "n3", "n4"} <= working,
+        lab.answered == 0,
+    )
+    lab.run_through("class MyLeader")
+    demo = demo_of(next(one for one in EXERCISES if one.name == "01/deadline"), lab.MyLeader)
+    cluster = Simulation(demo.nodes, network=demo.network)
+    _add_load(cluster, demo)
+    cluster.kill("n2")
+    cluster.run(3000)
+    answers = {op.value for op in cluster.history.ok()}
+    lab.says("each response contains three of the four parts", answers == {(3, 4)})
+    cluster.kill("leader")
+    cluster.run(3000)
+    late = [op for op in cluster.history.ok() if op.invoked_ms > last_ms(cluster, "kill")]
+    lab.says("Once the leader is down, no request is served", not late)
+    lab.run_through("def scale_out")
+    two, four, eight = (throughput(lab.scale_out(workers)) for workers in (2, 4, 8))
+    lab.says("about twice the throughput of two", 1.7 < four / two < 2.2)
+    lab.says("eight are no better than four", eight < 1.1 * four, eight <= 41)
+    lab.run_through("def fan_out")
+    lab.says("about 63% of requests are slow", 0.5 < slow_fraction(lab.fan_out(100), 100) < 0.76)
+    lab.run_through("class MyHedger")
+    hedged = lab.fan_out(50, leader=lab.MyHedger, hedge_ms=20)
+    is_complete = all(op.value == (50, 50) for op in hedged.history.ok())
+    lab.says(
+        "every response is still complete, but the tail",
+        is_complete,
+        slow_fraction(hedged, 100) < 0.04,
+    )
+    lab.run_through("def under_load")
+    latencies = [op.latency_ms for op in lab.under_load(0).history.ok()]
+    lab.says("Their queues grow", min(latencies[-10:]) > 3 * max(latencies[:3]))
+
+
+def lab_05(lab):
+    printed = lab.run_through("describe_failover(pair").printed
+    pair = lab.pair
+    downtime_ms = int(printed.splitlines()[4].split()[0].replace(",", ""))
+    lost = count_tickets(pair).lost
+    lab.says("came back by itself, after about a second", 800 < downtime_ms < 1400)
+    lab.says("tickets that the new primary has never heard of", lost)
+    lab.says("do still exist, on the disk of n1", {*lost} <= {*orders_in(pair, "n1")})
+    tickets = lab.run_through('Restart("n1")').value
+    lab.says("discarded the orders that only it had", {*lost}.isdisjoint(orders_in(pair, "n1")))
+    is_resold = tickets.sold_twice == {lost[0].seat: [lost[0].customer, "you"]}
+    lab.says("sold you one that somebody else had paid for", is_resold, leaders(pair) == ["n2"])
+    lab.run_through("def crash_primary")
+    counts = [len(lab.crash_primary(lag_ms).dots["Lost"]) for lag_ms in (500, 1000)]
+    lab.says(
+        "about the lag multiplied by the rate of sales", 7 <= counts[0] <= 13, 16 <= counts[1] <= 24
+    )
+    fast = lab.run_through("size=3").value
+    source = next(source for source in lab._sources if "size=3" in source)
+    slow = lab.run(source.replace("Asynchronous", SemiSynchronous.__name__)).value
+    lab.says(
+        "Waiting loses no tickets, but it makes every sale slower",
+        fast.lost,
+        not slow.lost,
+        len(slow.sold) < len(fast.sold),
+    )
+    lab.run_through("def healthy_pair")
+    jumpy = lab.healthy_pair(60)
+    lab.says("keeps replacing healthy primaries", failovers(jumpy) > 5, not jumpy.trace.of("kill"))
+    lab.says("tickets are lost along the way", count_tickets(jumpy).lost)
+    lab.run_through("split.partition")
+    lab.says(
+        "there are two primaries, and they are selling the same seats",
+        len(leaders(lab.split)) == 2,
+        count_tickets(lab.split).sold_twice,
+    )
+    lab.run_through("SwitchOver(")
+    lab.says(
+        "A switchover causes a short pause but loses no data",
+        leaders(lab.planned) == ["n2"],
+        is_undamaged(lab.planned),
+    )
+
+
+def lab_09(lab):
+    lab.run_through("pair.ensure")
+    pair = lab.pair
+    seats = Counter(order.seat for order in orders_in(pair, pair.leader()))
+    lab.says("each seat appears twice in the log", seats[1] == seats[2] == 2)
+    lab.says(
+        "kept both of its rules, and the old primary has rejoined",
+        is_undamaged(pair),
+        pair.roles()["n1"] == "backup",
+    )
+    pair.partition(["n1"], ["n2"])
+    pair.run(2000)
+    since_ms, twice = last_ms(pair, "partition"), count_tickets(pair).sold_twice
+    lab.says("There are two primaries", len(leaders(pair)) == 2, len(sellers(pair, since_ms)) == 2)
+    lab.says("Each now sells the same seats", len(twice) > 5, "oversold" in damage_of(pair))
+    older = min(leaders(pair), key=lambda node: pair.state(node)["epoch"])
+    sold = sellers(pair, since_ms + 500)[older]
+    tickets = lab.run_through("attack for you").value
+    lab.says("The server with the older epoch became the backup", pair.roles()[older] == "backup")
+    lab.says(
+        "The tickets that it sold during the partition are lost", len(tickets.lost) >= sold > 5
+    )
+    lab.run_through("with_witness()")
+    witnessed = lab.witnessed
+    witnessed.run(500)
+    witnessed.partition(["n1"], ["n2", "w"])
+    witnessed.run(2000)
+    lab.says("There are two crowns again", len(leaders(witnessed)) == 2)
+    lab.says(
+        "so it issues no tickets", {*sellers(witnessed, last_ms(witnessed, "partition"))} == {"n2"}
+    )
+    lab.says(
+        "no customer was relying on it",
+        lab.run_through("count_tickets(witnessed)").value.lost == [],
+    )
+    lab.run_through("late_write(")
+    stored = {block.operation for block in lab.game.state("disk")["blocks"] if block}
+    tickets = [op.call for op in History.of(lab.game.trace).ok() if op.value is True]
+    lab.says("still destroyed Bob's sale", Buy(2, "Bob") in tickets, Buy(2, "Bob") not in stored)
+    lab.run_through("cut.partition")
+    since_ms = last_ms(lab.cut, "partition")
+    lab.says(
+        "the west office can't sell anything",
+        buyers(lab.cut, since_ms) == {"east"},
+        is_undamaged(lab.cut),
+    )
+    late = lab.paused_holder(1000).dots["Write by a former holder"]
+    lab.says("After a long pause, it goes ahead with its write", late)
+    lab.run_through("class LateFence")
+    tokens = [note.data["data"] for note in lab.counterexample.trace.notes("applied")]
+    lab.says("that the disk accepted never decreased", tokens, tokens == sorted(tokens))
+
+
+def lab_12(lab):
+    lab.run_through("available_store")
+    lab.says(
+        "You didn't have to lose a single message",
+        {move.action for move in lab.game.moves} == {"deliver"},
+    )
+    lab.run_through("consistent_store")
+    (read,) = (op for op in History.of(lab.game.trace) if isinstance(op.call, Get))
+    has_old = lab.game.state("n3")["machine"] == {"seat 7": "free"}
+    lab.says("n3 had the old value at hand, but wouldn't return it", has_old, read.outcome != "ok")
+    lab.run_through("partition(strict)")
+    since_ms = last_ms(lab.strict, "partition")
+    lab.says("but gets no response at all", buyers(lab.strict, since_ms) == {"east"})
+    lab.says("No seat is sold twice. Press Heal", is_undamaged(lab.strict))
+    summary = lab.run_through("partition(relaxed)").value.summary
+    lab.says("Neither office had an outage", summary.count("no outage") == 2)
+    lab.says("both sides sell seat after seat", len(count_tickets(lab.relaxed).sold_twice) > 5)
+    before = lab.run_through("stored_values(relaxed, seat)").value
+    after = lab.run_through("owners = ").value
+    (both,) = {tuple(owners) for owners in after.values()}
+    lab.says(
+        "Every replica now lists both customers",
+        len(both) == 2,
+        {*map(len, before.values())} == {1},
+    )
+    reads = {name: max(ms for _, ms in line) for name, line in lab.read_latency(40).lines.items()}
+    trips = {name: round(ms / 80) for name, ms in reads.items()}
+    lab.says(
+        "A raft read takes one round trip", trips == {"raft": 1, "quorum": 2, "lease": 0, "crdt": 0}
+    )
+    lab.run_through("split_vote")
+    votes = [lab.game.state(voter)["vote"] for voter in ("n1", "n2", "n3")]
+    lab.says("the seat can't be sold until n3 comes back", votes == ["Ada", "Bob", None])
+    lab.run_through("cap-comparison")
+    rows = lab.comparison.displayed().rows
+    served = {name for name, row in rows.items() if row["minority availability (%)"]}
+    losing = {name for name, row in rows.items() if row["lost updates"]}
+    lab.says("were unavailable on the minority side", served == {"sloppy", "async", "crdt"})
+    lab.says("kept only one side's writes", losing == {"sloppy", "async"})
+    lab.skip_to("class OneWinner")
+    lab.run_through("class OneWinner")
+    feedback = check_exercise("12/merge", lab.OneWinner)
+    lab.says(
+        "they discard an acknowledged write",
+        not feedback.ok,
+        feedback.property != "ReplicasConverge",
+    )
+
+
+def lab_14(lab):
+    def votes(run, acceptor):
+        return [m.value for node, _, m in messages(run, Accept, "deliver") if node == acceptor]
+
+    lab.run_through("vote_again")
+    lab.says("a later ballot can overturn a decision", lab.game.reached)
+    lab.run_through("choose_two_values(ReportingAcceptor")
+    reports = [
+        m.accepted
+        for node, data, m in messages(lab.game, Promise)
+        if (node, data["dst"]) == ("a2", "p2")
+    ]
+    lab.says(
+        "a2 told p2 that it had accepted nothing",
+        reports == [None],
+        votes(lab.game, "a2") == ["Ada", "Bob"],
+    )
+    lab.run_through('14/second-customer", result')
+    proposals = {m for node, _, m in messages(lab.cluster, Accept) if node == "p2"}
+    is_higher = all(m.ballot > Ballot(1, "p1") and m.value == "Ada" for m in proposals)
+    lab.says("proposed Ada again in its own, higher ballot", proposals, is_higher)
+    lab.run_through("choose_bob")
+    lab.says("a1 still holds a vote for Ada", lab.game.state("a1")["accepted"].value == "Ada")
+    lab.run_through("choose_two_values(VolatileAcceptor")
+    lab.says(
+        "restarted without its promise, and accepted Ada",
+        lab.game.reached,
+        votes(lab.game, "a2")[0] == "Ada",
+    )
+    moves, game = lab.game.moves, puzzles.choose_two_values(Acceptor, "Ada", "Bob")
+    for move in moves:
+        game.play(move)
+    lab.says("and the same moves fail", not game.reached)
+    lab.run_through("puzzles.duel")
+    accepted = [lab.game.state(name)["accepted"] for name in ("a1", "a2", "a3")]
+    lab.says(
+        "back where they started, only with higher ballots",
+        accepted == [None] * 3,
+        lab.game.state("p1")["round"] > 1,
+    )
+    lab.run_through("class ForgetfulProposer")
+    proposals = {m for _, _, m in messages(lab.search, Accept)}
+    lab.says(
+        "uses ballot 1.p1 a second time",
+        proposals == {Accept(Ballot(1, "p1"), name) for name in ("Ada", "Bob")},
+    )
+
+
+def lab_15(lab):
+    lab.run_through("fixed.finish")
+    granted = [m.granted for _, _, m in messages(lab.fixed, VoteReply)]
+    lab.says("Each votes for itself and rejects the others", granted, not any(granted))
+    lab.run_through("stale_candidate")
+    lab.says(
+        "n2 adopted the higher term but refused",
+        [m for _, _, m in messages(lab.game, VoteReply)][-1] == VoteReply(2, False),
+    )
+    lab.play(
+        "Fire `ElectionTimeout` at n2.",
+        "Deliver `RequestVote` from n2 to n3.",
+        "Deliver `VoteReply` from n3 to n2.",
+    )
+    lab.says("fire the timeout of n2, it can win", lab.game.state("n2")["role"] == "leader")
+    lab.run_through("erase_a_write")
+    lab.says(
+        "so n2 deleted the order",
+        orders_in(lab.game, "n1") == [lab.ADA],
+        orders_in(lab.game, "n2") == [],
+    )
+    lab.run_through("sim.partition([old]")
+    logs = Counter(orders_in(lab.sim, node)[0].customer for node in lab.sim.servers)
+    lab.says("One log says that seat 7 is Ada's, and two say", logs == {"Ada": 1, "Bob": 2})
+    lab.skip_to("def isolate_a_follower")
+    lab.run_through("def isolate_a_follower")
+    lab.says("forced a healthy leader to step down", lab.terms[1] > lab.terms[0])
+    _, terms = lab.isolate_a_follower(lab.PreVote)
+    lab.says("the isolated server's term didn't increase", terms[0] == terms[1])
+
+
+def lab_16(lab):
+    tickets = lab.run_through("cluster.partition").value
+    cluster, minority = lab.cluster, (lab.old_leader, lab.follower)
+    lab.says(
+        "has appended west's three orders",
+        all(orders_in(cluster, node) == [*lab.west] for node in minority),
+    )
+    lab.says("issued the only ticket", tickets.sold == [Buy(7, "Bob")])
+    lab.run_through("cluster.heal()")
+    since_ms = last_ms(cluster, "heal")
+    sent = [
+        m
+        for node, _, m in messages(cluster, AppendEntries, "deliver", since_ms)
+        if node in minority and m.term > 1
+    ]
+    lab.says(
+        "sent its entries from index 2 onward", {m.prev_log_index for m in sent if m.entries} == {1}
+    )
+    replies = [
+        m.success
+        for node, _, m in messages(cluster, AppendReply, since_ms=since_ms)
+        if node in minority
+    ]
+    truncated = {(note.node, note.data["data"]) for note in cluster.trace.notes("truncate")}
+    lab.says(
+        "they deleted it and everything after it",
+        truncated == {(node, 1) for node in minority},
+        any(replies),
+    )
+    lab.says(
+        "West's orders are gone",
+        all(orders_in(cluster, node) == tickets.sold for node in cluster.servers),
+    )
+    lab.run_through("figure_8")
+    lab.says(
+        "it voted for n3 anyway",
+        lab.game.state("n2")["voted_for"] == "n3",
+        not History.of(lab.game.trace).ok(),
+    )
+    lab.game.reset()
+    lab.play(
+        *["Deliver `AppendEntries` from n1 to n2.", "Deliver `AppendReply` from n2 to n1."] * 3
+    )
+    lab.play("Fire `ElectionTimeout` at n3.", "Deliver `RequestVote` from n3 to n2.")
+    lab.says("Now n3 can't get its vote", lab.game.state("n2")["voted_for"] is None)
+    lab.skip_to("class WithoutNoOp")
+    lab.run_through("class WithoutNoOp")
+    running = [lab.sim.state(node) for node in lab.sim.servers if lab.sim.health(node) == "up"]
+    is_stored = all(orders_in(lab.sim, node) for node in lab.sim.servers)
+    lab.says(
+        "neither of the running servers applied it",
+        is_stored,
+        not any(s["machine"] for s in running),
+    )
+
+
+def lab_33(lab):
+    lab.run_through('33/all-five", shop')
+    shop = lab.shop
+    restarted_ms = last_ms(shop, "restart")
+    commit = next(note for note in shop.trace.notes("commit") if note.at_ms > restarted_ms)
+    entry = shop.state(commit.node)["log"][commit.data["data"] - 1]
+    lab.says(
+        "your commit rule committed it, and every earlier order",
+        entry.command is None,
+        is_undamaged(shop),
+    )
+    lab.run_through("shop.partition")
+    during = last_ms(shop, "partition"), last_ms(shop, "heal")
+    lab.says(
+        "only the east office sold tickets", buyers(shop, *during) == {"east"}, is_undamaged(shop)
+    )
+    truncated = {note.node for note in shop.trace.notes("truncate") if note.at_ms > during[1]}
+    lab.says("replaced its uncommitted order", lab.leader in truncated)
+    lab.run_through("attack(LongestLogWins)")
+    lab.says("Most runs pass", 0 < len(lab.report.failed_seeds) < lab.report.seeds / 2)
+
+
+STORIES = {
+    story.__name__[-2:]: story
+    for story in (lab_00, lab_01, lab_05, lab_09, lab_12, lab_14, lab_15, lab_16, lab_33)
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "take", [0, *(pytest.param(n, marks=pytest.mark.thorough) for n in range(1, 10))]
+)
+@pytest.mark.parametrize("number", STORIES)
+def test_every_explanation_agrees_with_its_run(number, take, monkeypatch, tmp_path):
+    def begin(self, *arguments, seed=0, _begin=Simulation.__init__, **options):
+        _begin(self, *arguments, seed=seed + take, **options)
+
+    monkeypatch.setattr(Simulation, "__init__", begin)
+    monkeypatch.setenv(ENGINE_VARIABLE, "sim")
+    monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
+    monkeypatch.chdir(tmp_path)
+    lab = Reader(number)
+    STORIES[number](lab)
+    assert lab.unchecked() == []
