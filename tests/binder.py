@@ -4,9 +4,11 @@ The limits take control groups (version 1, writable, as root on Linux); elsewher
 
 It says how long the first leader takes, on the simulator as Binder has it, and with
 `ARGS="--engine live"` on Ray. The notebook is opened as it is, by a browser outside that machine.
+With `ARGS=--finale`, it works through the finale instead, with labs 15 and 16 solved.
 """
 
 import argparse
+import json
 import os
 import shutil
 import signal
@@ -19,9 +21,13 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from playwright.sync_api import Page, expect
+
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.real.ports import free_port
 from tests.labs.jupyter import browser_page, wait_for_leader
+from tests.labs.notebooks import path_of
+from tests.labs.walkthrough import FEW_FRAMES, LabWalkthrough
 from tests.pythons import find
 
 ROOT = Path(__file__).parent.parent
@@ -145,8 +151,31 @@ def _environment(**more: str) -> dict[str, str]:
     return {**kept, "PATH": path, "HOME": str(HOME / "repository"), **more}
 
 
-def try_lab(engine: str | None, *, limited: bool) -> None:
-    """Start JupyterLab with Binder's command, run lab 00, and print the times and the memory."""
+def work_through_finale(page: Page, url: str) -> str:
+    """Do what the finale asks for, with the solutions as the learner's answers."""
+    for lab in ("15", "16"):
+        shutil.copy(
+            path_of("solutions", lab), HOME / "repository" / path_of("labs", lab).relative_to(ROOT)
+        )
+    page.add_init_script(FEW_FRAMES)
+    page.goto(url.replace("00_start_here", "33_your_own_raft"))
+    expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()
+    (folder := HOME / "screenshots").mkdir(exist_ok=True)
+    walkthrough = LabWalkthrough(page, folder)
+    cells = json.loads(path_of("labs", "33").read_text(encoding="utf-8"))["cells"]
+    if walkthrough.through(cells):
+        raise SystemExit(f"A cell of the finale failed. See {folder}.")
+    expect(walkthrough.cell(1)).to_contain_text("You wrote 6 of the 6 methods")
+    return "the end of the finale"
+
+
+def show_leader(page: Page, url: str) -> str:
+    wait_for_leader(page, url)
+    return "a leader on the screen"
+
+
+def try_lab(engine: str | None, *, limited: bool, finale: bool) -> None:
+    """Start JupyterLab with Binder's command, run a lab, and print the times and the memory."""
     port = free_port()
     command = ["./binder/start", "jupyter", "lab", "--ip=127.0.0.1", f"--port={port}"]
     command += ["--no-browser", "--IdentityProvider.token=binder"]
@@ -164,15 +193,15 @@ def try_lab(engine: str | None, *, limited: bool) -> None:
         peak, done = [0], threading.Event()
         threading.Thread(target=_measure, args=(machine, peak, done), daemon=True).start()
         try:
-            wait_for_leader(page, f"http://127.0.0.1:{port}/{LAB}?token=binder")
-            leader = time.monotonic() - begun
+            url = f"http://127.0.0.1:{port}/{LAB}?token=binder"
+            reached = (work_through_finale if finale else show_leader)(page, url)
+            took = time.monotonic() - begun
         finally:
             done.set()
-        label = page.locator(".clusterlab-view").first.get_attribute("aria-label") or ""
     memory = f", {peak[0]} MiB at most" if limited else ""
     sys.stdout.write(
-        f"{engine or 'as Binder starts it'}: the server after {up:.0f} s, a leader on the screen "
-        f"after {leader:.0f} s{memory}. {label}\n"
+        f"{engine or 'as Binder starts it'}: the server after {up:.0f} s, {reached} "
+        f"after {took:.0f} s{memory}.\n"
     )
 
 
@@ -195,6 +224,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="make binder", description=__doc__)
     parser.add_argument("--engine", choices=("sim", "live"), help="default: what binder/start says")
     parser.add_argument("--no-limits", action="store_true", help="create no control group")
+    parser.add_argument("--finale", action="store_true", help="try the finale instead of lab 00")
     options = parser.parse_args()
     limited = can_limit() and not options.no_limits
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # run the clean-up on SIGTERM too
@@ -203,7 +233,7 @@ def main() -> None:
     limits = f"{MEMORY_MIB} MiB, {CORES} core, {SHARED_MIB} MiB of shared memory"
     sys.stdout.write(f"Limited to {limits}.\n" if limited else "Running without Binder's limits.\n")
     sys.stdout.write("Not emulated: " + "; ".join(NOT_EMULATED) + ".\n")
-    try_lab(options.engine, limited=limited)
+    try_lab(options.engine, limited=limited, finale=options.finale)
 
 
 if __name__ == "__main__":

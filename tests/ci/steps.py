@@ -186,7 +186,7 @@ RELEASE = (
     Step("installation", "make bench ARGS='--only install'", (BROWSER,), 1 * HOURS),
     Step(
         "binder",
-        script("make binder", "make binder ARGS='--engine live'"),
+        script("make binder", "make binder ARGS='--engine live'", "make binder ARGS=--finale"),
         (BROWSER, python(BINDER_PYTHON)),
     ),
     Step("machines", "make machines", FOR_MACHINES, 1 * HOURS, needs_root=True),

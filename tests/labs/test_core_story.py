@@ -174,7 +174,7 @@ def lab_05(lab):
     source = next(source for source in lab._sources if "size=3" in source)
     slow = lab.run(source.replace("Asynchronous", SemiSynchronous.__name__)).value
     lab.says(
-        "Waiting loses no tickets, but it makes every sale slower",
+        "this run loses no tickets. But every sale is slower",
         fast.lost,
         not slow.lost,
         len(slow.sold) < len(fast.sold),
@@ -271,7 +271,7 @@ def lab_12(lab):
     after = lab.run_through("owners = ").value
     (both,) = {tuple(owners) for owners in after.values()}
     lab.says(
-        "Every replica now lists both customers",
+        "Every server now lists both customers",
         len(both) == 2,
         {*map(len, before.values())} == {1},
     )
@@ -447,11 +447,14 @@ def lab_33(lab):
     )
     lab.run_through("shop.partition")
     during = last_ms(shop, "partition"), last_ms(shop, "heal")
+    lab.says("the old leader issued no tickets", lab.leader not in sellers(shop, *during))
     lab.says(
-        "only the east office sold tickets", buyers(shop, *during) == {"east"}, is_undamaged(shop)
+        "found the new leader, and kept selling",
+        buyers(shop, *during) == {"west", "east"},
+        is_undamaged(shop),
     )
     truncated = {note.node for note in shop.trace.notes("truncate") if note.at_ms > during[1]}
-    lab.says("replaced its uncommitted order", lab.leader in truncated)
+    lab.says("replaced its uncommitted orders", lab.leader in truncated)
     lab.run_through("attack(LongestLogWins)")
     lab.says("Most runs pass", 0 < len(lab.report.failed_seeds) < lab.report.seeds / 2)
 

@@ -14,6 +14,8 @@ cell's metadata says what that is:
 | `try:three-dead` | does the experiment of that question in lab 00, and waits for its card |
 | `traffic:...` | uses the controls of an animation (see `traffic_steps.py`) |
 | `break` | kills and restarts a node, pauses it, and partitions the network |
+| `terminal` | runs the `kill -9` that the cell has printed, in a terminal of JupyterLab |
+| `shop` | buys tickets on the cell's page, and with `curl` |
 | `unwinnable` | plays a puzzle's solution, which is an attack that must fail |
 
 It solves each puzzle by clicking through the solution that follows it (see `solution_steps`).
@@ -37,6 +39,7 @@ from clusterlab._authoring.layout import lay_out
 from tests.labs.game_controls import GameControls
 from tests.labs.jupyter import browser_page, lab_server, take_copy
 from tests.labs.notebooks import NAMES, path_of
+from tests.labs.shop_steps import buy_tickets, kill_as_printed
 from tests.labs.solution_steps import IS_PUZZLE, is_winnable, solution_of
 from tests.labs.traffic_steps import click_through, steps_of
 from tests.labs.view_controls import LARGE, ViewControls, choose_theme
@@ -132,6 +135,8 @@ class LabWalkthrough:
                 self.steer(index, steps)
             for tag in cell["metadata"].get("tags", ()):
                 self.act(tag)
+                if step := {"terminal": kill_as_printed, "shop": buy_tickets}.get(tag):
+                    step(self.cell(index), self.folder / f"hand-{tag}-{index}.png")
                 if tag.startswith(("try:", "split", "heal")) and cell["cell_type"] == "code":
                     card = self.cell(index).locator(".cl-question")
                     expect(card).to_have_attribute("data-step", "explain")

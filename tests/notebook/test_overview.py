@@ -81,8 +81,26 @@ def test_a_new_row_in_the_readme_and_a_project_appear_on_the_map(copy, monkeypat
     assert (copy.parents[1] / "project.md").exists()
 
 
-def test_every_lab_that_was_done_in_the_latest_release_stays_done():
-    with solutions_of("61f692c7") as notebooks:
+def test_optional_sections_are_not_needed_to_finish_a_lab():
+    optional = catalog.optional_in("05")
+    assert optional == {"05/catch-up"}
+    for name in catalog.asked_in("05"):
+        progress.add_record("guessed", name, "any")
+    progress.add_record("passed", "05/catch-up")
+    assert "4 of 5 done" in row_of("05")
+    progress.add_record("passed", "05/manager")
+    assert "✓ done" in row_of("05")
+
+
+def test_the_core_course_is_numbered_in_steps():
+    numbers = re.findall(r'class="cl-map-number">(\d+)<', shown())
+    assert numbers[:10] == [*"123456789", "17"]
+    assert "lab 05" in row_of("05")
+
+
+@pytest.mark.parametrize("release", ["61f692c7", "441d99c3"])
+def test_every_lab_that_was_done_in_an_earlier_release_stays_done(release):
+    with solutions_of(release) as notebooks:
         for path in notebooks:
             text = path.read_text(encoding="utf-8")
             for name in re.findall(r'predict\(\\"([^"\\]+)', text):

@@ -21,6 +21,7 @@ from playwright.sync_api import BrowserContext, Locator, Page, ViewportSize, exp
 
 from clusterlab._runtime.background import NO_PROCESSES
 from tests.browser import ARGUMENTS, find_browser, one_playwright
+from tests.labs.shop_steps import buy_tickets
 from tests.website import game, navigation
 from tests.website.server import Handler, served
 from website.lab_pages import NEEDS_PROCESSES
@@ -254,12 +255,28 @@ def check_hints(page: Page, address: str) -> None:
     cell = run_in_new_cell(page, "progress()")
     expect(cell.get_by_role("link", name="Continue lab 15")).to_be_visible(timeout=LIMIT_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
-    cell.get_by_role("link", name="09 Split brain").click()
+    cell.get_by_role("link", name="Split brain lab 09").click()
     open_lab(page, "09_split_brain")
     page.goto(f"{address}/{COURSE_MAP}")
     expect(page.locator('[data-lab="15"]')).to_contain_text(re.compile(r"1 of \d+ done"))
     expect(page.get_by_role("link", name="Continue lab 15")).to_be_visible()
     report("both course maps show the progress", started)
+
+
+def check_finale(page: Page, address: str) -> None:
+    """Run the finale with the answer that `check_hints` has saved in lab 15, and buy a ticket."""
+    page.goto(f"{address}/33_your_own_raft.html")
+    page.get_by_role("link", name="Run this lab").click()
+    open_lab(page, "33_your_own_raft")
+    started = time.monotonic()
+    cells = page.locator(f"{NOTEBOOK} .jp-CodeCell")
+    for number in range(3):
+        cells.nth(number).locator(".jp-InputPrompt").click()
+        page.keyboard.press("Control+Enter")
+    expect(cells.first).to_contain_text("You wrote 1 of the 6 methods", timeout=LIMIT_MS)
+    page.locator(".clusterlab-shop").wait_for(timeout=LIMIT_MS)
+    buy_tickets(cells.nth(2), Path())
+    report("the finale sells a ticket with the learner's method", started)
 
 
 def run_whole_lab(page: Page, address: str, lab: str) -> None:
@@ -474,7 +491,8 @@ def visit(site: Path, labs: Sequence[str]) -> None:
         check_two_tabs,
         check_interview,
     ]
-    checks += [check_hints, check_full_disk, check_without_service_worker, check_blocked_storage]
+    checks += [check_hints, check_finale]
+    checks += [check_full_disk, check_without_service_worker, check_blocked_storage]
     whole_labs = [partial(run_whole_lab, lab=lab) for lab in labs]
     run_checks(site, whole_labs or checks, keep_going=bool(labs))
 

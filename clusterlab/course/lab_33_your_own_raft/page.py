@@ -103,6 +103,11 @@ def _serve(cluster: BaseCluster, counter: Counter) -> str:
     return f"Or, in a terminal: <code>{api.example}</code>"
 
 
+class _Page(ipywidgets.VBox):  # type: ignore[misc]
+    def __repr__(self) -> str:
+        return "The shop's sales page appears here when you run the lab."
+
+
 def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
     """Return a page on which you can buy seats from a cluster, and accept orders over HTTP too.
 
@@ -133,7 +138,7 @@ def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
     seats = ipywidgets.GridBox(
         [*counter.buttons.values()], layout={"grid_template_columns": columns}
     )
-    page = ipywidgets.VBox([name, seats, answer, ipywidgets.HTML(_serve(cluster, counter))])
+    page = _Page([name, seats, answer, ipywidgets.HTML(_serve(cluster, counter))])
     page.add_class("clusterlab-shop")
     return page
 
