@@ -17,7 +17,7 @@ UNRECORDED_S = 0.015
 """The mean duration of the shorter tests. A new test counts as one of them."""
 LONG_CASE_S = 0.5
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
-QUICK_S = 135.0
+QUICK_S = 95.0
 """The sum of the recorded durations in a quick run."""
 
 OTHER_PLACES = {

@@ -43,6 +43,9 @@ class Reader:
         """Continue at the next cell that contains `text`."""
         self._next = next(i for i in range(self._next, len(self.cells)) if text in self._sources[i])
 
+    def source_with(self, text):
+        return next(source for source in self._sources if text in source)
+
     def run(self, source):
         value, printed = None, io.StringIO()
         with redirect_stdout(printed):

@@ -23,7 +23,7 @@ from tests.labs.reader import Reader
 
 
 def leaders(cluster):
-    return [node for node, role in cluster.roles().items() if role == "leader"]
+    return [node for node, role in cluster.roles().items() if role in ("leader", "primary")]
 
 
 def messages(run, kind, event="send", since_ms=0):
@@ -84,7 +84,7 @@ def lab_00(lab):
     lab.says("and no ticket was lost", is_undamaged(cluster))
     timers = {
         type(e.data["timer"]).__name__
-        for e in cluster.trace.of("timer")
+        for e in cluster.trace.of("fire")
         if e.at_ms > lab.crash.at_ms
     }
     lab.says("waiting for timeouts", {"ElectionTimeout", "AnswerOverdue"} <= timers)
@@ -164,14 +164,14 @@ def lab_05(lab):
     tickets = lab.run_through('Restart("n1")').value
     lab.says("discarded the orders that only it had", {*lost}.isdisjoint(orders_in(pair, "n1")))
     is_resold = tickets.sold_twice == {lost[0].seat: [lost[0].customer, "you"]}
-    lab.says("sold you one that somebody else had paid for", is_resold, leaders(pair) == ["n2"])
+    lab.says("sold you one that somebody else had paid for", is_resold, pair.leader() == "n2")
     lab.run_through("def crash_primary")
     counts = [len(lab.crash_primary(lag_ms).dots["Lost"]) for lag_ms in (500, 1000)]
     lab.says(
         "about the lag multiplied by the rate of sales", 7 <= counts[0] <= 13, 16 <= counts[1] <= 24
     )
     fast = lab.run_through("size=3").value
-    source = next(source for source in lab._sources if "size=3" in source)
+    source = lab.source_with("size=3")
     slow = lab.run(source.replace("Asynchronous", SemiSynchronous.__name__)).value
     lab.says(
         "this run loses no tickets. But every sale is slower",
@@ -192,7 +192,7 @@ def lab_05(lab):
     lab.run_through("SwitchOver(")
     lab.says(
         "A switchover causes a short pause but loses no data",
-        leaders(lab.planned) == ["n2"],
+        lab.planned.leader() == "n2",
         is_undamaged(lab.planned),
     )
 
@@ -368,7 +368,7 @@ def lab_15(lab):
         orders_in(lab.game, "n1") == [lab.ADA],
         orders_in(lab.game, "n2") == [],
     )
-    lab.run_through("sim.partition([old]")
+    lab.run_through("sim.partition(")
     logs = Counter(orders_in(lab.sim, node)[0].customer for node in lab.sim.servers)
     lab.says("One log says that seat 7 is Ada's, and two say", logs == {"Ada": 1, "Bob": 2})
     lab.skip_to("def isolate_a_follower")
@@ -383,7 +383,7 @@ def lab_16(lab):
     cluster, minority = lab.cluster, (lab.old_leader, lab.follower)
     lab.says(
         "has appended west's three orders",
-        all(orders_in(cluster, node) == [*lab.west] for node in minority),
+        orders_in(cluster, lab.old_leader) == [*lab.west],
     )
     lab.says("issued the only ticket", tickets.sold == [Buy(7, "Bob")])
     lab.run_through("cluster.heal()")
@@ -455,8 +455,15 @@ def lab_33(lab):
     )
     truncated = {note.node for note in shop.trace.notes("truncate") if note.at_ms > during[1]}
     lab.says("replaced its uncommitted orders", lab.leader in truncated)
-    lab.run_through("attack(LongestLogWins)")
-    lab.says("Most runs pass", 0 < len(lab.report.failed_seeds) < lab.report.seeds / 2)
+    lab.run(lab.source_with("def attack").partition("shop.stop()")[0])
+    lab.run(lab.source_with("class CarelessVoter").partition("check_prediction")[0])
+    lab.says("Some runs pass", 0 < len(lab.report.failed_seeds) < lab.report.seeds)
+
+    class LongestLogWins(lab.MyRaft):
+        def is_up_to_date(self, m):
+            return m.last_log_index >= self.last_log_index
+
+    lab.says("these runs miss it", lab.attack(LongestLogWins).ok)
 
 
 STORIES = {

@@ -53,11 +53,11 @@ def my_raft() -> type[Raft]:
     """
     parts: list[Part] = []
     for name in EXERCISES:
-        sys.stdout.write(f"{name:24}")
-        sys.stdout.flush()
         parts.append(part := _without_clashes(_part(name), parts))
         methods = ", ".join(part.exercise.methods)
-        sys.stdout.write(f"yours: {methods}\n" if part.answer else f"OURS: {part.reason}\n")
+        whose = f"yours: {methods}" if part.answer else f"OURS: {part.reason}"
+        sys.stdout.write(f"{name:24}{whose}\n")
+        sys.stdout.flush()
     sys.stdout.write(f"\n{_summary(parts)}\n")
     return _combined(parts)
 

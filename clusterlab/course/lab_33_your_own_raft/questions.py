@@ -36,8 +36,8 @@ def partition(cluster: BaseCluster) -> str | None:
 
 
 def hidden_bug(report: FuzzReport) -> str | None:
-    """Report which share of the seeds failed."""
+    """Report how many of the seeds failed."""
     if report.interrupted:
         return None
     failed = len(report.failed_seeds)
-    return "none" if not failed else "some" if 2 * failed < report.seeds else "most"
+    return "none" if not failed else "some" if failed < report.seeds else "all"
