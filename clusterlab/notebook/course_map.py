@@ -29,6 +29,7 @@ def map_html(
     urls: Mapping[str, str],
     statuses: Mapping[str, LabStatus] | None = None,
     latest: str = "",
+    opened: str = "",
 ) -> str:
     """Return the course map with its style sheet, as HTML that is also well-formed XML.
 
@@ -37,9 +38,13 @@ def map_html(
         urls: The link to each lab, by its number. A lab without one is shown as text.
         statuses: The learner's progress in each lab, by its number.
         latest: The number of the lab that the learner worked on last.
+        opened: The number of the lab that shows this map. The next step is then another lab.
     """
     known = statuses or {}
-    upcoming = next_step(groups, {number: status.state for number, status in known.items()}, latest)
+    states: dict[str, State] = {number: status.state for number, status in known.items()}
+    upcoming = next_step(groups, states, latest)
+    if upcoming and upcoming.number == opened:
+        upcoming = next_step(groups, {**states, opened: "done"}, opened) or upcoming
 
     def stops(group: LabGroup) -> str:
         items = (

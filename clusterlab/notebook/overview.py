@@ -162,6 +162,7 @@ class _CourseMap(Table):
     def _html(self) -> str:
         urls = {lab.number: _url_of(lab.path) for lab in self._labs}
         statuses = {lab.number: done.status for lab, done in self._labs.items()}
+        opened = next((lab.number for lab in self._labs if lab.path.stem == _current_folder()), "")
         notes = []
         if not all(urls.values()):
             notes.append("To open a lab, run <code>clusterlab lab NUMBER</code> in a terminal.")
@@ -169,16 +170,23 @@ class _CourseMap(Table):
             counts = {"experiments": done.finished, "exercises": done.passed}
             parts = " and ".join(f"{count} {name}" for name, count in counts.items() if count.total)
             notes.append(f"In lab {self._next.number}, you have done {parts}.")
+            notes.append("An experiment counts once you have also answered its question.")
             if optional_in(self._next.number):
-                notes.append("The map doesn't count those in optional sections.")
+                notes.append("You can finish the lab without its optional sections.")
         studio = _link("lab 22", urls.get("22", ""))
         notes.append(f"Design challenges in {studio}: {_challenges_solved()} solved.")
         if (labs_folder() / PROJECT).exists() and (url := _url_of(Path(PROJECT))):
             notes.append(f"After the labs, try {_link('the term project', url)}.")
         return (
-            map_html(self._groups, urls, statuses, self._latest)
+            map_html(self._groups, urls, statuses, self._latest, opened)
             + f'<p style="margin-top:10px" data-lm-suppress-shortcuts="true">{" ".join(notes)}</p>'
         )
+
+
+def _current_folder() -> str:
+    with suppress(OSError):  # it may have been removed
+        return Path.cwd().name
+    return ""
 
 
 def _link(text: str, url: str) -> str:

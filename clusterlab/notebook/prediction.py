@@ -93,7 +93,7 @@ class PredictionWidget(QuestionWidget):
             return paragraph("Choose an answer to see the explanation.") if is_ready else ""
         if self._watcher is not None:
             return paragraph(f"{SAVED} {self._watcher.instruction}")
-        next_step = "The card continues below." if self._is_continued else "Run the next cell."
+        next_step = "The card continues below." if self._is_continued else "Follow the steps below."
         return paragraph(f"{SAVED} {next_step}")
 
     def _explain(self, result: int, run: Any) -> None:

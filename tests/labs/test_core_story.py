@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from clusterlab import Acceptor, Buy, Get, check_exercise
+from clusterlab import Acceptor, Buy, Cluster, Get, check_exercise
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.history import History
 from clusterlab.course import puzzles
@@ -478,10 +478,10 @@ STORIES = {
 )
 @pytest.mark.parametrize("number", STORIES)
 def test_every_explanation_agrees_with_its_run(number, take, monkeypatch, tmp_path):
-    def begin(self, *arguments, seed=0, _begin=Simulation.__init__, **options):
-        _begin(self, *arguments, seed=seed + take, **options)
+    def start(nodes, seed=0, **options):
+        return Cluster(nodes, seed=seed + take, **options)
 
-    monkeypatch.setattr(Simulation, "__init__", begin)
+    monkeypatch.setattr("clusterlab.Cluster", start)
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
     monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
     monkeypatch.chdir(tmp_path)

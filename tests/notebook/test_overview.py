@@ -92,6 +92,12 @@ def test_optional_sections_are_not_needed_to_finish_a_lab():
     assert "✓ done" in row_of("05")
 
 
+def test_the_map_in_a_lab_leads_to_another_lab(copy):
+    work_on("15")
+    assert ">Start lab 16: " in shown()
+    assert "In lab 15, you have done 1 of" in shown()
+
+
 def test_the_core_course_is_numbered_in_steps():
     numbers = re.findall(r'class="cl-map-number">(\d+)<', shown())
     assert numbers[:10] == [*"123456789", "17"]

@@ -253,7 +253,7 @@ def check_hints(page: Page, address: str) -> None:
     page.locator('[data-node][data-role="leader"]').first.wait_for(timeout=LIMIT_MS)
     started = report("a correct answer runs in a cluster", started)
     cell = run_in_new_cell(page, "progress()")
-    expect(cell.get_by_role("link", name="Continue lab 15")).to_be_visible(timeout=LIMIT_MS)
+    expect(cell.get_by_role("link", name="Start lab 16")).to_be_visible(timeout=LIMIT_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     cell.get_by_role("link", name="Split brain lab 09").click()
     open_lab(page, "09_split_brain")

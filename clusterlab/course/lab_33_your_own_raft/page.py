@@ -18,7 +18,7 @@ from clusterlab.protocols.client import Client
 SEATS, SEATS_PER_ROW = 12, 6
 SEAT_MAX, NAME_MAX = 1_000_000, 40
 CLIENT = "web"
-GIVE_UP_MS = 2_000
+GIVE_UP_MS = 3_000
 NO_ANSWER = (
     "The shop didn't answer, so the order may or may not go through. Is a majority of the "
     "servers up and connected?"
@@ -32,8 +32,9 @@ class Counter:
         self._cluster, self._lock = cluster, threading.Lock()
         self.buttons: dict[int, ipywidgets.Button] = {}
         """The buttons that show who has a seat."""
-        client = Client(CLIENT, servers=cluster.servers, retry_ms=200, give_up_ms=GIVE_UP_MS)
-        cluster.add_client(client)
+        if CLIENT not in cluster.clients:
+            timeouts = {"retry_ms": 200, "give_up_ms": GIVE_UP_MS}
+            cluster.add_client(Client(CLIENT, servers=cluster.servers, **timeouts))
 
     def buy(self, seat: int, customer: str) -> tuple[bool, str]:
         """Order a seat. Return whether it was sold to this order, and who has it now."""
