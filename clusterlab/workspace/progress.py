@@ -61,15 +61,10 @@ STAND_INS = {
 This keeps a lab done for a learner who finished it in that release.
 """
 
-SUCCESSORS = {
-    "01/three-shops": "01/hedge-at-once",
-    "14/ask-first": "14/second-proposal",
-    "14/half-sold": "14/half-accepted",
-    "14/second-customer": "14/second-proposal",
-}
-"""Questions that count as done for a learner who has finished an earlier question instead.
+SUCCESSORS = {"01/three-shops": "01/hedge-at-once", "14/ask-first": "14/duel"}
+"""Questions that labs gained after release 441d99c3, each with the last question of its lab.
 
-This keeps a lab done for those who finished, or still use, a copy from release 441d99c3 or earlier.
+The first counts as done once the second is, so a lab stays done for a learner with an older copy.
 """
 
 _unsaved: list[dict[str, Any]] = []

@@ -1,4 +1,5 @@
 import json
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
@@ -99,6 +100,7 @@ def test_a_lab_takes_no_longer_than_an_hour():
     for path in (ROOT / "labs").glob("*/*.ipynb"):
         cells = ["".join(cell["source"]) for cell in json.loads(path.read_text())["cells"]]
         # Each question has its own cell, and is answered with a click. Problems are optional.
+        cells = list(takewhile(lambda cell: "(optional)\n" not in cell, cells))
         count = sum(not (cell.startswith("predict(") or "practice(" in cell) for cell in cells)
         assert count <= 40, f"{path.name} has {count} cells without its questions"
 

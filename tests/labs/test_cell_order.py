@@ -12,7 +12,7 @@ def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):
     client = client_of(allow_errors=True)
     learner = Learner("00", client, tmp_path)
     (place,) = (
-        i for i, cell in enumerate(learner.cells) if "history.acknowledged())" in cell.source
+        i for i, cell in enumerate(learner.cells) if cell.source.startswith("cluster.recover()\nco")
     )
     slider = "from ipywidgets import interact\n\n@interact(n=(1, 3))\ndef turn(n): predict(n)"
     with client.setup_kernel(cwd=str(tmp_path)):

@@ -316,7 +316,7 @@ def lab_14(lab):
         reports == [None],
         votes(lab.game, "a2") == ["Ada", "Bob"],
     )
-    lab.run_through('14/second-customer", result')
+    lab.run_through('14/second-proposal", result')
     proposals = {m for node, _, m in messages(lab.cluster, Accept) if node == "p2"}
     is_higher = all(m.ballot > Ballot(1, "p1") and m.value == "Ada" for m in proposals)
     lab.says("proposed Ada again in its own, higher ballot", proposals, is_higher)

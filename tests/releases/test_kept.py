@@ -81,7 +81,7 @@ def test_a_notebook_without_observe_shows_the_explanation_after_the_run(tmp_path
             assert shell.run_cell(cell, store_history=True).success
         asked = shell.user_ns["asked"]
         asked.choose(0)
-        assert "Run the next cell" in asked.said
+        assert "Follow the steps below" in asked.said
         shell.run_cell("1 + 1", store_history=True)
         assert "keep preempting the other" in asked.said
         assert "dueling proposers" in asked.said

@@ -97,7 +97,7 @@ def test_every_old_link_still_works_or_is_forwarded(places):
     table, old = redirects.read_table(), old_links.recorded()
     assert {"class", "machines#running-on-kubernetes", "14_paxos", "glossary#quorum"} <= {*old}
     broken = [link for link in old if link not in places and link not in table]
-    assert not broken, "Add these to website/redirects.txt"
+    assert not broken, f"Add these to website/redirects.txt: {broken}"
 
 
 def test_every_redirect_leads_from_a_place_that_is_gone_to_one_that_exists(places):

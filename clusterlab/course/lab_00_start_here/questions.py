@@ -36,9 +36,9 @@ def _last_event(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
 
 
 def _leader_at(cluster: BaseCluster, at_ms: float) -> str | None:
-    """Return the last server to become leader before `at_ms`."""
+    """Return the last server to become leader by `at_ms`."""
     elections = (item for item in cluster.trace.of("state") if item.data.get("role") == "leader")
-    return next((item.node for item in reversed([*elections]) if item.at_ms < at_ms), None)
+    return next((item.node for item in reversed([*elections]) if item.at_ms <= at_ms), None)
 
 
 def leader_dies(cluster: BaseCluster) -> str | None:

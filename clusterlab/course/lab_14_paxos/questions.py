@@ -10,23 +10,16 @@ from typing import Any
 from clusterlab.check.search.report import Report
 from clusterlab.notebook.network_game import NetworkGame
 
+OPTIONS = {"Ada": "red", "Bob": "green", "red": "red", "green": "green"}
+"""The option for each value. Earlier copies of the lab propose the two colors."""
+
 
 def second_proposal(chosen: str) -> str | None:
-    return chosen if chosen in ("green", "red") else None
-
-
-def second_customer(chosen: str) -> str | None:
-    return chosen.lower() if chosen in ("Ada", "Bob") else None
+    return OPTIONS.get(chosen)
 
 
 def ask_first(game: NetworkGame) -> str | None:
     return "answers-go-stale" if game.reached else None
-
-
-def half_sold(game: NetworkGame) -> str | None:
-    """Report the customer that p2 proposed after promises from a1 and a2."""
-    customer = half_accepted(game)
-    return customer and customer.lower()
 
 
 def forgotten(chosen: str) -> str | None:
@@ -71,4 +64,4 @@ def how_many_prepares(sent: Mapping[str, int]) -> str:
 def half_accepted(game: NetworkGame) -> str | None:
     """Report the value that p2 proposed after promises from a1 and a2."""
     proposed = game.state("p2")["proposed"]
-    return proposed.value if game.reached and proposed else None
+    return OPTIONS.get(proposed.value) if game.reached and proposed else None

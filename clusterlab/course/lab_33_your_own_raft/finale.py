@@ -8,12 +8,14 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import KeyValue
 from clusterlab.course.lab_33_your_own_raft.assembly import my_raft
 from clusterlab.course.lab_33_your_own_raft.page import open_shop
+from clusterlab.fuzz import Counterexample, FuzzReport, shrink_run
 from clusterlab.fuzz.builtin_models.raft import PROPERTIES
 from clusterlab.fuzz.builtin_models.workloads import client
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.ticket_shop import ORDERS
+from clusterlab.views import show
 
-__all__ = ["my_raft", "open_shop", "shop_models"]
+__all__ = ["my_raft", "open_shop", "replay_failure", "shop_models"]
 
 
 def _offices(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
@@ -34,3 +36,12 @@ def shop_models(server: type[Raft]) -> tuple[Model, ...]:
 
     # With one entry per message, old and new entries arrive separately, as in Figure 8.
     return model(3, entries_max=1), model(5, entries_max=256)
+
+
+def replay_failure(report: FuzzReport) -> object:
+    """Shrink the fuzzer's first failing run, and return its replay. Without one, return None."""
+    if report.run is None:
+        return None
+    model = report.fuzzed[report.run.seed % len(report.fuzzed)]
+    shrunk = shrink_run(model, report.run, search_s=0)
+    return show(shrunk if isinstance(shrunk, Counterexample) else report, hide="index")
