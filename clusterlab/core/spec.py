@@ -10,7 +10,7 @@ exception for an operation that is invalid in the given state. The client's oper
 """
 
 from collections.abc import Hashable
-from typing import Any, ClassVar, Protocol
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.naming.aliases import aliases
@@ -57,6 +57,10 @@ class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
     key: ClassVar[Any] = property(lambda buy: f"seat {buy.seat}")  # type: ignore[misc]
     expected: ClassVar[None] = None  # type: ignore[misc]
     new: ClassVar[Any] = property(lambda buy: buy.customer)  # type: ignore[misc]
+
+    if TYPE_CHECKING:
+
+        def __init__(self, seat: int, customer: str) -> None: ...
 
 
 class Write(Message):

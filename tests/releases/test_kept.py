@@ -83,7 +83,7 @@ def test_a_notebook_without_observe_shows_the_explanation_after_the_run(tmp_path
         asked.choose(0)
         assert "Follow the steps below" in asked.said
         shell.run_cell("1 + 1", store_history=True)
-        assert "keep preempting the other" in asked.said
+        assert "keep interrupting the other" in asked.said
         assert "dueling proposers" in asked.said
     finally:
         InteractiveShell.clear_instance()

@@ -33,8 +33,8 @@ class Counter:
         self.buttons: dict[int, ipywidgets.Button] = {}
         """The buttons that show who has a seat."""
         if CLIENT not in cluster.clients:
-            timeouts = {"retry_ms": 200, "give_up_ms": GIVE_UP_MS}
-            cluster.add_client(Client(CLIENT, servers=cluster.servers, **timeouts))
+            client = Client(CLIENT, servers=cluster.servers, retry_ms=200, give_up_ms=GIVE_UP_MS)
+            cluster.add_client(client)
 
     def buy(self, seat: int, customer: str) -> tuple[bool, str]:
         """Order a seat. Return whether it was sold to this order, and who has it now."""
