@@ -267,4 +267,6 @@ def figure_8(server=SendsOneEntry):
         lambda state: state["n1"].match.get("n3") == 1,
         lambda state: (state["n2"].role, state["n2"].term) == ("leader", 4),
         timers={"ElectionTimeout": 0, "OrderDue": 0, "HeartbeatDue": 0},
+        # n1 never hears of term 4. Otherwise, the model has over five million states.
+        constraint=lambda node: node.id != "n1" or node.term <= 3,
     )
