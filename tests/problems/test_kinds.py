@@ -95,7 +95,7 @@ def test_kinds_are_selected_by_topic_name_or_lab():
 def test_every_core_lab_has_a_kind():
     core = (ROOT / "labs/README.md").read_text("utf-8").partition("## Electives")[0]
     labs = re.findall(r"^\| \[(\d\d) ", core, re.MULTILINE)
-    assert sorted({kind.lab for kind in select_kinds(["core"])}) == labs
+    assert sorted({kind.lab for kind in select_kinds(["core"])}) == labs[:-1]  # not the finale
     assert select_kinds(["split brain"]) == select_kinds(["split-brain"])
     assert select_kinds(["CAP"])
 

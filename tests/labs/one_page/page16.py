@@ -15,8 +15,8 @@ on a client's order:
     append it to the log, with the current term
 on a new entry, and on each heartbeat:
     send each follower AppendEntries with the entries
-    from its next on, the index and term of the entry
-    before them, and the commit index
+    that start at index next, the index and term of the
+    entry before them, and the commit index
 on a reply to a message that it sent in the current term:
     rejected: lower next, but not below match + 1,
               and send again
