@@ -8,7 +8,7 @@ from clusterlab.core.history import Operation
 from clusterlab.core.spec import Buy
 from clusterlab.histories.durability import lost_writes
 
-__all__ = ["Tickets", "count_tickets"]
+__all__ = ["count_tickets"]
 
 EXAMPLES_MAX = 2
 
