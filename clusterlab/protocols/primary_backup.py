@@ -2,8 +2,8 @@
 
 Sources: Alsberg and Day, "A Principle for Resilient Sharing of Distributed Resources" (1976), and
 Budhiraja, Marzullo, Schneider and Toueg, "The Primary-Backup Approach" (1993). This module
-demonstrates a bound from the second paper: two servers are enough to tolerate a crash, but not a
-network partition.
+demonstrates a bound from the second paper: if message delays are bounded, two servers are enough to
+tolerate a crash, but they can't tolerate a network partition.
 
 `PrimaryBackup` is the common naive design, in which the backup takes over when the primary's
 heartbeats stop. A timeout can't distinguish a crash from a partition, so during a partition both

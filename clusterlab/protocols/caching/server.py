@@ -1,8 +1,8 @@
 """A cache server in the style of memcached: it holds values in memory, and knows no database.
 
 An entry leaves the cache when a writer deletes it, when its time to live (TTL) ends, when it is
-evicted to make room, or when the server crashes. As in memcached, an expired entry is removed only
-when it is next looked up. Only lookups take service time.
+evicted to make room, or when the server crashes. An expired entry is removed only when it is next
+looked up, whereas memcached also removes them in the background. Only lookups take service time.
 """
 
 from collections import OrderedDict

@@ -6,7 +6,7 @@ provides that guarantee itself, by numbering and logging its operations, and res
 peer is missing.
 
 Source: Shapiro, Preguiça, Baquero and Zawirski, "Conflict-free Replicated Data Types", 2011,
-section 2.2 (operation-based objects).
+section 2.4 (operation-based objects).
 """
 
 from typing import ClassVar

@@ -1,9 +1,9 @@
 """Failover for a shared disk, with and without power fencing (STONITH).
 
 Sources: Budhiraja, Marzullo, Schneider and Toueg, "The Primary-Backup Approach" (1993), defines the
-guarantees that a failover must preserve. Weimer, "October 21 post-incident analysis" (GitHub 2018),
+guarantees that a failover must preserve. Warner, "October 21 post-incident analysis" (GitHub 2018),
 describes a manager that promoted a replica while the unreachable old primary held unreplicated
-writes. Robertson, "Resource fencing using STONITH" (2001), describes the fix.
+writes. Robertson, "Resource fencing using STONITH" (2001), describes power fencing.
 
 `DiskManager` is the common naive design. Because the manager is a separate node, the two servers
 can't both promote themselves. But the manager still assumes that a primary that has timed out has

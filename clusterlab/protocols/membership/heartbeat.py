@@ -1,7 +1,7 @@
 """A heartbeat failure detector, which suspects any node whose heartbeats time out.
 
 Source: Chandra and Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems" (1996),
-§6.1 and Figure 10.
+Figure 10.
 
 A failure detector has two goals. Completeness means that every crashed node is eventually
 suspected, permanently, by all healthy nodes. This is easy to achieve. Accuracy means that no

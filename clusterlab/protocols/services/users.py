@@ -1,8 +1,8 @@
 """Users who read and write keys, some of which are far more popular than others.
 
-As in `load_balancing.users`, the load is open loop. Keys follow Zipf's law, as requests for web
-pages do (Breslau et al., "Web Caching and Zipf-like Distributions", 1999): the key of rank `r` gets
-requests in proportion to `1 / r**skew`.
+As in `load_balancing.users`, the load is open loop. The key of rank `r` gets requests in proportion
+to `1 / r**skew`. A skew of 1 is Zipf's law, and requests for web pages have a somewhat lower one
+(Breslau et al., "Web Caching and Zipf-like Distributions", 1999).
 """
 
 import math

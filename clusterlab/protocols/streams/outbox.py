@@ -8,7 +8,9 @@ the database, which stores the event in the same transaction as the order. A rel
 database's changes (**change data capture**) and publishes each event at least once.
 
 A real connector such as Debezium reads the database's write-ahead log. Here, the relay asks for the
-events after a position, and the database never discards them.
+events after a position, and the database never discards them. That is safe only because positions
+are assigned in commit order. A SQL table's auto-incremented IDs aren't, so a relay that polled for
+higher IDs could skip an event.
 """
 
 from typing import Any, ClassVar
