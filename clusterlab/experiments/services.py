@@ -48,7 +48,7 @@ def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
     if not any((op.returned_ms or 0) > ready_ms for op in cluster.history.ok()):
         raise ScenarioError(
             "No new primary has acknowledged a write since the crash. Crash the primary, and "
-            "keep the standby, the manager and the client running."
+            "keep the backup, the manager and the client running."
         )
     recovery = measure_failover(cluster, "", crash_ms)
     phases = {

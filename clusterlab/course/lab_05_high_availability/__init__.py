@@ -1,1 +1,1 @@
-"""Lab 05, high availability: failover to a standby, and its cost in downtime and lost writes."""
+"""Lab 05, high availability: failover to a backup, and its cost in downtime and lost writes."""

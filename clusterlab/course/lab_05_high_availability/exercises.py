@@ -1,4 +1,4 @@
-"""Exercises for lab 05: choosing a standby to promote, and catching up after a failover."""
+"""Exercises for lab 05: choosing a backup to promote, and catching up after a failover."""
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import permutations, product
@@ -103,7 +103,7 @@ def _manager_demo(answer: Answer) -> Demo:
         SemiSynchronous.group(3, manager_class=answer),
         [_shop("n1", "n2", "n3")],
         network=Network(delay_ms=(10, 30)),
-        invitation="Crash the primary, and watch your manager promote a standby. Restart n1, wait "
+        invitation="Crash the primary, and watch your manager promote a backup. Restart n1, wait "
         "until it has caught up, and then crash the new primary too. Do the shop's writes resume "
         "each time, with no entry missing from the new primary's log?",
     )
@@ -135,8 +135,8 @@ MANAGER = Exercise(
             "the most up-to-date log wins once four of five servers have replied",
             _manager(FIVE_SERVERS, FIVE_SERVERS),
             _every_order,
-            "An acknowledged write may be stored only on the standby with the most up-to-date "
-            "log. As long as two servers haven't replied, that standby could be one of the two.",
+            "An acknowledged write may be stored only on the backup with the most up-to-date "
+            "log. As long as two servers haven't replied, that backup could be one of the two.",
         ),
         GeneratedTests(QUORUM_RULE, _every_size),
         after_searches(
@@ -228,7 +228,7 @@ def _catch_up_demo(answer: Answer) -> Demo:
         answer.group(2, lag_ms=400),
         [_shop("n1", "n2")],
         network=Network(delay_ms=(10, 30)),
-        invitation="Crash the primary while its log is ahead of the standby's. After the "
+        invitation="Crash the primary while its log is ahead of the backup's. After the "
         "failover, restart it. Does your code replace the records that were never replicated?",
     )
 
@@ -242,7 +242,7 @@ CATCH_UP = Exercise(
     source="Budhiraja et al. 1993; PostgreSQL manual, pg_rewind",
     tests=(
         UnitTest(
-            "a new standby stores the records and acknowledges them",
+            "a new backup stores the records and acknowledges them",
             _standby(()),
             (_replicate(0, 3),),
             same_log_and_reply,
@@ -260,7 +260,7 @@ CATCH_UP = Exercise(
         ModelCheck(
             "every interleaving in which the primary crashes during a write and restarts",
             OLD_PRIMARY_RETURNS.model_for,
-            no_progress_hint="A restarted server must catch up before it can act as a standby.",
+            no_progress_hint="A restarted server must catch up before it can act as a backup.",
         ),
         in_every_case(
             "a server whose log has diverged rejects a segment and requests the whole log",

@@ -64,12 +64,12 @@ class FindingThePrimary(Comparison):
 
     def compare(self) -> Iterable[Check]:
         _, address, dns = (run.recovery for run in self.runs)
-        detail = f"{address.redirect_ms:.0f} ms after the standby took over"
+        detail = f"{address.redirect_ms:.0f} ms after the backup took over"
         yield Check(
             "with a floating IP, the client reconnects quickly", address.redirect_ms < 500, detail
         )
         ok = address.redirect_ms < dns.redirect_ms < self.ttl_ms + 500
-        detail = f"{dns.redirect_ms:.0f} ms after the standby took over"
+        detail = f"{dns.redirect_ms:.0f} ms after the backup took over"
         yield Check("with DNS, the client uses the cached address until it expires", ok, detail)
 
 

@@ -18,7 +18,7 @@ LEASE_MS = 300
 
 
 class PartitionedManagersRun(Experiment):
-    """One site has the primary and one manager. The other has the standby and two managers."""
+    """One site has the primary and one manager. The other has the backup and two managers."""
 
     network = Network(delay_ms=(1, 5))
     both_ms: float = 0.0
@@ -62,7 +62,7 @@ class PartitionedManagersRun(Experiment):
             "writes were lost"
         )
         yield {"both served, ms": self.both_ms, "lost": self.lost}
-        detail = "the standby served its client" if promoted else "the standby served no requests"
+        detail = "the backup served its client" if promoted else "the backup served no requests"
         yield Check("a majority of the managers promotes the standby", promoted, detail)
 
 

@@ -128,7 +128,8 @@ class ElectedManager(CheckQuorum):
     def status(self) -> dict[str, Any]:
         epoch, primary = self.current_primary()
         role = "manager" if self.role == LEADER else "backup"
-        return {"role": role, "epoch": epoch, "label": f"{primary} serves"}
+        title = "manager" if self.role == LEADER else "backup manager"
+        return {"role": role, "title": title, "epoch": epoch, "label": f"{primary} serves"}
 
 
 class Leased(Asynchronous):
