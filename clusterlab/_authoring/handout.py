@@ -20,7 +20,7 @@ from clusterlab._authoring.release import as_text, release
 from clusterlab._authoring.solutions import load_answer
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, has_files, read_text
-from clusterlab.exercises.catalog import exercises_in, labs, questions
+from clusterlab.exercises.catalog import exercises_in, labs, questions, rules
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import MANIFEST, Course, is_course_module, use_course
 from clusterlab.exercises.exercise import Exercise
@@ -29,7 +29,7 @@ from clusterlab.exercises.markers import private_blocks, student_modules
 from clusterlab.exercises.stubs import is_empty
 from clusterlab.exercises.subprocess_check import check_in_subprocess
 
-PUBLIC_FILES = ("questions.toml", "hints.toml")
+PUBLIC_FILES = ("questions.toml", "hints.toml", "rules.toml")
 """The files of the package that students get besides the Python files."""
 FIGURES = (".svg", ".png", ".jpg", ".jpeg", ".gif")
 MATCH_MIN = 16
@@ -164,6 +164,7 @@ def _check_exercises(course: Course) -> Iterator[str]:
             questions(lab.number)  # reports mistakes in the file now, instead of in class
     for name, exercise in exercises_in(course).items():
         hints(name)
+        rules(name)
         if not isinstance(exercise, Exercise):
             yield f"{name} is a quiz, so students can read the function that checks their answer."
             continue
@@ -188,7 +189,7 @@ def _left_out(course: Course) -> Iterator[str]:
         yield f"{path.name} was left out, because it isn't named after its folder."
     for path in course.files():
         if path.suffix != ".py" and path.name not in (*PUBLIC_FILES, "answers.toml"):
-            yield f"{path.name} was left out, because it isn't a Python file, hints or questions."
+            yield f"{path.name} was left out, because it isn't Python, hints, rules or questions."
 
 
 def _write(files: Mapping[str, bytes], folder: Path) -> None:

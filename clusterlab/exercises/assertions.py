@@ -85,6 +85,14 @@ def same_result(
     return assertions
 
 
+def all_of(*derivations: AssertionsFromReference) -> AssertionsFromReference:
+    """Combine requirements. The first one that fails describes the failure.
+
+    Put a `same_result` before a `same`, so that the usual failures are described in words.
+    """
+    return lambda *reference: (item for derive in derivations for item in derive(*reference))
+
+
 def sends(dst: NodeId, msg: Message) -> Assertion:
     """Require that the node sends this message to `dst`."""
 

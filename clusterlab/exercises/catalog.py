@@ -8,6 +8,7 @@ The folder is in the package of a course (see `exercises/courses.py`), and can c
 - `exercises.py` defines `EXERCISES`.
 - `challenges.py` defines `CHALLENGES` (see `exercises/challenge.py`).
 - `hints.toml` lists each exercise's hints (see `exercises/hints.py`).
+- `rules.toml` states the rule that each property stands for, in the lab's own words.
 - `answers.py` defines `RIGHT`, the correct answers other than the reference solution.
 - `answers.toml` lists the edits that turn those answers into known mistakes.
 
@@ -26,7 +27,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.content import content_error, require_one_of
+from clusterlab.core.files.content import content_error, load, require_one_of
 from clusterlab.core.naming.aliases import NEW_QUESTION_NAMES, DictWithAliases, question_name
 from clusterlab.core.naming.lookup import by_name
 from clusterlab.core.naming.old_imports import module_aliases
@@ -226,6 +227,12 @@ def harmless(name: str) -> dict[str, str]:
         for entry in content.get("harmless", {}).get(name, ())
         for mutant in entry["mutants"]
     }
+
+
+def rules(name: str) -> dict[str, str]:
+    """Return the rule that each property stands for, from the `rules.toml` of an exercise's lab."""
+    files = (path for lab in labs(name.partition("/")[0]) for path in lab.folder.glob("rules.toml"))
+    return next((load(path, dict[str, str]) for path in files), {})
 
 
 @cache

@@ -6,13 +6,14 @@ process in a browser (`in_place.py`), and a process with a proxy of the answer i
 
 import time
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.purity import record_impure_calls
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
-from clusterlab.exercises.catalog import mistakes
+from clusterlab.exercises.catalog import mistakes, rules
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import (
     Answer,
@@ -184,10 +185,10 @@ def _run_checks(
         if failure is not None and (result.trace is None or result.broken == HANDLERS_SUCCEED):
             continue
         if not result.ok:
-            return _failure_from(result)
+            return _failure_from(exercise, result)
         covered.append(result.covered)
     if failure is not None:
-        return _failure_from(failure)
+        return _failure_from(exercise, failure)
     return {"passed": True, "sentence": "", "covered": covered}
 
 
@@ -212,11 +213,14 @@ def _reporting_until(end: float, say: ProgressCallback) -> ProgressCallback:
     return report
 
 
-def _failure_from(result: CheckResult) -> dict[str, Any]:
+def _failure_from(exercise: Exercise, result: CheckResult) -> dict[str, Any]:
     lines = list(result.trace.lines()) if result.trace is not None else None
     name, story = result.broken, result.story
     message = result.explanation
-    if name not in UNNAMED_PROPERTIES:
+    if rule := rules(exercise.name).get(name or ""):
+        story = story and replace(story, end=f"This breaks the rule that {rule}: {ended(message)}")
+        message = f"Your code breaks the rule that {rule}. In the counterexample, {message}"
+    elif name not in UNNAMED_PROPERTIES:
         message = f"{ended(message)} Violated property: {name}."
     return {
         **failed(message),

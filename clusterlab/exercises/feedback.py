@@ -62,7 +62,7 @@ class Feedback(Result):
     coverage: tuple[str, ...] = ()
     """The checks that were run."""
     mistake: str = ""
-    """If the answer behaves like a known mistake, the feedback for that mistake."""
+    """If the answer behaves like a known mistake, the feedback for it, which is shown first."""
     printed: tuple[str, ...] = ()
     """The first lines of the answer's printed output."""
     property: str | None = None
@@ -109,10 +109,7 @@ class Feedback(Result):
     def explain(self) -> str:
         """Return the verdict, what was checked, and any counterexample."""
         lines = [f"{'✓' if self.ok else '✗'} {self.headline}"]
-        if self.sentence:
-            lines.append(self.sentence)
-        if self.mistake:
-            lines.append(self.mistake)
+        lines += filter(None, (self.mistake, self.sentence))
         if self.warning:
             lines.append(f"Warning. {self.warning}")
         if self.coverage:
@@ -127,15 +124,13 @@ class Feedback(Result):
         color = _GREEN if self.ok else _ORANGE
         mark = "✓" if self.ok else "✗"
         parts = [f"<b style='color:{color}'>{mark}</b> <b>{escape(self.headline)}</b>"]
-        if self.sentence:
-            parts.append(f"<div>{escape(self.sentence)}</div>")
-        if self.mistake:
-            parts.append(f"<div>{_prose(self.mistake)}</div>")
+        texts = filter(None, (self.mistake, self.sentence))
+        parts += (f"<div style='margin:4px 0'>{_prose(text)}</div>" for text in texts)
         if self.warning:
-            parts.append(f"<div><b>Warning.</b> {escape(self.warning)}</div>")
+            parts.append(f"<div><b>Warning.</b> {_prose(self.warning)}</div>")
         parts.append(self.help.html())
         if self.coverage:
-            items = "".join(f"<li>{escape(what)}</li>" for what in self.coverage)
+            items = "".join(f"<li>{_prose(what)}</li>" for what in self.coverage)
             parts.append(f"<ul style='margin:2px 0'>{items}</ul>")
         if self.counterexample_story is not None:
             parts.append(_folded("Counterexample, step by step", self.counterexample_story.lines()))

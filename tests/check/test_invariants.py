@@ -62,7 +62,7 @@ RAFT: list[tuple[Property, GlobalState, str]] = [
      servers(
          {"role": "leader", "current_term": 3},
          {"log": (OLD,), "commit_index": 1, "current_term": 2},
-     ), "n2 has committed [term 1] as of term 2, but n1, the leader of term 3"),
+     ), "n2 has committed entry 1 (term 1), but n1, the leader of term 3"),
     (raft.STATE_MACHINE_SAFETY,
      servers({"log": (OLD,), "last_applied": 1}, {"log": (NEW,), "last_applied": 1}),
      "applied different entries at index 1"),

@@ -56,7 +56,8 @@ def test_a_wrong_answer_gets_a_counterexample():
     assert feedback.property == "Agreement"
     assert feedback.trace is not None
     assert feedback.trace.meta["property"] == "Agreement"
-    assert "Agreement is violated" in feedback.story().end
+    assert feedback.sentence.startswith("Your code breaks the rule that only one value may be")
+    assert feedback.story().end.endswith("p1 learned 'Ada', but p2 learned 'Bob'.")
     assert "after a Promise it must reject" in str(feedback)
 
 
@@ -79,7 +80,7 @@ def test_every_exercise_has_a_solution_other_right_answers_and_known_mistakes():
         assert len(wrong) >= 4, name
 
 
-def test_feedback_names_the_message_that_should_have_been_sent():
+def test_feedback_says_what_should_have_happened_without_guessing_why():
     class ForgetsTheValue(Proposer):
         def on_promise(self, src, m):
             if m.ballot == self.ballot and self.proposed is None:
@@ -92,7 +93,7 @@ def test_feedback_names_the_message_that_should_have_been_sent():
 
     sentence = check_exercise("14/proposer", ForgetsTheValue).sentence
     assert "report" not in sentence
-    assert "should send Accept(ballot=1.p1, value='red')" in sentence
+    assert "should now propose 'Ada' in ballot 1.p1, but it proposes Propose(" in sentence
 
 
 def test_an_unknown_exercise_or_an_invalid_class_gets_a_clear_error():

@@ -22,11 +22,12 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, sometimes
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.message import unpack
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.quorum import Majority, Quorums
-from clusterlab.core.spec import try_apply
+from clusterlab.core.spec import Buy, try_apply
 
 LEADER = "leader"
 LOG_FIELDS = ("promised", "log", "snapshot")
@@ -123,8 +124,10 @@ def CHOSEN_IS_KEPT(state: GlobalState) -> PredicateResult:
                 continue
             lacking = [name for name in stored if not _stores(stored[name], slot, command)]
             if election_quorums.is_quorum(lacking):
+                operation = getattr(command, "operation", None)
+                value = name_operation(operation) if isinstance(operation, Buy) else command
                 return (
-                    f"{replica.id} considers {command} chosen in slot {slot}, but "
+                    f"{replica.id} considers {value} chosen in slot {slot}, but "
                     f"{' and '.join(lacking)} could elect a leader and don't have it"
                 )
     return True

@@ -29,10 +29,12 @@ from clusterlab.check.preconditions import (
     NotePrecondition,
 )
 from clusterlab.check.properties import Ghost, PredicateResult, Property, always
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
+from clusterlab.core.spec import Buy
 
 PRIMARY_ROLE = "leader"
 
@@ -138,10 +140,9 @@ def ACKED_IS_KEPT(state: GlobalState) -> PredicateResult:
             continue  # a deposed primary can't acknowledge any more writes
         logged = {(getattr(r, "client", None), getattr(r, "operation", None)) for r in node.log}
         for client, operation in sorted(state.ghost.acked - logged, key=repr):
-            return (
-                f"{node.id} is primary, but its log is missing {client}'s {operation!r}, which "
-                "was acknowledged"
-            )
+            is_ticket = isinstance(operation, Buy)
+            write = name_operation(operation) if is_ticket else f"{client}'s {operation!r}"
+            return f"{node.id} is primary, but its log is missing {write}, which was acknowledged"
     return True
 
 

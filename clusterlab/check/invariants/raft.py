@@ -25,6 +25,7 @@ from clusterlab.check.invariants.raft_logs import (
     first_difference,
     format_committed,
     format_log,
+    format_missing,
     lacks_committed,
     last_committed,
     last_index,
@@ -179,10 +180,8 @@ def LEADER_COMPLETENESS(state: GlobalState) -> PredicateResult:
             # when it was elected.
             if other.current_term <= leader.current_term and lacks_committed(leader, other):
                 return (
-                    f"{other.id} has committed {format_committed(other)} as of term "
-                    f"{other.current_term}, but {leader.id}, the leader of term "
-                    f"{leader.current_term}, doesn't have all of these entries: its log is "
-                    f"{format_log(leader)}"
+                    f"{other.id} has committed {format_missing(other, leader)}, but {leader.id}, "
+                    f"the leader of term {leader.current_term}, doesn't have it"
                 )
     return True
 
@@ -232,7 +231,7 @@ def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
     for server, committed in all_servers:
         last = commit_index(server)
         lacking = [
-            other.id
+            other
             for other, log in all_servers
             if (log.offset + len(other.log) < last or log.lacks_entries(committed, last))
             and not votes_as_if_log_reached(other, last_committed(server))
@@ -240,8 +239,8 @@ def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
         # If a majority lacks the entries, that majority is a quorum without them.
         if len(lacking) >= majority(len(all_servers)):
             return (
-                f"{server.id} has committed {format_committed(server)}, but a majority "
-                f"({', '.join(lacking)}) doesn't have all of these entries on disk"
+                f"{server.id} has committed {format_missing(server, *lacking)}, but a majority "
+                f"({', '.join(other.id for other in lacking)}) doesn't have it on disk"
             )
     return True
 

@@ -13,8 +13,10 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView, read_field
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
+from clusterlab.core.spec import Buy
 
 
 @aliases(world="state")
@@ -127,14 +129,37 @@ def format_log(server: NodeView, last: int | None = None) -> str:
 
 def _format_entry(entry: Any) -> str:
     """Format an entry as `term 2: Put(key='x', value=1)`. A no-op entry shows only its term."""
-    command = getattr(entry, "command", None)
-    operation = getattr(command, "operation", command)
+    operation = _operation(entry)
     return f"term {entry.term}" + (f": {operation!r}" if operation is not None else "")
+
+
+def _operation(entry: Any) -> Any:
+    command = getattr(entry, "command", None)
+    return getattr(command, "operation", command)
 
 
 def format_committed(server: NodeView) -> str:
     """Format the committed part of the log."""
     return format_log(server, commit_index(server))
+
+
+def format_missing(server: NodeView, *others: NodeView) -> str:
+    """Name an entry that `server` has committed and the `others` lack, preferably a command."""
+    last = commit_index(server)
+    committed = enumerate(entries(server)[: last - offset(server)], offset(server) + 1)
+    missing = [pair for pair in committed if all(_lacks(other, *pair) for other in others)]
+    if not missing:
+        return f"its log up to index {last}"
+    index, entry = min(missing, key=lambda pair: _operation(pair[1]) is None)
+    operation = _operation(entry)
+    if isinstance(operation, Buy):
+        return f"{name_operation(operation)} (entry {index}, term {entry.term})"
+    return f"entry {index} ({_format_entry(entry)})"
+
+
+def _lacks(server: NodeView, index: int, entry: Any) -> bool:
+    position = index - offset(server)
+    return position > 0 and entry not in entries(server)[position - 1 : position]
 
 
 LOG_FIELDS = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")

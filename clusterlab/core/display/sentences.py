@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 from clusterlab.core.message import Message, snake_case
-from clusterlab.core.spec import Put
+from clusterlab.core.spec import Buy, Put
 
 
 def sentence(message: Any) -> str:
@@ -62,6 +62,8 @@ def name_operation(operation: Any) -> str:
     """Return a noun phrase for the operation in a log entry, such as `x=1`."""
     if operation is None:
         return "a no-op"
+    if isinstance(operation, Buy):
+        return f"{operation.customer}'s ticket for seat {operation.seat}"
     if isinstance(operation, Put):
         return f"{operation.key}={operation.value}"
     return f"[{sentence(operation)}]"

@@ -1,13 +1,26 @@
 """Exercises for lab 05: choosing a backup to promote, and catching up after a failover."""
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from itertools import permutations, product
 from typing import Any
 
+from clusterlab.check.model.model import Model
+from clusterlab.core.display.sentences import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
-from clusterlab.exercises.assertions import Assertion, has, same, sends, sends_no
+from clusterlab.core.spec import Buy
+from clusterlab.exercises.assertions import (
+    Assertion,
+    all_of,
+    format_value,
+    has,
+    same,
+    same_result,
+    sends,
+    sends_no,
+)
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
@@ -16,30 +29,30 @@ from clusterlab.exercises.unit_tests import (
     GeneratedTests,
     UnitTest,
     after_searches,
-    in_every_case,
     prepared_node,
 )
 from clusterlab.experiments.failover.models import (
     primary_crash_model,
     primary_restart,
-    servers_and_client,
 )
-from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.client import Client
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.log_shipping import Replicate, ReplicateAck
 from clusterlab.protocols.records import Record
 from clusterlab.protocols.replicated_log import LogEnd
 from clusterlab.protocols.replication import Asynchronous, SemiSynchronous
+from clusterlab.protocols.ticket_shop import BoxOffice
 
 # --- the manager ---------------------------------------------------------------------------------
 
+ORDER = (("Ada", Buy(7, "Ada")),)
 FIVE_SERVERS = ("n1", "n2", "n3", "n4", "n5")
 
 
 def _manager(members: Sequence[NodeId], complete: Sequence[NodeId]) -> Callable[[Answer], Node]:
     """Return a factory for a manager whose first epoch has ended.
 
-    The leader of that epoch was `complete[0]`.
+    The primary of that epoch was `complete[0]`.
     """
     fields = {"epoch": 2, "complete": tuple(complete), "last": complete[0]}
     return lambda answer: restart(answer("m", members=tuple(members)), fields)
@@ -50,23 +63,47 @@ def _log_end_replies(ends: Sequence[tuple[NodeId, tuple[int, int]]]) -> tuple[De
 
 
 def _chooses_leader(node: Any, _: Sequence[Effect]) -> str:
-    return "" if node.leader else f"{node.id} should choose a leader, but it keeps waiting"
+    return "" if node.leader else f"{node.id} should promote a server, but it keeps waiting"
 
 
-def _every_order() -> Iterator[Case]:
-    """Yield cases in which three or four of five servers reply.
+SAME_CHOICE = all_of(
+    same_result("promote", "it promotes", lambda m, _: f"{m.leader or 'no server yet'}"),
+    same("leader"),
+)
+REPLIES = {LogEnd: "{src}'s reply (last epoch {m.last}, length {m.length})"}
 
-    Across the cases, each server takes a turn at having the most up-to-date log.
+
+def _manager_test(
+    description: str,
+    members: Sequence[NodeId],
+    complete: Sequence[NodeId],
+    ends: Sequence[tuple[NodeId, tuple[int, int]]],
+    explanation: str,
+    assertions: Any = SAME_CHOICE,
+) -> UnitTest:
+    """Build a test in which servers tell the manager where their logs end."""
+    state = f"There are {len(members)} servers, and `self.complete` has {join_with_and(complete)}"
+    node, events = _manager(members, complete), _log_end_replies(ends)
+    return UnitTest(description, node, events, assertions, explanation, REPLIES, state)
+
+
+def _every_order() -> Iterator[UnitTest]:
+    """Yield tests in which three or four of five servers reply.
+
+    Across the tests, each server takes a turn at having the most up-to-date log.
     """
     for missing in FIVE_SERVERS:
         alive = [node for node in FIVE_SERVERS if node != missing]
         for ends in permutations(((1, 4), (1, 9), (2, 3), (2, 5))):
             answers = tuple(zip(alive, ends, strict=True))
-            yield from (
-                (_log_end_replies(replies), same("leader")) for replies in (answers[:3], answers)
-            )
+            for replies in (answers[:3], answers):
+                yield _manager_test("", FIVE_SERVERS, FIVE_SERVERS, replies, PROMOTION_RULE)
 
 
+PROMOTION_RULE = (
+    "A ticket may be on only two servers, so the manager can do without only one reply. It then "
+    "promotes the server whose log ends in the latest epoch, and is the longest of those."
+)
 QUORUM_RULE = "the manager waits for all but one of the up-to-date servers, in any cluster size"
 
 
@@ -79,23 +116,17 @@ def _every_size() -> Iterator[UnitTest]:
             ends = [(node, (1, length)) for length, node in enumerate(complete[1:], 3)]
             for answers in (ends, ends[::-1]):
                 for replies in (answers[:-1], answers):
-                    explanation = (
-                        "Servers that aren't in `self.complete` may lack acknowledged writes, so "
-                        "they don't count."
-                    )
-                    node, assertions = _manager(members, complete), same("leader")
-                    yield UnitTest(
-                        QUORUM_RULE, node, _log_end_replies(replies), assertions, explanation
-                    )
+                    explanation = "The manager asks only the servers in `self.complete`."
+                    yield _manager_test("", members, complete, replies, explanation)
 
 
 def three_server_cluster(answer: Answer) -> list[Node]:
     """Create three semi-synchronous servers, a client and the learner's manager."""
-    return servers_and_client(3, SemiSynchronous, manager_class=answer)
+    return [*SemiSynchronous.group(3, manager_class=answer), Client("Ada", servers=("n1",))]
 
 
 def _shop(*servers: NodeId) -> Client:
-    return Client("shop", servers=servers, workload=counting_writes(), every_ms=100, retry_ms=200)
+    return BoxOffice("office", servers=servers)
 
 
 def _manager_demo(answer: Answer) -> Demo:
@@ -104,8 +135,8 @@ def _manager_demo(answer: Answer) -> Demo:
         [_shop("n1", "n2", "n3")],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the primary, and watch your manager promote a backup. Restart n1, wait "
-        "until it has caught up, and then crash the new primary too. Do the shop's writes resume "
-        "each time, with no entry missing from the new primary's log?",
+        "until it has caught up, and then crash the new primary too. Does the shop start selling "
+        "again each time, without losing a ticket?",
     )
 
 
@@ -116,35 +147,32 @@ MANAGER = Exercise(
     demo=_manager_demo,
     source="Budhiraja et al. 1993; Oki and Liskov 1988, section 4",
     tests=(
-        UnitTest(
-            "the manager chooses a leader when two of three servers have replied",
-            _manager(("n1", "n2", "n3"), ("n1", "n2", "n3")),
-            _log_end_replies((("n2", (1, 4)), ("n3", (1, 4)))),
-            (_chooses_leader,),
+        _manager_test(
+            "the manager promotes a server when two of three servers have replied",
+            FIVE_SERVERS[:3],
+            FIVE_SERVERS[:3],
+            (("n2", (1, 4)), ("n3", (1, 4))),
             "The third server has crashed, so a manager that waits for it will wait forever.",
+            (_chooses_leader,),
         ),
     ),
     checks=(
         ModelCheck(
-            "every interleaving of three servers, one semi-synchronous write and one crash",
-            lambda answer: primary_crash_model(three_server_cluster(answer)),
+            "every interleaving of three servers, Ada's order and one crash",
+            lambda answer: primary_crash_model(three_server_cluster(answer), ORDER),
             no_progress_hint="The manager must eventually promote a server, or the service stays "
             "down.",
         ),
-        in_every_case(
-            "the most up-to-date log wins once four of five servers have replied",
-            _manager(FIVE_SERVERS, FIVE_SERVERS),
-            _every_order,
-            "An acknowledged write may be stored only on the backup with the most up-to-date "
-            "log. As long as two servers haven't replied, that backup could be one of the two.",
+        GeneratedTests(
+            "the most up-to-date log wins once four of five servers have replied", _every_order
         ),
         GeneratedTests(QUORUM_RULE, _every_size),
         after_searches(
-            UnitTest(
+            _manager_test(
                 "the only up-to-date server is promoted as soon as it replies",
-                _manager(("n1", "n2", "n3"), ("n2",)),
-                _log_end_replies((("n2", (1, 4)),)),
-                (has(leader="n2"),),
+                FIVE_SERVERS[:3],
+                ("n2",),
+                (("n2", (1, 4)),),
                 "That server was running alone, became unreachable and has now returned. There is "
                 "no other server to wait for.",
             )
@@ -154,13 +182,33 @@ MANAGER = Exercise(
 
 # --- catching up ---------------------------------------------------------------------------------
 
-OLD_LOG = (Record(1), Record(1, "c1", 1), Record(1, "c1", 2), Record(1, "c1", 3))
-"""The crashed primary's log. Its last two writes were never replicated."""
-NEW_LOG = (*OLD_LOG[:2], Record(2), Record(2, "c1", 4), Record(2, "c1", 5))
+
+def _ticket(epoch: int, serial: int) -> Record:
+    customer = ("Ada", "Bob", "Cy", "Dee", "Eve")[serial - 1]
+    return Record(epoch, "office", serial, Buy(serial, customer))
+
+
+OLD_LOG = (Record(1), _ticket(1, 1), _ticket(1, 2), _ticket(1, 3))
+"""The crashed primary's log. Its last two tickets were never replicated."""
+NEW_LOG = (*OLD_LOG[:2], Record(2), _ticket(2, 4), _ticket(2, 5))
 """The new primary's log."""
 
 
-def _standby(log: Sequence[Record]) -> Callable[[Answer], Node]:
+def _records(log: Any) -> str:
+    """Format a log as `[start of epoch 1, Ada, Bob]`."""
+    if not isinstance(log, tuple) or not all(isinstance(record, Record) for record in log):
+        return format_value(log)
+    names = (getattr(r.operation, "customer", f"start of epoch {r.epoch}") for r in log)
+    return f"[{', '.join(names)}]"
+
+
+SAME_RECORDS = same_result("have the log", "it has", lambda server, _: _records(server.log))
+MESSAGES = {
+    Replicate: lambda m: f"a message from epoch {m.epoch} with {_records(m.records)} at {m.at}"
+}
+
+
+def _backup(log: Sequence[Record]) -> Callable[[Answer], Node]:
     disk = {"epoch": 2, "log": tuple(log)}
     return lambda answer: restart(answer("n1", members=("n1", "n2")), disk)
 
@@ -174,6 +222,7 @@ def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator
 
     The node may also acknowledge its whole log.
     """
+    yield from SAME_RECORDS(kit, expected_effects)
     yield has(log=kit.log)
     (answer,) = (effect for effect in expected_effects if isinstance(effect, Send))
     if not isinstance(answer.msg, ReplicateAck):
@@ -209,9 +258,9 @@ def _every_part() -> Iterator[Case]:
 
 
 def _every_leader() -> Iterator[Case]:
-    """Yield cases in which the leader of a later epoch sends all or part of its log."""
+    """Yield cases in which the primary of a later epoch sends all or part of its log."""
     for epoch, leader in ((3, "n3"), (8, "n5")):
-        log = (*OLD_LOG[:2], Record(epoch), Record(epoch, "c1", 4))
+        log = (*OLD_LOG[:2], Record(epoch), _ticket(epoch, 4))
         begun = Deliver(leader, Replicate(epoch, 0, log[:3]))
         yield (begun,), same_log_and_reply
         yield from (
@@ -220,7 +269,23 @@ def _every_leader() -> Iterator[Case]:
         )
 
 
-OLD_PRIMARY_RETURNS = primary_restart(Asynchronous)
+def _old_primary_tests(
+    description: str, cases: Callable[[], Iterator[Case]], explanation: str
+) -> GeneratedTests:
+    """Return a check in which the old primary restarts with `OLD_LOG`, and receives records."""
+    node, state = _backup(OLD_LOG), f"n1 restarts with the log {_records(OLD_LOG)}"
+    return GeneratedTests(
+        description,
+        lambda: (
+            UnitTest(description, node, (*events,), assertions, explanation, MESSAGES, state)
+            for events, assertions in cases()
+        ),
+    )
+
+
+def _old_primary_returns(answer: Answer) -> Model:
+    nodes = [*answer.group(2), Client("Ada", servers=("n1",))]
+    return replace(primary_restart(Asynchronous).model_for(answer), nodes=nodes, invoke=ORDER)
 
 
 def _catch_up_demo(answer: Answer) -> Demo:
@@ -229,7 +294,7 @@ def _catch_up_demo(answer: Answer) -> Demo:
         [_shop("n1", "n2")],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the primary while its log is ahead of the backup's. After the "
-        "failover, restart it. Does your code replace the records that were never replicated?",
+        "failover, restart it. Does your code discard the tickets that were never replicated?",
     )
 
 
@@ -243,42 +308,44 @@ CATCH_UP = Exercise(
     tests=(
         UnitTest(
             "a new backup stores the records and acknowledges them",
-            _standby(()),
+            _backup(()),
             (_replicate(0, 3),),
             same_log_and_reply,
-            "The leader is waiting for `self.send(src, ReplicateAck(m.epoch, ...))`.",
+            "The primary is waiting for `self.send(src, ReplicateAck(m.epoch, ...))`.",
+            MESSAGES,
+            "n1's log is empty",
         ),
         UnitTest(
             "the next records are appended to the log",
-            prepared_node(_standby(()), (_replicate(0, 3),), log=NEW_LOG[:3]),
+            prepared_node(_backup(()), (_replicate(0, 3),), log=NEW_LOG[:3]),
             (_replicate(3, 5),),
             same_log_and_reply,
             "`m.at` is the number of records that precede these in the log.",
+            MESSAGES,
+            f"n1 has the log {_records(NEW_LOG[:3])}",
         ),
     ),
     checks=(
         ModelCheck(
-            "every interleaving in which the primary crashes during a write and restarts",
-            OLD_PRIMARY_RETURNS.model_for,
+            "every interleaving in which the primary crashes during a sale and restarts",
+            _old_primary_returns,
             no_progress_hint="A restarted server must catch up before it can act as a backup.",
         ),
-        in_every_case(
+        _old_primary_tests(
             "a server whose log has diverged rejects a segment and requests the whole log",
-            _standby(OLD_LOG),
             _every_part,
-            "Even if the log is long enough, its earlier records may differ from the leader's.",
+            "Even if the log is long enough, its earlier records may differ from the primary's.",
         ),
-        in_every_case(
+        _old_primary_tests(
             "delayed, duplicate and out-of-order segments are handled",
-            _standby(OLD_LOG),
             _second_segment_cases,
-            "A server must keep every record that it has acknowledged, because the leader relies "
-            "on it.",
+            "A server must keep every record that it has acknowledged, because the primary relies "
+            "on it. It asks for the whole log if the records would leave a gap.",
         ),
-        in_every_case(
-            "the server follows a different leader in a later epoch",
-            _standby(OLD_LOG),
+        _old_primary_tests(
+            "the server follows a different primary in a later epoch",
             _every_leader,
+            "Reply to the sender, with the epoch of its message.",
         ),
     ),
 )

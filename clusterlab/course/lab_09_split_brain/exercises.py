@@ -1,6 +1,6 @@
 """Exercises for lab 09: fencing tokens, and a witness that votes but stores no data."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any
 
@@ -13,10 +13,13 @@ from clusterlab.check.invariants.primary_backup import (
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.effects import Send
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Event, Node
+from clusterlab.core.node import Deliver, Event, Node, NodeId
+from clusterlab.core.spec import Buy
 from clusterlab.exercises.assertions import has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -31,24 +34,41 @@ from clusterlab.exercises.unit_tests import (
 from clusterlab.experiments.split_brain.models import (
     FAILOVER_HAPPENS,
     LEASE_BOUNDS,
+    NO_CLIENT_TIMERS,
     NOTHING_CORRUPTED,
     lease_holders,
 )
-from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.client import Client, Reply, Request
 from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.primary_backup import Claim, Deposed, Granted, Vouch, Witness, Witnessed
+from clusterlab.protocols.log_shipping import Replicate
+from clusterlab.protocols.primary_backup import (
+    Claim,
+    Deposed,
+    Granted,
+    PartnerSilent,
+    Vouch,
+    Vouched,
+    Witness,
+    Witnessed,
+)
 from clusterlab.protocols.records import PRIMARY, Record
 from clusterlab.protocols.shared_storage import BlockWritten, Fenced, ReadAll, Storage, WriteBlock
+from clusterlab.protocols.ticket_shop import BoxOffice
+
+ADA, BOB = Buy(7, "Ada"), Buy(7, "Bob")
 
 
-def _writer() -> Client:
-    work = counting_writes("x")
-    return Client("c1", servers=("n1", "n2"), workload=work, every_ms=100, retry_ms=300)
+def _shop() -> Client:
+    return BoxOffice("office", servers=("n1", "n2"), retry_ms=300)
 
 
 # --- fencing tokens ------------------------------------------------------------------------------
 
-EPOCH_1_RECORD, EPOCH_2_RECORD = Record(1, "c1", 1), Record(2, "c2", 1)
+EPOCH_1_RECORD, EPOCH_2_RECORD = Record(1, "Ada", 1, ADA), Record(2, "Bob", 1, BOB)
+DISK_EVENTS = {
+    ReadAll: "{src}'s mount with token {m.token}",
+    WriteBlock: "{src}'s write to block {m.block} with token {m.token}",
+}
 
 
 def _disk(answer: Answer) -> Any:
@@ -74,11 +94,11 @@ def _leased_disk(answer: Answer) -> Demo:
     """Create two servers that take turns leasing the learner's disk."""
     return Demo(
         Leased.with_disk(answer),
-        clients=[_writer()],
+        clients=[_shop()],
         network=Network(delay_ms=(10, 30)),
         invitation="Right-click the server with the crown and pause it, ideally while it is "
-        "writing. Resume it after the other server has taken over. The disk's newest "
-        "token should go up, and no record should be corrupted.",
+        "writing a ticket. Resume it after the other server has taken over. The disk's newest "
+        "token should go up, and no ticket should be corrupted.",
     )
 
 
@@ -95,8 +115,9 @@ FENCING_TOKEN = Exercise(
             _disk,
             (Deliver("n1", ReadAll(1)), Deliver("n1", WriteBlock(0, EPOCH_1_RECORD, 1))),
             (sends("n1", BlockWritten(0, 1)), has(blocks=(EPOCH_1_RECORD,))),
-            "The disk hasn't seen a newer token, so call `self.write(src, m)` to perform the "
-            "write.",
+            "The disk hasn't seen a newer token, so it must perform the write with "
+            "`self.write(src, m)`.",
+            DISK_EVENTS,
         ),
     ),
     checks=(
@@ -110,10 +131,12 @@ FENCING_TOKEN = Exercise(
             no_progress_hint="The disk must accept writes from the current lock holder.",
         ),
         in_every_case(
-            "a write with a stale token is rejected with Fenced and changes nothing",
+            "only the server with the newest token can write",
             _disk,
             _every_token,
-            "Without a Fenced reply, the writer would keep acting as if it held the lock.",
+            "The disk performs a write only if its token is at least `self.newest`. Otherwise it "
+            "replies `Fenced`, so that the old primary stops.",
+            DISK_EVENTS,
         ),
     ),
 )
@@ -125,15 +148,22 @@ def _servers(state: GlobalState) -> list[NodeView]:
     return [node for node in state.nodes if hasattr(node, "vouched")]
 
 
+def _name_missing(committed: Sequence[Record], log: Sequence[Record]) -> str:
+    """Name a committed record that the log lacks, preferably a ticket."""
+    orders = (record.operation for record in committed if record.operation and record not in log)
+    return next(map(name_operation, orders), "a record")
+
+
 def _no_write_is_lost(state: GlobalState) -> PredicateResult:
     for later in _servers(state):
         for earlier in _servers(state):
             if later.role != PRIMARY or later.epoch <= earlier.epoch:
                 continue
             if later.log[: earlier.committed] != earlier.log[: earlier.committed]:
+                missing = _name_missing(earlier.log[: earlier.committed], later.log)
                 return (
-                    f"{later.id} is primary in epoch {later.epoch}, but it lacks a write that "
-                    f"{earlier.id} acknowledged"
+                    f"{earlier.id} has acknowledged {missing}, but {later.id} is primary in epoch "
+                    f"{later.epoch} without it"
                 )
     return True
 
@@ -172,6 +202,76 @@ BOTH_CLAIM = (
 """Steps after which each server's log has one record, and the two records' epochs differ."""
 
 
+def _promotion(server: NodeId, claim: Claim) -> list[Move]:
+    return [
+        timer_move(server, PartnerSilent()),
+        delivery_move(server, "w", claim),
+        delivery_move("w", server, Granted(claim.epoch)),
+    ]
+
+
+def _order(order: Buy, server: NodeId) -> list[Move]:
+    return [
+        invoke_move(order.customer, order),
+        delivery_move(order.customer, server, Request(1, order)),
+    ]
+
+
+def _sale(primary: NodeId, epoch: int) -> list[Move]:
+    """Return the moves in which a new primary sells Ada a ticket, with only the witness's help."""
+    return [
+        *_order(ADA, primary),
+        delivery_move(primary, "w", Vouch(epoch, 2)),
+        delivery_move("w", primary, Vouched(epoch, 2)),
+        delivery_move(primary, "Ada", Reply(1, True)),
+    ]
+
+
+BACKUP_IS_BEHIND = (
+    *_promotion("n1", Claim(1, 0, 0)),
+    delivery_move("n1", "n2", Replicate(1, 0, (Record(1),))),
+    *_sale("n1", 1),
+)
+"""Steps after which n1 has sold Ada a ticket in epoch 1, and n2 has only the record before it."""
+OLD_LOG_IS_AS_LONG = (
+    *_promotion("n1", Claim(1, 0, 0)),
+    *_order(BOB, "n1"),
+    timer_move("n2", PartnerSilent()),
+    delivery_move("n2", "w", Claim(1, 0, 0)),
+    delivery_move("w", "n2", Deposed(1)),
+    *_promotion("n2", Claim(2, 0, 0)),
+    *_sale("n2", 2),
+)
+"""Steps after which n2 has sold Ada a ticket in epoch 2, and n1 has Bob's unconfirmed order."""
+
+
+def _claims_after(
+    description: str, moves: Sequence[Move], orders: Mapping[Buy, NodeId]
+) -> ModelCheck:
+    """Return a check of the shortest runs after these moves. `orders` has each order's server."""
+    timers = {"PartnerSilent": 1, "ReplicateDue": 0, **NO_CLIENT_TIMERS}
+    return ModelCheck(
+        description,
+        lambda answer: Model(
+            [
+                *pair_with_witness(answer),
+                *(Client(buy.customer, servers=(server,)) for buy, server in orders.items()),
+            ],
+            properties=(NOTHING_IS_LOST,),
+            invoke=[(buy.customer, buy) for buy in orders],
+            bounds=Bounds(after=moves, timers=timers, constraint=up_to(3), states_max=2_000),
+        ),
+        allow_partial=True,
+    )
+
+
+WITNESS_EVENTS = {
+    Claim: "{src}'s claim of epoch {m.epoch} (log length {m.length}, last epoch {m.last})",
+    Vouch: "{src}'s report that its log has length {m.length} in epoch {m.epoch}",
+    Crash: "a restart",
+}
+
+
 def _witness(epoch: int = 0, last: int = 0, length: int = 0) -> Any:
     """Return a factory for a witness that has granted `epoch` and vouched for this log position."""
     events = list[Event]()
@@ -200,11 +300,11 @@ def _witnessed_pair(answer: Answer) -> Demo:
     """Create two servers, the learner's witness and a client."""
     return Demo(
         pair_with_witness(answer),
-        clients=[_writer()],
+        clients=[_shop()],
         network=Network(delay_ms=(10, 30)),
-        invitation="Crash the backup, and let the primary's log grow. Then crash the primary, "
-        "wait until its last messages are gone, and restart the backup. The backup "
-        "lacks acknowledged writes, so your witness should keep it from taking over.",
+        invitation="Crash the backup, and let the primary sell a few more tickets. Then crash the "
+        "primary, wait until its last messages are gone, and restart the backup. The backup lacks "
+        "those tickets, so your witness should keep it from taking over.",
     )
 
 
@@ -222,6 +322,7 @@ WITNESS = Exercise(
             (Deliver("n1", Claim(1, 0, 0)),),
             (sends("n1", Granted(1)), has(epoch=1)),
             "The witness and one server form a majority of two out of three.",
+            WITNESS_EVENTS,
         ),
         UnitTest(
             "a claim for an epoch that is already granted is rejected with Deposed",
@@ -229,6 +330,7 @@ WITNESS = Exercise(
             (Deliver("n1", Claim(2, 1, 1)),),
             (sends("n1", Deposed(2)),),
             "Otherwise the server would keep claiming the same epoch forever.",
+            WITNESS_EVENTS,
         ),
         UnitTest(
             "a granted epoch survives a restart",
@@ -236,6 +338,7 @@ WITNESS = Exercise(
             (Deliver("n1", Claim(1, 0, 0)), Crash()),
             (has(epoch=1),),
             "A witness that forgets its vote could vote twice in the same epoch.",
+            WITNESS_EVENTS,
         ),
         UnitTest(
             "a new epoch can start even if the previous one had no writes",
@@ -244,6 +347,7 @@ WITNESS = Exercise(
             (sends("n1", Granted(3)),),
             "Compare the claimant's log with `self.last` and `self.length`. They hold the epoch "
             "and length of the latest log that a primary has reported to the witness.",
+            WITNESS_EVENTS,
         ),
         UnitTest(
             "a server can take over if it has every write that the witness has confirmed",
@@ -251,9 +355,18 @@ WITNESS = Exercise(
             (Deliver("n1", Vouch(1, 3)), Deliver("n2", Claim(2, 1, 3))),
             (sends("n2", Granted(2)),),
             "A log that ends at the same position is up to date.",
+            WITNESS_EVENTS,
         ),
     ),
     checks=(
+        _claims_after(
+            "claims by a backup that has missed Ada's ticket", BACKUP_IS_BEHIND, {ADA: "n1"}
+        ),
+        _claims_after(
+            "claims by an old primary whose log is as long as the new primary's",
+            OLD_LOG_IS_AS_LONG,
+            {BOB: "n1", ADA: "n2"},
+        ),
         ModelCheck(
             "every interleaving with up to two epochs",
             lambda answer: Model(
@@ -283,10 +396,9 @@ WITNESS = Exercise(
             "an epoch is granted only once, and only to a server with an up-to-date log",
             _witness(epoch=2, last=2, length=3),
             _every_claim,
-            "If the claimed epoch isn't higher than the current epoch, reply `Deposed` with the "
-            "current epoch. If it is higher but the claimant's log is behind, ignore the claim. "
-            "A log is behind if it ends in an earlier epoch, or if it ends in the same epoch and "
-            "is shorter. A claim never changes `self.last` or `self.length`.",
+            "A claim of an epoch that is taken gets `Deposed`. Any other claim is granted, or "
+            "ignored if its log is behind. Only `self.epoch` changes.",
+            WITNESS_EVENTS,
         ),
     ),
 )

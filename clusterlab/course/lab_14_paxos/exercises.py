@@ -16,10 +16,21 @@ from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, NodeId, restart
+from clusterlab.core.node import Deliver, Fire, Node, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import learner_agreement
-from clusterlab.exercises.assertions import Assertion, has, keeps, same, sends, sends_no, sends_only
+from clusterlab.exercises.assertions import (
+    Assertion,
+    all_of,
+    format_value,
+    has,
+    keeps,
+    same,
+    same_result,
+    sends,
+    sends_no,
+    sends_only,
+)
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import (
     Answer,
@@ -29,8 +40,8 @@ from clusterlab.exercises.exercise import (
     ProgressCallback,
 )
 from clusterlab.exercises.searches import STATES_MAX, to_check_result, without_messages
-from clusterlab.exercises.unit_tests import Case, Crash, GeneratedTests, UnitTest, in_every_case
-from clusterlab.experiments.paxos.models import duel, has_no_votes, proposal_requests
+from clusterlab.exercises.unit_tests import Case, Crash, EventDescriptions, GeneratedTests, UnitTest
+from clusterlab.experiments.paxos.models import duel, has_no_votes
 from clusterlab.protocols.paxos import (
     Accept,
     Accepted,
@@ -46,7 +57,11 @@ from clusterlab.protocols.paxos import (
 )
 
 BALLOT_1, BALLOT_2, BALLOT_3 = Ballot(1, "p1"), Ballot(2, "p2"), Ballot(3, "p1")
-LEARNERS = ("l1", "l2")
+PROPOSERS = ("p1", "p2")
+ORDERS = (("p1", Propose("Ada")), ("p2", Propose("Bob")))
+"""The proposers' requests. A value is the customer who should get the last seat."""
+LEARNERS = ("learner1", "learner2")
+BOB = Proposal(BALLOT_2, "Bob")
 FIVE_ACCEPTORS = ("a1", "a2", "a3", "a4", "a5")
 ACCEPTORS = FIVE_ACCEPTORS[:3]
 
@@ -74,27 +89,26 @@ def every_ballot(
     crashable: Sequence[NodeId] | None = None,
     invoke: Sequence[Invocation] | None = None,
 ) -> ExerciseCheck:
-    """Return a model check that at most one value is chosen in `ballots` ballots.
+    """Return a model check that at most one value is chosen.
 
-    By default, each proposer has one request.
+    By default, the first `ballots` of the two proposers have one request each.
 
-    The search doesn't deliver messages to the learner node, because their timing can't affect any
-    other node. They are delivered only to complete a counterexample.
+    The proposers are also the learners. The search doesn't deliver Accepted messages, which can't
+    affect what is chosen. They are delivered only to complete a counterexample.
     """
     faults = Faults(crashable=crashable)
     bounds = Bounds(timers=0, crashes=crashes, states_max=STATES_MAX)
 
     def check(answer: Answer, on_progress: ProgressCallback) -> CheckResult:
-        nodes = duel(
-            without_messages(answer, "Nack") if issubclass(answer, Acceptor) else answer, ballots
-        )
-        learner: Any = nodes[-1]
+        role = without_messages(answer, "Nack") if issubclass(answer, Acceptor) else answer
+        # A learner with p2's name works out what p2 could learn, but isn't part of the cluster.
+        *nodes, _, learner = duel(role, learners=PROPOSERS)
         assert isinstance(learner, Learner)
         agreement = learner_agreement(learner)
         model = Model(
             nodes,
             properties=(agreement, PROMISED_COVERS_ACCEPTED, _can_be_chosen(learner)),
-            invoke=invoke or proposal_requests(ballots),
+            invoke=invoke or ORDERS[:ballots],
             faults=faults,
             bounds=replace(bounds, constraint=has_no_votes),
         )
@@ -129,16 +143,49 @@ def _deliveries(*messages: tuple[NodeId, Any]) -> tuple[Deliver, ...]:
     return tuple(Deliver(src, msg) for src, msg in messages)
 
 
+def _proposal(proposal: Any) -> str:
+    if isinstance(proposal, Proposal):
+        return f"{proposal.value!r} in ballot {proposal.ballot}"
+    return "nothing" if proposal is None else format_value(proposal)
+
+
+ACCEPTOR_EVENTS = {
+    Prepare: "a Prepare for ballot {m.ballot}",
+    Accept: "an Accept for {m.value!r} in ballot {m.ballot}",
+    Crash: "a restart",
+}
 PREPARE_RULE = (
-    "According to §2.2, an acceptor promises only in response to a prepare request “with number n "
-    "greater than that of any prepare request to which it has already responded”. Ballots are "
-    "compared by round first, and then by name."
+    "An acceptor promises a ballot only if it is higher than `self.promised`, and its Promise "
+    "reports the last proposal that it accepted."
 )
 ACCEPT_RULE = (
-    "According to §2.2, an acceptor “accepts the proposal unless it has already responded to a "
-    "prepare request having a number greater than n”. It stores and announces a proposal only if "
-    "it accepts it."
+    "An acceptor accepts a proposal unless it has promised a higher ballot. It then stores the "
+    "proposal, raises `self.promised` to that ballot and tells all of `self.learners`."
 )
+
+
+def _acceptor_test(
+    description: str, requests: Sequence[Any], assertions: Any, rule: str = ""
+) -> UnitTest:
+    """Build a test in which each request comes from the proposer of its ballot."""
+    events = (m if isinstance(m, Crash) else Deliver(m.ballot.proposer, m) for m in requests)
+    rule = rule or (ACCEPT_RULE if isinstance(requests[-1], Accept) else PREPARE_RULE)
+    return UnitTest(description, _acceptor, (*events,), assertions, rule, ACCEPTOR_EVENTS)
+
+
+def _reports(expected: Proposal | None) -> Assertion:
+    """Require that any Promise reports this proposal."""
+
+    def assertion(node: Node, effects: Sequence[Effect]) -> str:
+        sent = (effect.msg for effect in effects if isinstance(effect, Send))
+        wrong = [m.accepted for m in sent if isinstance(m, Promise) and m.accepted != expected]
+        should = f"{node.id}'s Promise should report {_proposal(expected)}"
+        return f"{should}, but it reports {_proposal(wrong[0])}" if wrong else ""
+
+    return assertion
+
+
+SAME_VOTE = same_result("have accepted", "it has accepted", lambda a, _: _proposal(a.accepted))
 
 
 def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Assertion]:
@@ -147,7 +194,9 @@ def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iter
     The acceptor may also send Accepted to the proposer, and may repeat its latest Promise.
     """
     sent = [effect for effect in expected_effects if isinstance(effect, Send)]
+    yield from SAME_VOTE(kit, expected_effects)
     yield has(promised=kit.promised, accepted=kit.accepted)
+    yield _reports(kit.accepted)
     yield from (sends(*message) for message in sent)
     more = (Promise(kit.promised, kit.accepted), *(message.msg for message in sent))
     yield sends_only(*sent, *(Send(kit.promised.proposer, msg) for msg in more), may_send=("Nack",))
@@ -159,20 +208,18 @@ def _every_request() -> Iterator[UnitTest]:
     # ballots, to check that the acceptor stores the later one.
     ballots = (BALLOT_1, Ballot(1, "p2"), Ballot(9, "p1"), Ballot(10, "p2"))
     requests: list[Any] = [Prepare(ballot) for ballot in ballots]
-    requests += map(Accept, ballots, ("red", "green", "green", "red"))
+    requests += map(Accept, ballots, ("Ada", "Bob", "Bob", "Ada"))
     for length in (1, 2, 3):
         for sequence in product(requests, repeat=length):
-            description = ACCEPT_RULE if isinstance(sequence[-1], Accept) else PREPARE_RULE
-            events = _deliveries(*((m.ballot.proposer, m) for m in sequence))
-            yield UnitTest("", _acceptor, events, same_state_and_replies, description)
+            yield _acceptor_test("", sequence, same_state_and_replies)
 
 
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
-    """Return a slow cluster in which a user keeps asking two proposers for different values."""
-    proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in ("p1", "p2")]
+    """Return a slow cluster in which two proposers keep asking for the last seat."""
+    proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in PROPOSERS]
     return Demo(
-        [*proposers, *(acceptor(name, learners=("p1", "p2")) for name in ACCEPTORS)],
-        invoke=[("p1", Propose("red")), ("p2", Propose("green"))],
+        [*proposers, *(acceptor(name, learners=PROPOSERS) for name in ACCEPTORS)],
+        invoke=ORDERS,
         every_ms=300,
         hide="epoch",
         speed=0.1,
@@ -185,8 +232,9 @@ def _acceptor_demo(answer: Answer) -> Demo:
     return _contest(
         Proposer,
         answer,
-        "p1 wants red and p2 wants green. Once a value is chosen, crash and restart every node by "
-        "clicking it twice. Do the proposers arrive at the same value again?",
+        "p1 wants the last seat for Ada, and p2 wants it for Bob. Once one of them is chosen, "
+        "crash and restart every node by clicking it twice. Does the same customer get the seat "
+        "again?",
     )
 
 
@@ -199,49 +247,33 @@ ACCEPTOR = Exercise(
     hidden=("may_promise", "may_accept"),
     source="Lamport 2001, section 2.2",
     tests=(
-        UnitTest(
+        _acceptor_test(
             "the first Prepare gets a Promise",
-            _acceptor,
-            _deliveries(("p1", Prepare(BALLOT_1))),
+            (Prepare(BALLOT_1),),
             (sends("p1", Promise(BALLOT_1, None)), has(promised=BALLOT_1)),
             "An acceptor that hasn't promised anything must promise the ballot and store it.",
         ),
-        UnitTest(
+        _acceptor_test(
             "a proposal with the promised ballot is accepted",
-            _acceptor,
-            _deliveries(("p1", Prepare(BALLOT_1)), ("p1", Accept(BALLOT_1, "red"))),
+            (Prepare(BALLOT_1), Accept(BALLOT_1, "Ada")),
             same_state_and_replies,
-            "An acceptor stores the proposal that it accepts and notifies all of `self.learners`.",
         ),
-        UnitTest(
+        _acceptor_test(
             "a Promise reports the last accepted proposal",
-            _acceptor,
-            _deliveries(
-                ("p1", Accept(BALLOT_1, "red")),
-                ("p2", Prepare(BALLOT_2)),
-                ("p2", Accept(BALLOT_2, "green")),
-                ("p1", Prepare(BALLOT_3)),
-            ),
-            (sends("p1", Promise(BALLOT_3, Proposal(BALLOT_2, "green"))),),
-            "According to §2.2, an acceptor replies with “the highest-numbered proposal (if any) "
-            "that it has accepted”.",
+            (Accept(BALLOT_1, "Ada"), Prepare(BALLOT_2), Accept(*BOB), Prepare(BALLOT_3)),
+            (_reports(BOB), sends("p1", Promise(BALLOT_3, BOB))),
+            "That report is the only way for a proposer to find out what may already be chosen.",
         ),
-        UnitTest(
+        _acceptor_test(
             "the acceptor's state survives a restart",
-            _acceptor,
-            (*_deliveries(("p2", Prepare(BALLOT_2)), ("p2", Accept(BALLOT_2, "green"))), Crash()),
-            (has(promised=BALLOT_2, accepted=Proposal(BALLOT_2, "green")),),
-            "According to §2.2, an acceptor “must remember this information even if it fails and "
-            "then restarts”.",
+            (Prepare(BALLOT_2), Accept(*BOB), Crash()),
+            (has(promised=BALLOT_2, accepted=BOB),),
+            "An acceptor must remember its promise and its accepted proposal after a crash.",
         ),
-        UnitTest(
+        _acceptor_test(
             "a Prepare below the promised ballot gets no Promise",
-            _acceptor,
-            _deliveries(("p2", Prepare(BALLOT_2)), ("p1", Prepare(BALLOT_1))),
+            (Prepare(BALLOT_2), Prepare(BALLOT_1)),
             (sends_no("Promise"), has(promised=BALLOT_2)),
-            "According to §2.2, an acceptor promises only in response to a prepare request “with "
-            "number n greater than that of any prepare request to which it has already "
-            "responded”.",
         ),
     ),
     checks=(
@@ -253,9 +285,7 @@ ACCEPTOR = Exercise(
             crashes=1,
             crashable=("a1",),
         ),
-        GeneratedTests(
-            "every sequence of requests is handled as the paper specifies", _every_request
-        ),
+        GeneratedTests("the acceptor handles requests in any order", _every_request),
     ),
 )
 
@@ -264,11 +294,31 @@ def _proposer(acceptors: int = 3) -> Callable[[Answer], Any]:
     return lambda answer: answer("p1", acceptors=FIVE_ACCEPTORS[:acceptors])
 
 
-def _promise_events(*promises: tuple[NodeId, Any]) -> Sequence[tuple[NodeId, Any]]:
-    return [
-        ("world", Invoke(Propose("red"))),
-        *((who, Promise(BALLOT_1, it)) for who, it in promises),
-    ]
+def _describe_accepts(_: Any, effects: Sequence[Effect]) -> str:
+    sent = (effect.msg for effect in effects if isinstance(effect, Send))
+    proposals = (Proposal(m.ballot, m.value) for m in sent if isinstance(m, Accept))
+    return " and ".join(dict.fromkeys(map(_proposal, proposals))) or "nothing"
+
+
+SAME_ACCEPTS = same_result("now propose", "it proposes", _describe_accepts)
+PROPOSER_EVENTS: EventDescriptions = {
+    Propose: "a request for {m.value!r}",
+    Promise: lambda m: (
+        "an empty promise" if m.accepted is None else f"a promise with {_proposal(m.accepted)}"
+    ),
+    ProposalOverdue: "a timeout that starts a new ballot",
+}
+
+
+def _promises_test(
+    description: str, size: int, promises: int, rule: str, *assertions: Assertion
+) -> UnitTest:
+    """Build a test in which some of `size` acceptors promise, and none has accepted anything."""
+    replies = (Deliver(name, Promise(BALLOT_1, None)) for name in FIVE_ACCEPTORS[:promises])
+    events = (Deliver("world", Invoke(Propose("Ada"))), *replies)
+    words = {**PROPOSER_EVENTS, Promise: "a promise from {src}"}
+    wanted = all_of(SAME_ACCEPTS, lambda *_: assertions)
+    return UnitTest(description, _proposer(size), events, wanted, rule, words)
 
 
 LOWER_BALLOTS = (Ballot(9, "p2"), Ballot(9, "p3"), Ballot(10, "p1"))
@@ -285,17 +335,17 @@ def _proposer_with_five_acceptors(answer: Answer) -> Any:
     return restart(answer("p1", acceptors=FIVE_ACCEPTORS), {"round": 10})
 
 
-SAME_PROPOSAL = same("proposed", also=(keeps("ProposalOverdue"),))
+SAME_PROPOSAL = all_of(SAME_ACCEPTS, same("proposed", also=(keeps("ProposalOverdue"),)))
 
 
 def _every_report() -> Iterator[Case]:
     """Yield cases in which three of five acceptors report earlier proposals, in any order."""
-    propose = _deliveries(("world", Invoke(Propose("red"))))
+    propose = _deliveries(("world", Invoke(Propose("Dee"))))
     earlier = _deliveries(("a2", Promise(NEXT_BALLOT, None)), ("a5", Promise(NEXT_BALLOT, None)))
     later = _deliveries(("a1", Promise(Ballot(12, "p1"), None)))
     yield (*propose, *earlier, Fire(ProposalOverdue()), *later), SAME_PROPOSAL
     # The empty string is a valid value.
-    texts = (*permutations(("amber", "blue", "green")), ("amber", "green", ""))
+    texts = (*permutations(("Ada", "Bob", "Cy")), ("Ada", "Cy", ""))
     worlds = [*((LOWER_BALLOTS, values) for values in texts), (OWN_BALLOT_IS_LOWEST, texts[0])]
     for lower, values in worlds:
         proposals = (None, *map(Proposal, lower, values))
@@ -309,8 +359,9 @@ def _proposer_demo(answer: Answer) -> Demo:
     return _contest(
         answer,
         Acceptor,
-        "p1 wants red and p2 wants green. Once a value is chosen, crash one acceptor. Then crash "
-        "and restart the proposer that lost. Does it adopt the chosen value in its new ballot?",
+        "p1 wants the last seat for Ada, and p2 wants it for Bob. Once one of them is chosen, "
+        "crash one acceptor. Then crash and restart the proposer that lost. Does it adopt the "
+        "other customer in its new ballot?",
     )
 
 
@@ -322,35 +373,32 @@ PROPOSER = Exercise(
     hidden=("pick_value",),
     source="Lamport 2001, section 2.2",
     tests=(
-        UnitTest(
+        _promises_test(
             "one promise out of three is not enough",
-            _proposer(),
-            _deliveries(*_promise_events(("a1", None))),
-            (sends_no("Accept"),),
+            3,
+            1,
             "Phase 2 can begin only after a majority has promised.",
         ),
-        UnitTest(
+        _promises_test(
             "two promises out of four are not a majority",
-            _proposer(4),
-            _deliveries(*_promise_events(("a1", None), ("a2", None))),
-            (sends_no("Accept"),),
+            4,
+            2,
             "The other two acceptors could promise another proposer, and two values could be "
             "chosen.",
         ),
-        UnitTest(
+        _promises_test(
             "the proposer sends Accept once a majority has promised",
-            _proposer(),
-            _deliveries(*_promise_events(("a1", None), ("a2", None))),
-            tuple(sends(name, Accept(BALLOT_1, "red")) for name in ACCEPTORS),
-            "No acceptor has accepted anything, so the proposer sends its client's value to all "
-            "of `self.acceptors`.",
+            3,
+            2,
+            "No acceptor has accepted anything, so the proposer sends its own value to all of "
+            "`self.acceptors`.",
+            *(sends(name, Accept(BALLOT_1, "Ada")) for name in ACCEPTORS),
         ),
-        UnitTest(
+        _promises_test(
             "the proposer sends Accept only once per ballot",
-            _proposer(),
-            _deliveries(*_promise_events(("a1", None), ("a2", None), ("a3", None))),
-            (sends_no("Accept"),),
-            "A third promise must not change the value proposed in this ballot.",
+            3,
+            3,
+            "The second promise has already started phase 2, and a ballot has only one value.",
         ),
     ),
     checks=(
@@ -361,15 +409,23 @@ PROPOSER = Exercise(
             IDLE_PROPOSER,
             crashes=1,
             crashable=("p1",),
-            invoke=[("p1", Propose("x")), ("p1", Propose("y"))],
+            invoke=[("p1", Propose("Ada")), ("p1", Propose("Bob"))],
         ),
-        in_every_case(
-            "the proposer picks the value with the highest reported ballot",
-            _proposer_with_five_acceptors,
-            _every_report,
-            "According to §2.2, the value to propose is “the value of the highest-numbered "
-            "proposal among the responses, or is any value if the responses reported no "
-            "proposals”.",
+        GeneratedTests(
+            "the proposer adopts the value with the highest ballot",
+            lambda: (
+                UnitTest(
+                    "",
+                    _proposer_with_five_acceptors,
+                    (*events,),
+                    assertions,
+                    "A proposer waits for a majority of promises for its current ballot, uses its "
+                    "own value only if none reports one, and leaves its timer running.",
+                    PROPOSER_EVENTS,
+                    "There are five acceptors",
+                )
+                for events, assertions in _every_report()
+            ),
         ),
     ),
 )

@@ -1,7 +1,7 @@
 """The third exercise of lab 14: how a new Multi-Paxos leader fills unfinished log slots."""
 
 from collections.abc import Iterator
-from functools import cache, partial
+from functools import cache
 from itertools import product
 from typing import Any
 
@@ -9,9 +9,10 @@ from clusterlab.check.invariants import multi_paxos as promises
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
+from clusterlab.core.display.sentences import join_with_and
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, restart
-from clusterlab.core.spec import Put
+from clusterlab.core.spec import Buy
 from clusterlab.exercises.assertions import sends, sends_no
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -30,8 +31,9 @@ from clusterlab.protocols.multi_paxos.messages import (
     Promise,
 )
 from clusterlab.protocols.paxos import Ballot, Proposal
+from clusterlab.protocols.ticket_shop import BoxOffice
 
-RED = Command("c1", 1, Put("colour", "red"))
+ADA = Command("Ada", 1, Buy(7, "Ada"))
 BALLOT_1, BALLOT_2, BALLOT_3 = Ballot(1, "n3"), Ballot(2, "n2"), Ballot(3, "n1")
 
 
@@ -54,9 +56,9 @@ CHOSEN = (
     timer_move("n1", ElectionTimeout()),
     delivery_move("n1", "n2", Prepare(_N1_BALLOT, 1)),
     delivery_move("n2", "n1", Promise(_N1_BALLOT, 1, ())),
-    invoke_move("c1", RED.operation),
-    delivery_move("c1", "n1", Request(1, RED.operation)),
-    delivery_move("n1", "n2", Accept(_N1_BALLOT, 1, (RED,), 0)),
+    invoke_move("Ada", ADA.operation),
+    delivery_move("Ada", "n1", Request(1, ADA.operation)),
+    delivery_move("n1", "n2", Accept(_N1_BALLOT, 1, (ADA,), 0)),
     delivery_move("n2", "n1", Accepted(_N1_BALLOT, 1)),
 )
 """Steps in which n1 becomes leader and gets a command chosen for slot 1. n3 isn't told."""
@@ -73,37 +75,55 @@ def _with_a_log(answer: Answer) -> Node:
     return made.copy()  # copying is faster, and this runs thousands of times
 
 
+class _SlotTest(MethodTest):
+    """A test of `pick_command` that describes the reports in words."""
+
+    def _describe_call(self, _: Answer) -> str:
+        slot, reports = self.arguments
+        listed = join_with_and(f"a report {_describe_report(report)}" for report in reports)
+        return f"given {listed}, `pick_command` for slot {slot}"
+
+
+def _describe_report(report: Promise) -> str:
+    proposals = [
+        f"{proposal.value or 'a no-op'} in slot {slot} (ballot {proposal.ballot})"
+        for slot, proposal in enumerate(report.accepted, report.first)
+        if proposal is not None
+    ]
+    return f"of {' plus '.join(proposals) or 'nothing'}"
+
+
 def _every_slot() -> Iterator[MethodTest]:
     """Yield a test of the command for slot 2, for every combination of three reports."""
     # None is also a valid command. It is the no-op that a later leader may have put in the slot.
-    for values in (("amber", "blue", "green"), ("green", "blue", "amber"), ("amber", None, None)):
+    for values in (("Ada", "Bob", "Cy"), ("Cy", "Bob", "Ada"), ("Ada", None, None)):
         one, two, three = map(Proposal, (BALLOT_1, BALLOT_2, Ballot(2, "n3")), values)
-        other = Proposal(Ballot(2, "n9"), "grey")
+        other = Proposal(Ballot(2, "n9"), "Dee")
         possible = (
             *((1, ()), (1, (other,)), (1, (other, None)), (3, (other,)), (2, ())),
             *((1, (None, one)), (2, (one, other)), (1, (other, two, other)), (2, (three,))),
         )
         for combination in product(possible, repeat=3):
             reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
-            yield MethodTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
+            yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
 
 
 SLOT_RULE = "a slot gets the command with the highest reported ballot, or None"
 SLOT_EXPLANATION = (
-    "According to §2.2, the leader must use “the value of the highest-numbered proposal among the "
-    "responses”. Return None if no proposal was reported."
+    "In each slot, the leader must adopt the value with the highest ballot. Return None if no "
+    "proposal was reported for the slot."
 )
 
 
 def _servers_and_client(answer: Answer) -> list[Node]:
-    return [*answer.group(3), Client("c1", servers=("n1",))]
+    return [*answer.group(3), Client("Ada", servers=("n1",))]
 
 
 def _demo(answer: Answer) -> Demo:
     servers = ("n1", "n2", "n3")
     return Demo(
         answer.group(3),
-        [Client(name, servers=servers, workload=partial(Put, name), retry_ms=200) for name in "ab"],
+        [BoxOffice(name, servers=servers, every_ms=0) for name in ("west", "east")],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the leader while Accept messages are in flight, and restart it after "
         "the election. Do all three logs end up with the same command in every slot?",
@@ -130,7 +150,7 @@ SLOTS = Exercise(
             lambda answer: Model(
                 _servers_and_client(answer),
                 properties=(promises.AGREEMENT, promises.CHOSEN_IS_KEPT, promises.SLOT_EXECUTED),
-                invoke=[("c1", RED.operation)],
+                invoke=[("Ada", ADA.operation)],
                 bounds=Bounds(
                     after=CHOSEN,
                     timers={"ElectionTimeout": 1},
@@ -144,10 +164,9 @@ SLOTS = Exercise(
             UnitTest(
                 "a gap in the log is filled with a no-op",
                 _first_server,
-                _election_events(None, Proposal(BALLOT_2, "green")),
-                (_proposes(None, "green"),),
-                "According to §3, gaps are filled with “a special ‘noop’ command that leaves the "
-                "state unchanged”. Here, the no-op is None.",
+                _election_events(None, Proposal(BALLOT_2, "Cy")),
+                (_proposes(None, "Cy"),),
+                "A slot for which nothing was reported gets a no-op, which is None.",
             )
         ),
         GeneratedTests(SLOT_RULE, _every_slot),

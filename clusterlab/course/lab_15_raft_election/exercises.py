@@ -1,79 +1,139 @@
 """Exercises for lab 15: stepping down, granting votes and the election restriction."""
 
-from collections.abc import Iterator
-from functools import partial
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
+from typing import Any
 
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
-from clusterlab.check.search.moves import delivery_move
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
+from clusterlab.core.effects import Effect, Send
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire
-from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.raft_election import (
-    COMPLETENESS_PROPERTIES,
-    R8_PREFIX,
-    R9_PREFIX,
-)
-from clusterlab.exercises.assertions import has, keeps, same, sends, sets
+from clusterlab.core.node import Deliver, Fire, NodeId
+from clusterlab.core.spec import Buy
+from clusterlab.course.planted_bugs.raft_election import COMPLETENESS_PROPERTIES
+from clusterlab.exercises.assertions import all_of, has, keeps, same, same_result, sends, sets
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
+    EventDescriptions,
     GeneratedTests,
     MethodTest,
     UnitTest,
     in_every_case,
 )
 from clusterlab.experiments.raft.models import (
-    WRITE,
+    append_exchange,
     elect,
     server_with,
-    servers_and_a_client,
     timer_limits,
     up_to,
 )
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.protocols.client import Client
+from clusterlab.protocols.client import Client, Reply, Request
 from clusterlab.protocols.raft import (
     AppendEntries,
     AppendReply,
+    Command,
     ElectionTimeout,
     Entry,
+    HeartbeatDue,
     Raft,
     RequestVote,
     VoteReply,
 )
+from clusterlab.protocols.ticket_shop import BoxOffice
 
 ELECTION_PROPERTIES = (invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED)
 IDLE_HINT = "A server that never votes is safe but useless. When must it grant its vote?"
 
 
-COMMITTED = (
+def _sale(leader: NodeId, follower: NodeId, term: int) -> list[Move]:
+    """Return the moves in which a new leader, with one follower, commits Ada's ticket."""
+    ticket = Entry(term, Command("Ada", 1, ADA))
+    return [
+        *append_exchange(follower, leader, AppendEntries(term, 0, 0, (Entry(term),), 0), 1),
+        invoke_move("Ada", ADA),
+        delivery_move("Ada", leader, Request(1, ADA)),
+        *append_exchange(follower, leader, AppendEntries(term, 1, term, (ticket,), 1), 2),
+        delivery_move(leader, "Ada", Reply(1, True)),
+    ]
+
+
+ADA, BOB, CY = Buy(7, "Ada"), Buy(8, "Bob"), Buy(9, "Cy")
+COMMITTED = (*elect("n1", "n2", 1), *_sale("n1", "n2", 1))
+"""n1 leads term 1 and has sold Ada a ticket. n2 has the entry, and n3's log is empty."""
+SAME_TERM = (*COMMITTED, delivery_move("n1", "n3", AppendEntries(1, 0, 0, (Entry(1),), 0)))
+"""As above, but n3 has n1's no-op entry, so all logs end in term 1."""
+LONGER_BUT_OLDER = (
     *elect("n1", "n2", 1),
-    delivery_move("n1", "n2", AppendEntries(1, 0, 0, (Entry(1),), 0)),
-    delivery_move("n2", "n1", AppendReply(1, True, 1)),
+    *(invoke_move(order.customer, order) for order in (BOB, CY)),
+    *(delivery_move(order.customer, "n1", Request(1, order)) for order in (BOB, CY)),
+    timer_move("n1", HeartbeatDue()),
+    *elect("n2", "n3", 2),
+    *_sale("n2", "n3", 2),
 )
-"""n1 leads term 1 and has committed its no-op entry. n2 has the entry, but n3 doesn't."""
+"""n1 has two unreplicated orders from term 1. n2 leads term 2, and has sold Ada a ticket."""
 
 
-LACKS_AN_ENTRY = ModelCheck(
-    "elections after an entry has reached two of three servers",
-    lambda answer: Model(
-        answer.group(3),
-        properties=COMPLETENESS_PROPERTIES,
-        bounds=Bounds(
-            after=COMMITTED, constraint=up_to(2, 2), timers=timer_limits(1), states_max=10_000
+def _elections_after(
+    description: str, moves: Sequence[Move], orders: Mapping[Buy, NodeId], term_max: int
+) -> ModelCheck:
+    """Return a check of the elections after these moves. `orders` has each order's server."""
+    return ModelCheck(
+        description,
+        lambda answer: Model(
+            [*answer.group(3), *(Client(buy.customer, servers=(n,)) for buy, n in orders.items())],
+            properties=COMPLETENESS_PROPERTIES,
+            invoke=[(buy.customer, buy) for buy in orders],
+            bounds=Bounds(
+                after=moves,
+                constraint=up_to(term_max, 4),
+                timers=timer_limits(1),
+                states_max=10_000,
+            ),
         ),
-    ),
-    allow_partial=True,
+        allow_partial=True,
+    )
+
+
+LACKS_AN_ENTRY = _elections_after(
+    "elections after Ada's ticket has reached two of three servers", COMMITTED, {ADA: "n1"}, 2
 )
 
 
+def _log(terms: Sequence[int]) -> str:
+    return (
+        f"a log of length {len(terms)} that ends in term {terms[-1]}" if terms else "an empty log"
+    )
+
+
+EVENTS: EventDescriptions = {
+    RequestVote: "{src}'s RequestVote for term {m.term}",
+    VoteReply: "{src}'s VoteReply in term {m.term}",
+    AppendReply: "{src}'s reply to a heartbeat in term {m.term}",
+    ElectionTimeout: "an election timeout",
+    Crash: "a restart",
+}
+WITH_LOGS = {
+    **EVENTS,
+    RequestVote: "{src}'s RequestVote for term {m.term} (log length {m.last_log_index}, last term "
+    "{m.last_log_term})",
+}
+
+
+def _describe_vote(_: Any, effects: Sequence[Effect]) -> str:
+    sent = (effect.msg for effect in effects if isinstance(effect, Send))
+    votes = ("yes" if m.granted else "no" for m in sent if isinstance(m, VoteReply))
+    return " and ".join(dict.fromkeys(votes)) or "nothing"
+
+
+SAME_VOTE = same_result("answer", "it answers", _describe_vote)
 VOTE_FIELDS = ("voted_for", "leader_id", "current_term", "role")
 
 
@@ -82,7 +142,7 @@ def _every_request() -> Iterator[Case]:
 
     In some cases, n1 has already voted for n2 or n3.
     """
-    votes = same(*VOTE_FIELDS, timers=("ElectionTimeout",))
+    votes = all_of(SAME_VOTE, same(*VOTE_FIELDS, timers=("ElectionTimeout",)))
     ours, theirs = (Deliver(node, RequestVote(2, 2, 2)) for node in ("n2", "n3"))
     for term, (index, last) in product((1, 2), ((2, 2), (3, 2), (1, 2), (3, 1), (0, 0))):
         request = Deliver("n2", RequestVote(term, index, last))
@@ -106,15 +166,19 @@ def _every_log() -> Iterator[MethodTest]:
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
         yield MethodTest(
-            UP_TO_DATE_RULE, server_with(log), "is_up_to_date", (request,), UP_TO_DATE_QUOTE
+            UP_TO_DATE_RULE,
+            server_with(log),
+            "is_up_to_date",
+            (request,),
+            UP_TO_DATE_EXPLANATION,
+            f"n1 has {_log(log)}",
         )
 
 
 UP_TO_DATE_RULE = "logs are compared by last term first, and then by length"
-UP_TO_DATE_QUOTE = (
-    "§5.4.1: “If the logs have last entries with different terms, then the log with the later "
-    "term is more up-to-date. If the logs end with the same term, then whichever log is longer is "
-    "more up-to-date.”"
+UP_TO_DATE_EXPLANATION = (
+    "The log that ends in the later term is more up-to-date. If both end in the same term, the "
+    "longer one is, and equal logs count as up-to-date."
 )
 
 
@@ -157,8 +221,8 @@ STEP_DOWN = Exercise(
             server_with(),
             (Deliver("n2", VoteReply(30, False)),),
             (has(current_term=30),),
-            "Fig. 2: “If RPC request or response contains term T > currentTerm: set currentTerm = "
-            "T, convert to follower”.",
+            "A server that sees a higher term adopts it, however far ahead it is.",
+            EVENTS,
         ),
     ),
     checks=(
@@ -176,8 +240,9 @@ STEP_DOWN = Exercise(
             "a server that sees a higher term becomes a follower and can vote again",
             server_with(),
             _every_role,
-            "A vote, like the role of leader or candidate, is valid for only one term. The log "
-            "and the commit index must not change, and the election timer must be running.",
+            "A server's vote, its role and the leader that it knows are valid for only one term. "
+            "Nothing else changes, and a follower's election timer must be running.",
+            EVENTS,
         ),
     ),
 )
@@ -207,8 +272,9 @@ REQUEST_VOTE = Exercise(
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)),),
             (sends("n2", VoteReply(1, True)), has(voted_for="n2")),
-            "Fig. 2: “If votedFor is null or candidateId, and candidate's log is at least as "
-            "up-to-date as receiver's log, grant vote”.",
+            "A server that hasn't voted in this term votes for a candidate whose log is "
+            "up-to-date, and records its vote.",
+            EVENTS,
         ),
         UnitTest(
             "granting a vote resets the election timer",
@@ -217,27 +283,32 @@ REQUEST_VOTE = Exercise(
             (sets("ElectionTimeout"),),
             "Call `self.reset_election_timer()`, or the server may soon start an election that "
             "competes with the candidate it just voted for.",
+            EVENTS,
         ),
         UnitTest(
             "a duplicate request gets the same reply",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)), Deliver("n2", RequestVote(1, 0, 0))),
             (sends("n2", VoteReply(1, True)),),
-            "§5.5: “Raft RPCs are idempotent”. The first reply may have been lost.",
+            "The first reply may have been lost, so the same candidate gets the vote again.",
+            EVENTS,
         ),
         UnitTest(
             "a request from an earlier term is rejected with the current term",
             server_with((2,)),
             (Deliver("n2", RequestVote(1, 0, 0)),),
             (sends("n2", VoteReply(2, False)),),
-            "Fig. 2: “Reply false if term < currentTerm”.",
+            "A candidate from an earlier term gets no vote, and the reply tells it the new term.",
+            EVENTS,
+            "n1 is in term 2",
         ),
         UnitTest(
             "the vote survives a restart",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)), Crash()),
             (has(voted_for="n2", current_term=1),),
-            "Fig. 2: votedFor is “updated on stable storage before responding to RPCs”.",
+            "A server that forgets its vote could vote twice in one term.",
+            EVENTS,
         ),
     ),
     checks=(
@@ -265,25 +336,33 @@ REQUEST_VOTE = Exercise(
             lambda answer: TARGETS["raft"].models(answer, 3)[0],
             range(1),
         ),
-        in_every_case(
-            "the vote, the reply and the election timer are consistent",
-            server_with((1, 2)),
-            _every_request,
-            "Rejecting a request must not reset the election timer. Otherwise, a candidate that "
-            "can't win could keep the other servers from starting an election.",
+        GeneratedTests(
+            "a server votes once, only in its current term and only for an up-to-date log",
+            lambda: (
+                UnitTest(
+                    "",
+                    server_with((1, 2)),
+                    (*events,),
+                    assertions,
+                    "Granting a vote records it and resets the election timer. Rejecting a "
+                    "request changes nothing.",
+                    WITH_LOGS,
+                    f"n1 is in term 2, with {_log((1, 2))}",
+                )
+                for events, assertions in _every_request()
+            ),
         ),
     ),
 )
 
 
 def _restriction_demo(answer: Answer) -> Demo:
-    writer = Client("writer", servers=("n1", "n2", "n3"), workload=partial(Put, "x"), retry_ms=200)
     return Demo(
         answer.group(3),
-        [writer],
+        [BoxOffice("office", servers=("n1", "n2", "n3"))],
         network=Network(delay_ms=(10, 30)),
         hide="index",
-        invitation="Crash a follower and let it miss a few writes. Then crash the leader and "
+        invitation="Crash a follower and let it miss a few sales. Then crash the leader and "
         "restart the follower. Can the server with the shorter log ever win the election?",
     )
 
@@ -302,45 +381,28 @@ RESTRICTION = Exercise(
             (sends("n2", VoteReply(1, True)),),
             "“At least as up-to-date” includes equal logs, and in a new cluster all logs are "
             "equal.",
+            WITH_LOGS,
         ),
         UnitTest(
             "a candidate that has all of the voter's entries, plus one more, gets the vote",
             server_with((1, 1)),
             (Deliver("n2", RequestVote(2, 3, 1)),),
             (sends("n2", VoteReply(2, True)),),
+            UP_TO_DATE_EXPLANATION,
+            WITH_LOGS,
+            f"n1 has {_log((1, 1))}",
         ),
     ),
     checks=(
         LACKS_AN_ENTRY,
-        ModelCheck(
+        _elections_after(
             "elections in which the longest log doesn't have the latest term",
-            lambda answer: Model(
-                servers_and_a_client(answer),
-                properties=COMPLETENESS_PROPERTIES,
-                invoke=WRITE,
-                bounds=Bounds(
-                    after=R8_PREFIX,
-                    constraint=up_to(3, 3),
-                    timers=timer_limits(1),
-                    states_max=40_000,
-                ),
-            ),
-            allow_partial=True,
+            LONGER_BUT_OLDER,
+            {BOB: "n1", CY: "n1", ADA: "n2"},
+            3,
         ),
-        ModelCheck(
-            "elections in which two logs end in the same term",
-            lambda answer: Model(
-                servers_and_a_client(answer),
-                properties=COMPLETENESS_PROPERTIES,
-                invoke=WRITE,
-                bounds=Bounds(
-                    after=R9_PREFIX,
-                    constraint=up_to(2, 2),
-                    timers=timer_limits(1),
-                    states_max=20_000,
-                ),
-            ),
-            allow_partial=True,
+        _elections_after(
+            "elections in which two logs end in the same term", SAME_TERM, {ADA: "n1"}, 2
         ),
         GeneratedTests(UP_TO_DATE_RULE, _every_log),
     ),

@@ -1,7 +1,6 @@
 """Exercises for lab 16: handling AppendEntries, and advancing the commit index."""
 
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import combinations_with_replacement, product
 from typing import Any
 
@@ -14,30 +13,53 @@ from clusterlab.check.invariants.raft import (
 )
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
+from clusterlab.core.display.sentences import join_with_and
+from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire
+from clusterlab.core.node import Deliver, Fire, NodeId
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import Put
-from clusterlab.exercises.assertions import has, same, sends
+from clusterlab.core.spec import Buy
+from clusterlab.exercises.assertions import all_of, has, same, same_result
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
-from clusterlab.experiments.raft.models import FIGURE_8, server_with, timer_limits, up_to
+from clusterlab.experiments.raft.models import (
+    append_exchange,
+    elect,
+    server_with,
+    timer_limits,
+    up_to,
+)
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.protocols.client import Client
+from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import (
     LEADER,
     AppendEntries,
     AppendReply,
+    Command,
     ElectionTimeout,
     Entry,
+    HeartbeatDue,
     Raft,
+    RequestVote,
     VoteReply,
 )
+from clusterlab.protocols.ticket_shop import BoxOffice
 
 COVERAGE_PROPERTIES = (LEADER_ELECTED, ENTRY_COMMITTED)
 Terms = tuple[int, ...]
+ADA, BOB = Buy(7, "Ada"), Buy(7, "Bob")
+
+
+def _appends(leader: NodeId, order: Buy) -> list[Move]:
+    """Return the moves in which a leader that no follower has answered yet appends an order."""
+    return [
+        invoke_move(order.customer, order),
+        delivery_move(order.customer, leader, Request(1, order)),
+        timer_move(leader, HeartbeatDue()),
+    ]
 
 
 def entries(terms: Sequence[int]) -> tuple[Entry, ...]:
@@ -65,13 +87,42 @@ FUZZ_CHECKS = (
 TERM = 3
 
 
-def _append_test(log: Terms, prev: int, leaders: Terms) -> UnitTest:
+def _terms(log: Iterable[Any]) -> str:
+    """Format a log as the terms of its entries."""
+    return f"[{', '.join(str(getattr(entry, 'term', entry)) for entry in log)}]"
+
+
+def _describe_append(m: AppendEntries) -> str:
+    sent = f"the entries {_terms(m.entries)}" if m.entries else "no entries"
+    previous = f" (term {m.prev_log_term})" if m.prev_log_index else ""
+    return f"an AppendEntries with {sent} to follow index {m.prev_log_index}{previous}"
+
+
+def _describe_verdict(_: Any, effects: Sequence[Effect]) -> str:
+    sent = (effect.msg for effect in effects if isinstance(effect, Send))
+    is_accepted = any(m.success for m in sent if isinstance(m, AppendReply))
+    return "success" if is_accepted else "a rejection"
+
+
+SAME_LOG = all_of(
+    same_result("reply with", "it replies with", _describe_verdict),
+    same_result("have the log", "it has", lambda server, _: _terms(server.log)),
+    same("log"),
+)
+
+
+def _append_test(log: Terms, prev: int, leaders: Terms, description: str = "") -> UnitTest:
     """Build a test in which a follower receives the leader's entries after index `prev`."""
     before = leaders[:prev]
     m = AppendEntries(TERM, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
-    explanation = TRUNCATION_QUOTE if log[:prev] == before else CONSISTENCY_CHECK_QUOTE
     return UnitTest(
-        LOGS_MATCH, server_with(log, term=TERM), (Deliver("n2", m),), same("log"), explanation
+        description,
+        server_with(log, term=TERM),
+        (Deliver("n2", m),),
+        SAME_LOG,
+        MERGE_RULE if log[:prev] == before else CONSISTENCY_CHECK,
+        {AppendEntries: _describe_append},
+        f"n1's log has entries from the terms {_terms(log)}" if log else "n1's log is empty",
     )
 
 
@@ -96,22 +147,34 @@ def _logs_are_compatible(log: Terms, leaders: Terms) -> bool:
 
 
 LOGS_MATCH = "the follower's log matches the leader's up to the last entry sent"
-CONSISTENCY_CHECK_QUOTE = (
-    "Fig. 2: “Reply false if log doesn't contain an entry at prevLogIndex whose term matches "
-    "prevLogTerm”."
+CONSISTENCY_CHECK = (
+    "The consistency check fails unless the log has an entry with that term at that index."
 )
-TRUNCATION_QUOTE = (
-    "Fig. 2: “If an existing entry conflicts with a new one (same index but different terms), "
-    "delete the existing entry and all that follow it”. Keep all other entries."
+MERGE_RULE = (
+    "The consistency check succeeds here, so the follower adds the entries that it lacks. It "
+    "deletes entries only from the first conflict on (same index, different term)."
 )
 
 
-def _with_a_writer(answer: Answer, invitation: str, hide: tuple[str, ...] = ()) -> Demo:
-    servers = ("n1", "n2", "n3")
-    writer = Client("writer", servers=servers, workload=partial(Put, "x"), retry_ms=200)
+CONFLICT = (
+    # n1 leads term 1 and has Bob's order. n2 leads term 2 and has Ada's.
+    *elect("n1", "n2", 1),
+    *_appends("n1", BOB),
+    *elect("n2", "n3", 2),
+    *_appends("n2", ADA),
+    # After a second heartbeat, n2 sends its whole log to n1.
+    timer_move("n2", HeartbeatDue()),
+    *append_exchange("n1", "n2", AppendEntries(2, 0, 0, (), 0), 0),
+    delivery_move(
+        "n2", "n1", AppendEntries(2, 0, 0, (Entry(2), Entry(2, Command("Ada", 1, ADA))), 0)
+    ),
+)
+
+
+def _shop(answer: Answer, invitation: str, hide: tuple[str, ...] = ()) -> Demo:
     return Demo(
         answer.group(3),
-        [writer],
+        [BoxOffice("office", servers=("n1", "n2", "n3"))],
         network=Network(delay_ms=(10, 30)),
         invitation=invitation,
         hide=hide,
@@ -119,10 +182,11 @@ def _with_a_writer(answer: Answer, invitation: str, hide: tuple[str, ...] = ()) 
 
 
 def _follower_demo(answer: Answer) -> Demo:
-    return _with_a_writer(
+    return _shop(
         answer,
-        "Use Partition to separate the leader and the writer from the other two servers. Wait for "
-        "a new leader, and then click Heal. Does the old leader replace its uncommitted entry?",
+        "Use Partition to separate the leader and the office from the other two servers. Wait for a "
+        "new leader, and then click Heal. Does the old leader replace the order that it couldn't "
+        "commit?",
         hide=("index",),
     )
 
@@ -135,22 +199,21 @@ APPEND_ENTRIES = Exercise(
     requires_durability=True,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.3",
     tests=(
-        UnitTest(
-            "an empty log accepts the first entries",
-            server_with(term=TERM),
-            (Deliver("n2", AppendEntries(TERM, 0, 0, entries((1, 3)), 0)),),
-            (has(log=entries((1, 3))), sends("n2", AppendReply(TERM, True, 2))),
-            "Index 0 comes before the first entry, so it matches every log.",
-        ),
-        UnitTest(
-            "new entries are appended after the existing ones",
-            server_with((1,), term=TERM),
-            (Deliver("n2", AppendEntries(TERM, 1, 1, entries((3,)), 0)),),
-            (has(log=entries((1, 3))), sends("n2", AppendReply(TERM, True, 2))),
-        ),
+        _append_test((), 0, (1, 3), "an empty log accepts the first entries"),
+        _append_test((1,), 1, (1, 3), "new entries are appended after the existing ones"),
     ),
     checks=(
         GeneratedTests(LOGS_MATCH, _every_pair),
+        ModelCheck(
+            "runs in which Ada's order conflicts with Bob's in an old leader's log",
+            lambda answer: Model(
+                [*answer.group(3), Client("Ada", servers=("n2",)), Client("Bob", servers=("n1",))],
+                properties=(QUORUM_LOG_INV,),
+                invoke=[("Ada", ADA), ("Bob", BOB)],
+                bounds=Bounds(after=CONFLICT, timers=timer_limits(0), states_max=1_000),
+            ),
+            allow_partial=True,
+        ),
         ModelCheck(
             "runs in which two successive leaders replicate to three servers",
             lambda answer: Model(
@@ -190,13 +253,21 @@ def _expected_commit_index(matches: Sequence[int]) -> int:
     return index if index and LOG[index - 1] == max(LOG) else 0
 
 
+def _describe_applied(leader: Any, _: Sequence[Effect]) -> str:
+    return f"the log up to index {leader.last_applied}"
+
+
 def _every_count() -> Iterator[UnitTest]:
     """Yield tests in which n2 acknowledges entries.
 
     The tests cover every combination of the other followers' match indices.
     """
     # A leader is allowed to send the new commit index immediately.
-    assertions = same("commit_index", "last_applied", may_send=("AppendEntries",))
+    assertions = all_of(
+        lambda reference, _: (has(commit_index=reference.commit_index),),
+        same_result("have applied", "it has applied", _describe_applied),
+        same("last_applied", may_send=("AppendEntries",)),
+    )
     for size, held in ((3, (0, 2, 3, 5)), (5, (0, 2, 3, 5)), (4, (0, 3, 5)), (7, (2, 5))):
         for others, match in product(product(held, repeat=size - 2), (2, 3, 5)):
             reply = (Deliver("n2", AppendReply(max(LOG), True, match)),)
@@ -208,23 +279,42 @@ def _every_count() -> Iterator[UnitTest]:
                     _leader((0, *others), before),
                     reply,
                     assertions,
-                    COMMIT_RULE_QUOTE,
+                    COMMIT_EXPLANATION,
+                    {AppendReply: "n2's acknowledgment up to index {m.match_index}"},
+                    f"n1 leads term {max(LOG)}, and its log has entries from the terms "
+                    f"{_terms(LOG)}. Its commit index is {before}, and the match indexes of its "
+                    f"followers are {join_with_and((0, *others))}",
                 )
 
 
 COMMIT_INDEX_IS_CORRECT = "the commit index is correct in clusters of three to seven servers"
-COMMIT_RULE_QUOTE = (
-    "Fig. 2: “If there exists an N such that N > commitIndex, a majority of matchIndex[i] ≥ N, and "
-    "log[N].term == currentTerm: set commitIndex = N”. `self.commit(index)` does that and applies "
-    "the commands."
+COMMIT_EXPLANATION = (
+    "The leader commits up to the highest entry that is stored on a majority and is from its "
+    "current term."
+)
+
+NO_OP = AppendEntries(1, 0, 0, (Entry(1),), 0)
+FIGURE_8 = (
+    # n1 leads term 1. Every server has its no-op entry, but only n1 has Ada's order.
+    *elect("n1", "n2", 1),
+    *(delivery_move("n1", follower, NO_OP) for follower in ("n2", "n3")),
+    *_appends("n1", ADA),
+    # n2 leads term 2, with a different entry at the same index.
+    *elect("n2", "n3", 2, (1, 1)),
+    delivery_move("n2", "n1", RequestVote(2, 1, 1)),
+    # n1 leads term 3, and replicates Ada's order to n3, so that a majority has it.
+    *elect("n1", "n3", 3, (2, 1)),
+    delivery_move("n1", "n2", RequestVote(3, 2, 1)),
+    *append_exchange("n3", "n1", AppendEntries(3, 2, 1, (Entry(3),), 0), 1, ok=False),
+    *append_exchange("n3", "n1", AppendEntries(3, 1, 1, (Entry(1, Command("Ada", 1, ADA)),), 0), 2),
 )
 
 
 def _leader_demo(answer: Answer) -> Demo:
-    return _with_a_writer(
+    return _shop(
         answer,
-        "Crash one follower, and then the other. When does the leader stop committing? Restart a "
-        "follower, and watch the commit index move again.",
+        "Crash one follower, and then the other. When does the shop stop selling tickets? Restart "
+        "a follower, and watch the commit index move again.",
     )
 
 
@@ -246,6 +336,7 @@ COMMIT_RULE = Exercise(
             ),
             (has(commit_index=1),),
             "The leader has the entry, and n2 has just acknowledged it.",
+            {VoteReply: "winning an election", AppendReply: "n2's acknowledgment of entry 1"},
         ),
     ),
     checks=(
@@ -253,11 +344,13 @@ COMMIT_RULE = Exercise(
         ModelCheck(
             "runs in which an entry from an earlier term has reached a majority (Figure 8)",
             lambda answer: Model(
-                answer.group(3, entries_max=1),  # so that the old entry is sent by itself
+                # With `entries_max=1`, the old entry is sent by itself.
+                [*answer.group(3, entries_max=1), Client("Ada", servers=("n1",))],
                 properties=(LEADER_COMPLETENESS, *COVERAGE_PROPERTIES),
+                invoke=[("Ada", ADA)],
                 bounds=Bounds(
                     after=FIGURE_8,
-                    constraint=up_to(4, 2),
+                    constraint=up_to(4, 3),
                     timers=timer_limits(1),
                     states_max=10_000,
                 ),

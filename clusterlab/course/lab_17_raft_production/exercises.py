@@ -79,7 +79,7 @@ def _every_round() -> Iterator[UnitTest]:
         _confirming_leader(3),
         late,
         serves_read_if_confirmed,
-        CONFIRMATION_QUOTE,
+        CONFIRMATION_RULE,
         initial_state=_describe_leader(3),
     )
     for size in (3, 4, 5):
@@ -96,15 +96,15 @@ def _every_round() -> Iterator[UnitTest]:
                 _confirming_leader(size),
                 events,
                 serves_read_if_confirmed,
-                CONFIRMATION_QUOTE,
+                CONFIRMATION_RULE,
                 initial_state=_describe_leader(size),
             )
 
 
 ROUND_RULE = "only replies to the current heartbeat round count toward a majority"
-CONFIRMATION_QUOTE = (
-    "§6.4: “Once these acknowledgments are received, the leader knows that there could not have "
-    "existed a leader for a greater term at the moment it sent the heartbeats”."
+CONFIRMATION_RULE = (
+    "Only a majority of replies to heartbeats that were sent after the read arrived proves that "
+    "there was no newer leader at that moment."
 )
 
 
@@ -112,9 +112,9 @@ def _leader_with_commits(terms: Sequence[int], index: int, term: int) -> Callabl
     return models.server_with(terms, 3, term, role=LEADER, commit_index=index, last_applied=index)
 
 
-OWN_TERM_QUOTE = (
-    "§6.4: “If the leader has not yet marked an entry from its current term committed, it waits "
-    "until it has done so”. Until then, its commit index may not cover every acknowledged write."
+OWN_TERM_EXPLANATION = (
+    "A leader must wait until it has committed an entry from its own term. Until then, its commit "
+    "index may not cover every acknowledged write."
 )
 
 OWN_TERM_CASES = (
@@ -168,7 +168,7 @@ READ_INDEX = Exercise(
             _leader_with_commits((1, 2), 1, 2),
             "may_read",
             (),
-            OWN_TERM_QUOTE,
+            OWN_TERM_EXPLANATION,
             "n1 is the leader of term 2, and its entry from that term isn't committed yet",
         ),
         UnitTest(
@@ -201,7 +201,7 @@ READ_INDEX = Exercise(
                     _leader_with_commits(terms, index, term),
                     "may_read",
                     (),
-                    OWN_TERM_QUOTE,
+                    OWN_TERM_EXPLANATION,
                     initial_state,
                 )
                 for terms, index, term, initial_state in OWN_TERM_CASES
@@ -250,8 +250,8 @@ def _every_rest() -> Iterator[MethodTest]:
             _follower(log, 0),
             "entries_to_keep",
             (Snapshot(index, term, PIECES),),
-            "Fig. 13: “If existing log entry has same index and term as snapshot's last included "
-            "entry, retain log entries following it”. Otherwise, “discard the entire log”.",
+            "If the log has an entry with the snapshot's last index and term, keep the entries "
+            "after it. Otherwise, discard the whole log.",
             "n1 has entries from terms 1, 1, 2, 2 and 3",
         )
 

@@ -1,5 +1,6 @@
 """Bounded models of servers that replicate a log, and of their failover managers."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -7,7 +8,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import ACKED_IS_KEPT, ONE_PRIMARY
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
-from clusterlab.check.model.model import Model, Nodes
+from clusterlab.check.model.model import Invocation, Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
@@ -44,17 +45,17 @@ def pair_and_client(store: type[Store]) -> list[Node]:
 @aliases(world="state")
 def primary_failed_too_early(state: GlobalState) -> bool:
     """Prune states in which the primary is replaced while running, or crashes before replying."""
-    client = state["c1"]
+    (client,) = state.having("reserved")
     waits = client.reserved == 0 or client.operation is not None
     return bool("n1" in state.up and state["m"].epoch > 1) or bool(waits and "n1" not in state.up)
 
 
-def primary_crash_model(nodes: Nodes) -> Model:
+def primary_crash_model(nodes: Nodes, write: Sequence[Invocation] = pairs.WRITE) -> Model:
     """Return a model with one write, in which the primary can crash for good."""
     return Model(
         nodes,
         properties=(ACKED_IS_KEPT, pairs.ACKED, pairs.FAILOVER_HAPPENS),
-        invoke=pairs.WRITE,
+        invoke=write,
         faults=Faults(crashable=("n1",), restarts="never"),
         bounds=Bounds(
             network="fifo",

@@ -1,0 +1,75 @@
+"""What a learner reads after a wrong answer, in every exercise."""
+
+import re
+import tomllib
+
+import pytest
+
+from clusterlab.exercises.catalog import exercises, labs, mistakes, rules
+from clusterlab.exercises.evaluation import evaluate
+from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.fuzz.trial import as_model
+from clusterlab.runner.timeouts import stop_watchdog
+
+FOLDERS = [lab.folder for lab in labs()]
+WORDS_MAX = 35
+
+
+def test_every_known_mistake_gets_one_plain_sentence():
+    texts = [
+        " ".join(entry["feedback"].split())
+        for folder in FOLDERS
+        for path in folder.glob("answers.toml")
+        for entries in tomllib.loads(path.read_text("utf-8"))["mistakes"].values()
+        for entry in entries
+    ]
+    assert len(texts) > 300
+    for text in texts:
+        assert re.fullmatch(r"[A-Z][^.?!`]*\.", re.sub(r"`[^`]+`", "Code", text)), text
+        assert len(text.split()) <= WORDS_MAX, text
+
+
+def test_no_feedback_cites_a_section_of_an_unnamed_paper():
+    patterns = ("exercises.py", "slots.py", "answers.toml", "hints.toml", "rules.toml")
+    for path in (path for folder in FOLDERS for name in patterns for path in folder.glob(name)):
+        assert not re.search(r"§|\bFig\. ", path.read_text("utf-8")), path
+
+
+def test_every_property_that_an_answer_can_violate_is_stated_in_words():
+    for name, exercise in exercises().items():
+        checks = exercise.checks if isinstance(exercise, Exercise) else ()
+        for check in (check for check in checks if isinstance(check, ModelCheck | FuzzCheck)):
+            properties = as_model(check.model_for(exercise.base)).properties
+            names = {one.name for one in properties if one.kind != "sometimes"}
+            assert {one for one in names if " " not in one} <= rules(name).keys(), name
+
+
+def test_the_mistake_comes_first_and_backticks_become_code():
+    feedback = Feedback("15/step-down", False, "`role` is <wrong>", mistake="Set `voted_for`")
+    assert str(feedback).splitlines()[1:] == ["Set `voted_for`.", "`role` is <wrong>."]
+    html = feedback._html()
+    assert "`" not in html
+    assert html.index("<code>voted_for</code>") < html.index("<code>role</code> is &lt;wrong&gt;")
+
+
+@pytest.mark.parametrize(
+    ("name", "mistake"),
+    [
+        ("05/manager", "promotes the first server that replies"),
+        ("09/witness", "doesn't check the claimant's log"),
+        ("09/witness", "compares only log lengths"),
+        ("09/witness", "compares only the last epochs"),
+        ("15/election-restriction", "treats every log as up-to-date"),
+        ("15/election-restriction", "compares only the lengths"),
+        ("15/election-restriction", "compares only the last terms"),
+        ("16/append-entries", "never deletes conflicting entries"),
+        ("16/commit-rule", "from an earlier term by counting"),
+    ],
+)
+def test_a_counterexample_loses_a_ticket_and_not_a_no_op(name, mistake):
+    (answer,) = (one.answer for one in mistakes(name) if mistake in one.feedback)
+    verdict = evaluate(exercises()[name], answer, lambda _: None, search_s=60)
+    stop_watchdog()
+    assert "Ada's ticket for seat 7" in verdict["explanation"]
