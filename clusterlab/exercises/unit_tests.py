@@ -37,6 +37,8 @@ from clusterlab.replay.changes import abbreviate
 
 REPETITIONS = 12
 """How many times a test redelivers its last message. The state must stop changing by then."""
+EVENTS_MAX = 10
+"""If a failed test has more events than this, its message lists only the first and last three."""
 ARGUMENT_MAX = 600
 """The maximum length of an argument in feedback, in characters.
 
@@ -122,6 +124,8 @@ class UnitTest:
         happened = [
             text for event in events if (text := _describe_event(event, self.event_descriptions))
         ]
+        if len(happened) > EVENTS_MAX:
+            happened[3:-3] = [f"{len(happened) - 6} more events"]
         initial_state = (
             f"{self.initial_state}. "
             if self.initial_state

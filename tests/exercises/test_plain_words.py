@@ -5,12 +5,15 @@ import tomllib
 
 import pytest
 
+from clusterlab import Deliver, Raft
+from clusterlab.exercises import UnitTest, has
 from clusterlab.exercises.catalog import exercises, labs, mistakes, rules
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.fuzz.trial import as_model
+from clusterlab.protocols.raft import VoteReply
 from clusterlab.runner.timeouts import stop_watchdog
 
 FOLDERS = [lab.folder for lab in labs()]
@@ -52,6 +55,13 @@ def test_the_mistake_comes_first_and_backticks_become_code():
     html = feedback._html()
     assert "`" not in html
     assert html.index("<code>voted_for</code>") < html.index("<code>role</code> is &lt;wrong&gt;")
+
+
+def test_a_long_test_lists_only_its_first_and_last_events():
+    events = tuple(Deliver("n2", VoteReply(term, False)) for term in range(1, 21))
+    words = {VoteReply: "term {m.term}"}
+    test = UnitTest("", lambda kind: kind.group(3)[0], events, (has(current_term=0),), "", words)
+    assert "term 3, 14 more events, term 18, term 19 and term 20, " in test.problem(Raft)
 
 
 @pytest.mark.parametrize(
