@@ -361,8 +361,8 @@ def logs_and_stops(self, src, m):
 def test_logging_and_a_breakpoint_change_only_the_printed_output(caplog):
     caplog.set_level(logging.INFO, "lab")
     feedback = check_exercise("14/acceptor", acceptor_that_accepts(logs_and_stops))
-    assert "`self.accepted` on a1 should be" in feedback.sentence  # it accepts nothing
-    for text in ("INFO:lab:accepting red", "still testing", "Skipping the breakpoint"):
+    assert "but it has accepted nothing" in feedback.sentence
+    for text in ("INFO:lab:accepting Ada", "still testing", "Skipping the breakpoint"):
         assert text in "\n".join(feedback.printed)
 
 

@@ -207,7 +207,11 @@ APPEND_ENTRIES = Exercise(
         ModelCheck(
             "runs in which Ada's order conflicts with Bob's in an old leader's log",
             lambda answer: Model(
-                [*answer.group(3), Client("Ada", servers=("n2",)), Client("Bob", servers=("n1",))],
+                [
+                    *answer.group(3),
+                    Client("Ada", servers=("n2",)),
+                    Client("Bob", servers=("n1",)),
+                ],
                 properties=(QUORUM_LOG_INV,),
                 invoke=[("Ada", ADA), ("Bob", BOB)],
                 bounds=Bounds(after=CONFLICT, timers=timer_limits(0), states_max=1_000),
