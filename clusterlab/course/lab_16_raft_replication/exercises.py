@@ -184,9 +184,9 @@ def _shop(answer: Answer, invitation: str, hide: tuple[str, ...] = ()) -> Demo:
 def _follower_demo(answer: Answer) -> Demo:
     return _shop(
         answer,
-        "Use Partition to separate the leader and the office from the other two servers. Wait for a "
-        "new leader, and then click Heal. Does the old leader replace the order that it couldn't "
-        "commit?",
+        "Use Partition to separate the leader and the office from the other two servers. Wait for "
+        "a new leader, and then click Heal. Does the old leader replace the order that it "
+        "couldn't commit?",
         hide=("index",),
     )
 
