@@ -284,7 +284,7 @@ def _old_primary_tests(
 
 
 def _old_primary_returns(answer: Answer) -> Model:
-    nodes = [*answer.group(2), Client("Ada", servers=("n1",))]
+    nodes = (*answer.group(2), Client("Ada", servers=("n1",)))
     return replace(primary_restart(Asynchronous).model_for(answer), nodes=nodes, invoke=ORDER)
 
 
