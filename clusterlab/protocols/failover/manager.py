@@ -198,10 +198,6 @@ class FailoverManager(Controller):
         """Allow roles to change again."""
         self.held = False
 
-    def status(self) -> dict[str, Any]:
-        label = f"primary: {self.leader}" if self.leader else "no primary"
-        return {**super().status(), "label": label}
-
     # --- Switchover ------------------------------------------------------------------------------
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:

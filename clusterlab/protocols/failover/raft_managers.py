@@ -128,8 +128,7 @@ class ElectedManager(CheckQuorum):
     def status(self) -> dict[str, Any]:
         epoch, primary = self.current_primary()
         role = "manager" if self.role == LEADER else "backup"
-        title = "manager" if self.role == LEADER else "backup manager"
-        return {"role": role, "title": title, "epoch": epoch, "label": f"{primary} serves"}
+        return {"role": role, "epoch": epoch, "label": f"{primary} serves"}
 
 
 class Leased(Asynchronous):

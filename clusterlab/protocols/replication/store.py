@@ -273,10 +273,8 @@ class Store(Replicator):
             self.store_records(src, m)
 
     def status(self) -> dict[str, Any]:
-        status = {"epoch": self.epoch, "label": format_record_count(len(self.log))}
-        if self.role == PRIMARY:
-            return {"role": "primary", **status}
-        return {"role": "standby", "title": "backup", **status}
+        role = "primary" if self.role == PRIMARY else "standby"
+        return {"role": role, "epoch": self.epoch, "label": format_record_count(len(self.log))}
 
     def marks(self) -> dict[str, dict[str, int]]:
         return {"log": {"committed": self.committed}}
