@@ -139,6 +139,14 @@ class BaseCluster(ABC):
         """The servers grouped by machine, for use in `watch(cluster, layout=cluster.regions)`."""
         return {"this machine": list(self.servers)}
 
+    def _server_pids(self) -> dict[NodeId, int]:
+        """Return the process ID of each running server. A simulation has no processes."""
+        return {}
+
+    def _process_details(self) -> dict[NodeId, dict[str, str]]:
+        """Return facts about each server's process and files, by their titles. This never waits."""
+        return {}
+
     @property
     @abstractmethod
     def now_ms(self) -> float:

@@ -2,29 +2,31 @@
 
 A log is any durable tuple or list whose entries contain the clients' write operations, whatever
 the field and its entries are called. A write is lost when its last copy is discarded from the end
-of a log, or is lost with a disk.
+of a log, or is lost with a disk. A copy on a crashed server stops counting once the newest leader
+has put something else in its place, because the server will discard it when it returns.
 
 A write can also leave a log harmlessly, by moving into a snapshot. The detector can't look inside a
 snapshot, so it stops tracking a write that was compacted away, and it stops tracking all earlier
-writes whenever a server saves a container that isn't a log.
+writes whenever a server saves a container that is neither a log nor a list of servers.
 
-`lost_writes` asks whether the current leader has a write. This module waits until the last copy is
-gone, so the two agree once the replicas have converged.
+`lost_writes` asks whether the current leader has a write. This module also waits until no running
+server has a copy, so the two agree once the running replicas have converged.
 
 Equal increments or appends are different writes. They are followed only if both the request and the
 log entry have an `origin`, which tells them apart.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any, NamedTuple
 
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Buy, Get, Read
-from clusterlab.core.trace_events import AnyEvent, SaveEvent, fault_of
+from clusterlab.core.trace_events import AnyEvent, SaveEvent, StateEvent, fault_of
 from clusterlab.core.values import Patch, Splice
 from clusterlab.core.values.saving import apply_change, common_prefix_length
 from clusterlab.histories.duplicates import Origin, origin_of
@@ -49,12 +51,20 @@ class _Write:
     is_tracked: bool = True
     duplicates: int = 0
 
+    @property
+    def is_stored(self) -> bool:
+        """Whether any log has a copy that still counts."""
+        return any(self not in log.superseded for log, _ in self.copies)
+
 
 @dataclass(eq=False)
 class _Log:
+    node: NodeId | None
     entries: list[Any] = field(default_factory=list)
     writes: list[list[tuple[_Write, Hashable]]] = field(default_factory=list)
     """The writes in each entry, each with its attempt."""
+    superseded: dict[_Write, None] = field(default_factory=dict)
+    """The writes, in order, that a newer leader has replaced while this log's server was down."""
 
 
 class LogDamage(NamedTuple):
@@ -64,6 +74,8 @@ class LogDamage(NamedTuple):
     recovered: list[Operation]
     duplicated: list[tuple[Origin, Message, int]]
     """Writes with their number of new duplicates, which is negative if some were discarded."""
+    stranded_on: set[NodeId | None]
+    """The crashed servers that still have copies of the lost writes."""
 
 
 class Logs:
@@ -79,6 +91,14 @@ class Logs:
         """The nodes that have logged a write. In a design, the others don't store the data."""
         self._kinds: defaultdict[Hashable, set[type[Writes]]] = defaultdict(set)
         """The kinds of writes that have been logged for each key."""
+        self.servers: Collection[NodeId] = ()
+        self.contacts: set[tuple[NodeId | None, NodeId | None]] = set()
+        """The sender and the receiver of each message so far. The caller adds them."""
+        self._crashed: set[NodeId | None] = set()
+        self._leader: tuple[int, NodeId | None] = 0, None
+        """The highest epoch in which a server has led, and that server."""
+        self._last_splices: dict[NodeId | None, tuple[int | None, str, int]] = {}
+        """Each server's latest change to a log: its step, the field and the first position."""
         self._are_saves_reliable = True
         self._has_origins = False
         self._has_other_operations = False
@@ -101,12 +121,18 @@ class Logs:
         return self._judge([write])
 
     def observe(self, event: AnyEvent) -> LogDamage | None:
-        """Apply a server's save, a restart, a disk fault or a note."""
+        """Apply a server's save, status, crash or restart, a disk fault or a note."""
         if not self._are_saves_reliable or (self._has_other_operations and not self._has_origins):
             return None
         if event.kind == "save":
             return self._judge(self._save(event))
+        if event.kind == "state":
+            return self._judge(self._follow_role(event))
+        if event.kind in ("kill", "error"):
+            self._crashed.add(event.node)
+            return None
         if event.kind == "restart":
+            self._crashed.discard(event.node)
             if fault_of(event, Restart).disk == "keep":
                 return None
             logs = [self._logs.pop(key) for key in list(self._logs) if key[0] == event.node]
@@ -114,6 +140,35 @@ class Logs:
         if event.kind != "note" or event.data["name"] == "trace is full":
             self._are_saves_reliable = False
         return None
+
+    def _follow_role(self, event: StateEvent) -> list[_Write]:
+        """Keep track of the newest leader, and return the writes that gained or lost a copy."""
+        epoch, leads = event.data.get("epoch"), event.data.get("role") in LEADER_ROLES
+        if not leads and self._leader[1] == event.node:
+            self._leader = self._leader[0], None
+        if not leads or not isinstance(epoch, int) or epoch <= self._leader[0]:
+            return []
+        self._leader = epoch, event.node
+        own = (log for log in self._logs.values() if log.node == event.node)
+        changed = [write for log in own for write in _reinstate(log)]
+        step, name, position = self._last_splices.get(event.node, (None, "", 0))
+        is_same_step = step is not None and step == event.cause  # a step saves before it reports
+        return changed + self._supersede(event.node, name, position) if is_same_step else changed
+
+    def _supersede(self, leader: NodeId | None, name: str, position: int) -> list[_Write]:
+        """Return the writes on crashed servers whose place the leader has taken at `position`."""
+        changed: list[_Write] = []
+        own = self._logs[leader, name].writes
+        for node in sorted(self._crashed, key=str) if 0 < position < len(own) else ():
+            log = self._logs.get((node, name))
+            # Servers that never exchanged a message may belong to different groups.
+            if log is None or (node, leader) not in self.contacts or position >= len(log.writes):
+                continue
+            shared, other = log.writes[position - 1], log.writes[position]
+            if not log.superseded and shared == own[position - 1] and other != own[position]:
+                log.superseded = {w: None for pairs in log.writes[position:] for w, _ in pairs}
+                changed += log.superseded
+        return changed
 
     def _write(self, call: Message, origin: Origin | None) -> _Write:
         is_register = kind_of(call) is Register
@@ -127,19 +182,20 @@ class Logs:
 
     def _judge(self, changed: list[_Write]) -> LogDamage | None:
         """Update the writes that have gained or lost a copy."""
-        damage = LogDamage([], [], [])
+        damage = LogDamage([], [], [], set())
         for write in changed:
             if write.origin is not None and (more := self._duplicates(write) - write.duplicates):
                 write.duplicates += more
                 damage.duplicated.append((write.origin, write.call, more))
             if self._has_other_operations:
                 continue
-            if write.is_lost and write.copies:
+            if write.is_lost and write.is_stored:
                 write.is_lost = False
                 damage.recovered.extend(write.acknowledged)
-            elif write.is_tracked and write.was_stored and not write.copies and not write.is_lost:
+            elif write.is_tracked and write.was_stored and not (write.is_stored or write.is_lost):
                 write.is_lost = bool(write.acknowledged)
                 damage.lost.extend(write.acknowledged)
+                damage.stranded_on.update(log.node for log, _ in write.copies if write.is_lost)
         return damage if any(damage) else None
 
     def _duplicates(self, write: _Write) -> int:
@@ -160,11 +216,18 @@ class Logs:
             if splice is None:
                 may_be_snapshot = True
                 continue
-            if writes := self._splice(self._logs.setdefault((event.node, name), _Log()), splice):
+            log = self._logs.setdefault((event.node, name), _Log(event.node))
+            changed += _reinstate(log)
+            if writes := self._splice(log, splice):
                 changed += writes
                 self._log_names.add(name)
                 self._loggers.add(event.node)
-            may_be_snapshot |= bool(self._log_names) and name not in self._log_names
+            if name in self._log_names:
+                self._last_splices[event.node] = event.cause, name, splice.keep
+                if event.node == self._leader[1]:
+                    changed += self._supersede(event.node, name, splice.keep)
+            elif self._log_names:
+                may_be_snapshot |= not all(item in self.servers for item in splice.items)
         if may_be_snapshot and (event.node in self._loggers or not self._has_origins):
             for write in self._tracked:
                 write.is_tracked = False
@@ -208,6 +271,12 @@ class Logs:
             for write in {*removed} - {*added}:
                 write.is_tracked = False
         return removed + added
+
+
+def _reinstate(log: _Log) -> list[_Write]:
+    """Count all of a log's copies again, because its server is back. Return those that didn't."""
+    writes, log.superseded = list(log.superseded), {}
+    return writes
 
 
 def _register(write: _Write) -> Hashable:

@@ -464,6 +464,13 @@ class LiveCluster(BaseCluster):
         check_name(node, self._health)
         return self._processes.of(node).pid
 
+    def _server_pids(self) -> dict[NodeId, int]:
+        running = (node for node in self.servers if self._health[node] != "dead")
+        return {node: self.pid(node) for node in running}
+
+    def _process_details(self) -> dict[NodeId, dict[str, str]]:
+        return {node: self._processes.describe(node) for node in self.servers}
+
     def snapshot(self) -> ClusterSnapshot | None:
         """Return an approximate snapshot of the cluster, which keeps running in the meantime.
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import glob
 import pickle
 import secrets
 import signal
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab._runtime.context import Context
+from clusterlab._runtime.process_details import describe_process
 from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.history import Returned
@@ -42,6 +44,7 @@ READY_LIMIT_S, PER_PROCESS_LIMIT_S = 60.0, 4.0
 POLL_INTERVAL_S = 0.25
 CONTROL_LIMIT_S = 5.0
 """The timeout for a control call. If the call times out, the process still runs it later."""
+ACTOR_ID_CHARS = 12
 KILL_GRACE_S = 0.05
 """How long Ray gets to terminate a process before we kill it ourselves."""
 
@@ -143,6 +146,18 @@ class Processes:
     def of(self, node: NodeId) -> Process:
         """Return the process that runs `node`."""
         return self._by_name[self.where[node]]
+
+    def describe(self, node: NodeId) -> dict[str, str]:
+        """Describe the actor, the memory and the files of a node's process, without waiting."""
+        process = self.of(node)
+        folder = process.disk.parent
+        actor = f"NodeProcess {process.handle._actor_id.hex()[:ACTOR_ID_CHARS]}"
+        details = {"Ray actor": actor} if process.alive else {}
+        if process.machine is not self._machines.local:
+            return details | {"Machine": process.machine.name, "Folder": str(folder)}
+        files = folder.glob(f"{glob.escape(process.disk.name)}*")  # including SQLite's own log
+        pid = process.pid if process.alive and process.pid else None
+        return details | describe_process(pid, folder, files)
 
     # --- startup ---
 

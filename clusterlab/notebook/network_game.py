@@ -19,6 +19,7 @@ from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
 from clusterlab.protocols.client import Client
+from clusterlab.replay.drawings import OBSERVER, Drawings
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Entry
 from clusterlab.views.records import brief, format_call, truncate
@@ -140,6 +141,8 @@ class NetworkGame(Game[Move]):
         self._goal = None if goal is None else as_property(goal)
         self.crashes = crashes
         super().__init__(description or describe_goal(self._goal))
+        if OBSERVER in Drawings(self.trace).latest():
+            self.layout = "auto"  # voters form a column, in the order of their table
 
     @property
     def messages(self) -> list[Pending]:

@@ -134,6 +134,8 @@ class LockService(AuxiliaryNode):
 
     lease_ms: int = 400
 
+    _epoch_name = "token"
+
     sessions: dict[int, NodeId] = durable({})
     opened: int = durable(0)
     holder: int | None = durable(None)  # the session that holds the lock

@@ -211,6 +211,7 @@ class Acceptor(Node):
         return [
             draw.Value("promised", promised, compare=False),
             draw.Value("accepted", value, version=ballot),
+            draw.Vote(ballot, value, None if promised is None else self.promised),
         ]
 
 
@@ -224,6 +225,8 @@ class Learner(Node):
 
     acceptors: tuple[NodeId, ...]
     quorums: Flexible | None = None
+
+    _epoch_name = ""  # views show whole ballots instead of their rounds
 
     votes: dict[Ballot, set[NodeId]] = volatile({})
     chosen: Proposal | None = volatile(None)
@@ -257,11 +260,12 @@ class Learner(Node):
         return {"role": "learner", "epoch": epoch, "label": f"chosen: {value}"}
 
     def drawing(self) -> list[draw.Figure]:
+        rule = [] if self.quorums is None else [draw.VotingRule(self.quorums.phase_2.is_quorum)]
         if self.chosen is not None:
-            return [draw.Value("chosen", self.chosen.value, version=self.chosen.ballot)]
-        if not self.votes or self.quorums is not None:
-            return []
-        return [draw.Quorum("accepted", self.votes[max(self.votes)], self.acceptors)]
+            return [draw.Value("chosen", self.chosen.value, version=self.chosen.ballot), *rule]
+        if not self.votes or rule:
+            return [*rule]
+        return [draw.Quorum("heard", self.votes[max(self.votes)], self.acceptors)]
 
 
 @aliases(
@@ -431,7 +435,7 @@ class Proposer(Learner):
         if self.proposed is None:
             return [draw.Quorum("promises", self.promises, self.acceptors)]
         return [
-            draw.Quorum("accepted", self.votes.get(self.ballot, ()), self.acceptors),
+            draw.Quorum("heard", self.votes.get(self.ballot, ()), self.acceptors),
             draw.Value("value", self.proposed.value),
         ]
 

@@ -132,6 +132,8 @@ class Storage(AuxiliaryNode):
     The token of each write is recorded in the trace as an `applied` note.
     """
 
+    _epoch_name = ""  # views don't label this disk with a token, because it ignores them
+
     blocks: tuple[Record | None, ...] = durable(())
     newest: int = durable(0)  # the highest token seen so far
     owner: NodeId | None = durable(None)  # the server that first presented that token
@@ -186,7 +188,7 @@ class Storage(AuxiliaryNode):
     def drawing(self) -> list[draw.Figure]:
         return [
             draw.Log(self.blocks, name="blocks"),
-            draw.Lease("newest token", self.owner, self.newest or None),
+            draw.Lease("highest token seen", self.owner, self.newest or None),
         ]
 
 
@@ -197,6 +199,8 @@ class FencedStorage(Storage):
     choose their own epochs can present the same token. The disk then accepts only the server that
     arrived first, much like a SCSI reservation.
     """
+
+    _epoch_name = "highest token"
 
     def accepts_token(self, src: NodeId, token: int) -> bool:
         """Return whether the token is the highest so far and belongs to `src`."""
@@ -262,6 +266,8 @@ class DiskServer(LogServer):
     partner: NodeId
     heartbeat_ms: int = 50
     disk_ms: int = 3000
+
+    _epoch_name = "token"
 
     epoch: int = durable(0)
     mounting: bool = volatile(False)

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, ClassVar
 
+from clusterlab._runtime.process_details import describe_process
 from clusterlab._runtime.waiting import Wait, bind
 from clusterlab.core.cluster import BaseCluster, Condition, Health
 from clusterlab.core.errors import BadFault, EngineUnavailable, ScenarioError
@@ -254,6 +255,16 @@ class ServerCluster(BaseCluster):
     def memory_mib(self) -> dict[NodeId, float]:
         """Return each member's memory use in MiB."""
         return self.members.memory_mib()
+
+    def _server_pids(self) -> dict[NodeId, int]:
+        return {node: pid for node in self.servers if (pid := self.members._pid(node))}
+
+    def _process_details(self) -> dict[NodeId, dict[str, str]]:
+        return {
+            node: describe_process(self.members._pid(node), folder, folder.glob("*"))
+            for node, folder in self.members.folder.items()
+            if node in self.servers
+        }
 
     def _record(self, node: NodeId | None, kind: EventKind, data: EventData) -> None:
         with self._lock:

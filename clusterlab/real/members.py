@@ -65,6 +65,14 @@ class Members:
         """Return the processes that are running in the member's directory."""
         return list(cleanup_process.working_in(str(self.folder[name])))
 
+    def _pid(self, name: NodeId) -> int | None:
+        """Return the process ID of the member's server, or None if it isn't running.
+
+        The server's own children aren't included.
+        """
+        process = self._started.get(name)
+        return None if process is None or process.poll() is not None else process.pid
+
     def has_exited(self, name: NodeId) -> bool:
         """Return whether the member's server was started and has since exited."""
         return name in self._started and self._started[name].poll() is not None

@@ -8,8 +8,10 @@ from typing import Any
 
 from clusterlab.replay.figures import FigureJson
 
-PINNED_BEFORE, PINNED_AFTER = 1, 3
+PINNED_BEFORE, PINNED_AFTER = 1, 7
 """How many entries before and after that place are kept, however long a log grows."""
+USUAL_LAG = 3
+"""How many entries a log may be behind just because replication takes time."""
 
 
 def known_cells(log: FigureJson) -> dict[int, Any]:
@@ -38,7 +40,7 @@ def divergence_index(logs: Sequence[FigureJson]) -> int | None:
     if conflicts:
         return min(conflicts)
     ends = [last_index(log) for log in logs]
-    if max(ends) - min(ends) > PINNED_AFTER:  # more than the usual delay of replication
+    if max(ends) - min(ends) > USUAL_LAG:
         return max(1, min(ends))
     return max((log["lost"][0][0] for log in logs if log["lost"]), default=None)
 

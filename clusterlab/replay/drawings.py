@@ -7,17 +7,20 @@ recorded steps are executed again when a view needs the figures, or when the tra
 import threading
 import time
 from bisect import bisect_left
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterable
+from functools import partial
 from operator import attrgetter
 from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.core.display.draw import Figure, Log
+from clusterlab.core.display.draw import Figure, Log, Vote, VotingRule
 from clusterlab.core.effects import Clock
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent
+from clusterlab.replay.ballots import Ballots
 from clusterlab.replay.choices import clock_at
+from clusterlab.replay.commits import Commits
 from clusterlab.replay.divergence import divergence_index, known_cells, pinned_indexes
 from clusterlab.replay.figures import (
     CELLS_MAX,
@@ -42,6 +45,8 @@ COMPARED_MAX = 12
 """The maximum number of logs in which to look for a divergence."""
 SHADES = 7
 """The number of colors that the views have for values."""
+OBSERVER: NodeId = ""
+"""The name under which the figures that belong to no single node are stored."""
 
 
 Converted: TypeAlias = dict[NodeId, tuple[list[Figure], list[FigureJson]]]
@@ -87,6 +92,9 @@ class Drawings:
         self._converted: Converted = {}
         self._shown: dict[NodeId, list[FigureJson]] = {}
         self._shades: dict[str, dict[str, int]] = {}
+        self._ballots, self._commits = Ballots(), Commits(trace)
+        self._commits_shown = 0
+        """The version of `_commits` that the logs on display reflect."""
         self._lock = threading.RLock()
         if not trace.nodes and _is_usable(trace.drawings):
             stored: Any = trace.drawings
@@ -96,11 +104,13 @@ class Drawings:
 
     @property
     def peers(self) -> list[NodeId]:
-        """The largest group of servers that have the same kind of figures.
+        """The servers that vote, or else the largest group that has the same kind of figures.
 
         Views display these servers in rows.
         """
         servers = self.trace.meta.get("servers", ())
+        if voters := [name for name in servers if name in self._ballots.latest]:
+            return voters
         kinds = {node.id: declaring_class(node) for node in self.trace.nodes if node.id in servers}
         counts = Counter(kind.__name__ for kind in kinds.values() if kind is not None)
         if not counts or not self._has_steps():
@@ -118,20 +128,23 @@ class Drawings:
             while self.reached < end:
                 chunk = self.trace.events[self.reached : min(end, self.reached + CHUNK)]
                 end = next((event.seq for event in chunk if _is_trace_full(event)), end)
+                operations = deque(event for event in chunk if event.kind in ("invoke", "return"))
                 for event, tracker in self._reconstruction.trackers(min(end, self.reached + CHUNK)):
                     if tracker.node is None:
                         continue
-                    if (
-                        tracker.diverged
-                    ):  # The node deviates from the trace, so its state is unknown.
+                    self._follow_operations(operations, event.seq)
+                    # The state of a node that deviates from the trace is unknown.
+                    if tracker.diverged:
                         figures = []
                     elif tracker.is_crashed or event.kind == "restart":
                         figures = _figures_on_disk(tracker.node, tracker.disk, self._converted)
                     else:
                         figures = _figures_of(tracker.node, self._converted)
                     self._update(event, figures, tracker.clock)
+                    self._update_ballots(event)
                     if tracker._changes_in_place:  # the figures may change with the node's fields
                         self._converted.pop(tracker.node.id, None)
+                self._follow_operations(operations, self._reconstruction.count)
                 self.reached = self._reconstruction.count
                 if budget_s is not None and time.perf_counter() - began > budget_s:
                     return
@@ -190,6 +203,30 @@ class Drawings:
             shown.append({**figure, **self._derived(figure, old, event, clock)})
         self._declared[name], self._shown[name] = declared, shown
         self.changes.append(Change(event.seq, name, shown))
+        self._update_commits(event.seq)
+
+    def _follow_operations(self, operations: deque[AnyEvent], end: int) -> None:
+        """Take the clients' `invoke` and `return` events before `end` from the queue."""
+        while operations and operations[0].seq < end:
+            self._commits.add_operation(event := operations.popleft(), self._shown)
+            self._update_commits(event.seq)
+
+    def _update_commits(self, seq: int) -> None:
+        """Redraw the logs that an event on another node has taught us something about."""
+        if self._commits.version == self._commits_shown or len(self._shown) > COMPARED_MAX:
+            return
+        self._commits_shown = self._commits.version
+        for name, before in self._shown.items():
+            after = [f | self._commits.marks_of(f) if f["kind"] == "log" else f for f in before]
+            if after != before:
+                self._shown[name] = after
+                self.changes.append(Change(seq, name, after))
+
+    def _update_ballots(self, event: AnyEvent) -> None:
+        name = event.node or ""
+        if name in self._converted and self._ballots.add(name, self._converted[name][0]):
+            self._shown[OBSERVER] = [self._ballots.to_json(partial(self._shade, "value"))]
+            self.changes.append(Change(event.seq, OBSERVER, self._shown[OBSERVER]))
 
     def _derived(
         self, figure: FigureJson, old: FigureJson | None, event: AnyEvent, clock: Clock
@@ -220,7 +257,7 @@ class Drawings:
         `pin` is the event's number and the index of the divergence. Views use the newest pin.
         """
         figures, converted = self._converted[event.node or ""]
-        source = next(a for a, b in zip(figures, converted, strict=False) if b is log)
+        source = next(a for a, b in zip(_drawn(figures), converted, strict=False) if b is log)
         assert isinstance(source, Log)
 
         def older(indexes: Iterable[int]) -> list[list[Any]]:
@@ -241,7 +278,9 @@ class Drawings:
         lost = [
             entry for entry in current["lost"] if entry[0] >= log["first"] or entry[0] in pinned
         ][: CELLS_MAX + len(pinned)]
-        return {"lost": lost, "older": older(pinned), "pin": [event.seq, index]}
+        history = {"lost": lost, "older": older(pinned), "pin": [event.seq, index]}
+        self._commits.add_log(source, log, old)
+        return history | self._commits.marks_of(log | history)
 
     def _shade(self, scope: str, text: str) -> int:
         """Give each new string the next color, skipping the colors of the values on display."""
@@ -260,13 +299,20 @@ def _is_trace_full(event: AnyEvent) -> bool:
     return event.node is None and event.kind == "note" and event.data["name"] == "trace is full"
 
 
+def _drawn(figures: list[Figure]) -> list[Figure]:
+    """Return the figures that are drawn with their node. The others go into `Ballots`."""
+    return [figure for figure in figures if not isinstance(figure, Vote | VotingRule)][:FIGURES_MAX]
+
+
 def _figures_of(node: Node, converted: Converted) -> list[FigureJson]:
     """Return a node's figures as JSON. Most steps change nothing, so the last result is reused."""
     try:
         figures: Any = node.drawing() or ()
         figures = [figures] if isinstance(figures, Figure) else list(figures)
         if node.id not in converted or converted[node.id][0] != figures:
-            converted[node.id] = figures, [to_json(figure) for figure in figures[:FIGURES_MAX]]
+            for rule in (figure for figure in figures if isinstance(figure, VotingRule)):
+                rule.is_quorum({node.id})  # fail here, where the mistake can be shown
+            converted[node.id] = figures, [to_json(figure) for figure in _drawn(figures)]
         return converted[node.id][1]
     except Exception as error:  # noqa: BLE001 - the view shows the mistake next to the node
         text = f"{type(node).__name__}.drawing() failed with {type(error).__name__}: {error}"

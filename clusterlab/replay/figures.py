@@ -417,10 +417,26 @@ SCHEMAS: dict[str, dict[str, Any]] = {
         "timer": _TEXT,
         "period": frozenset(((float, float), None)),
     },
+    "decision": {
+        "voters": [str],
+        "need": _INT,
+        "rows": [
+            {"round": str, "value": _TEXT, "shade": int, "cells": [str], "count": int}
+            | {"chosen": bool}
+        ],
+        "left_out": int,
+        "chosen": [str],
+    },
     "arrow": {"to": str},
     "error": {"text": str},
 }
-OPTIONAL_FIELDS = {"peers": [(str, _INT, _INT)], "older": [(int, _CELL)], "pin": (int, _INT)}
+OPTIONAL_FIELDS = {
+    "peers": [(str, _INT, _INT)],
+    "older": [(int, _CELL)],
+    "pin": (int, _INT),
+    "unheard": [int],
+    "refused": [int],
+}
 """The fields that only some logs have."""
 
 

@@ -10,9 +10,12 @@ from clusterlab.core.faults import Link
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import fault_of
-from clusterlab.replay.drawings import Drawings
+from clusterlab.replay.drawings import OBSERVER, Drawings
+from clusterlab.replay.figures import FigureJson
 from clusterlab.views.arrangements import AUTO, LayoutName, arrange, contacts
+from clusterlab.views.damage import lost_labels
 from clusterlab.views.damage.drawing import damage_rows
+from clusterlab.views.decision_table import decision_rows
 from clusterlab.views.figures import figure_rows
 from clusterlab.views.hiding import NOTHING_HIDDEN, Hidden
 from clusterlab.views.layout import Layout, Routes, lay_out, place_clients
@@ -29,7 +32,15 @@ from clusterlab.views.palette import (
 )
 from clusterlab.views.records import answer_of, brief, describe_link_faults, truncate, type_of
 from clusterlab.views.shorten import short_names
-from clusterlab.views.state import NodeState, State, describe_skew, describe_state, node_headline
+from clusterlab.views.source import Source
+from clusterlab.views.state import (
+    NodeState,
+    State,
+    describe_skew,
+    describe_state,
+    epoch_names,
+    node_headline,
+)
 from clusterlab.views.svg import (
     BACKGROUND,
     BAD,
@@ -79,9 +90,13 @@ def cluster_svg(
     """
     figures = {} if trace is None else (drawings or Drawings(trace)).latest(budget_s)
     figures = {name: hidden.figures(own) for name, own in figures.items()}
-    rows, rows_height = figure_rows(state, figures, HEIGHT + FOOT, WIDTH)
-    damage, damage_height = damage_rows(trace, HEIGHT + FOOT + rows_height, WIDTH)
-    height = HEIGHT + FOOT + rows_height + damage_height
+    top = HEIGHT + FOOT
+    lost = {} if trace is None else lost_labels(trace)
+    rows, rows_height = figure_rows(state, figures, top, WIDTH, lost)
+    decision, decision_height = decision_rows(figures.get(OBSERVER, ()), top + rows_height, WIDTH)
+    damage, damage_height = damage_rows(trace, top + rows_height + decision_height, WIDTH)
+    height = top + rows_height + decision_height + damage_height
+    names = {} if trace is None else epoch_names(trace)
     arrows = [
         (n, figure["to"]) for n in figures for figure in figures[n] if figure["kind"] == "arrow"
     ]
@@ -99,6 +114,7 @@ def cluster_svg(
     parts = [
         f"<title>{escape(words)}</title>",
         element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND),
+        text_at(WIDTH - 14, 20, Source.of(trace).recorded, 12, MUTED, "end") if trace else "",
         *_regions(ring),
         *(_arrows(arrows, routes) if arrows else _mesh(state, positions, links)),
         *_partition_lines(ring),
@@ -108,7 +124,12 @@ def cluster_svg(
         *(
             part
             for name in state.servers
-            for part in _node_label(state.nodes[name], ring, positions, hidden)
+            for part in _node_label(
+                state.nodes[name],
+                _label_lines(state.nodes[name], names, figures.get(name, []), hidden),
+                ring,
+                positions,
+            )
         ),
         *(part for name in clients for part in _client(state, name, clients[name], writers)),
         text_at(
@@ -116,6 +137,7 @@ def cluster_svg(
         ),
         *_legend(state, hidden),
         *rows,
+        *decision,
         *damage,
     ]
     return element(
@@ -360,8 +382,19 @@ def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
         )
 
 
+def _label_lines(
+    node: NodeState, names: Mapping[NodeId, str], figures: list[FigureJson], hidden: Hidden
+) -> tuple[str, str]:
+    """Return the lines of a node's label, without a bare value that a figure shows by its name."""
+    epoch_name = names.get(node.name, "epoch")
+    values = {figure["text"] for figure in figures if figure["kind"] == "value"}
+    first, *rest = hidden.label(node.label).split(" · ")
+    label = " · ".join([first, *(part for part in rest if part not in values)])
+    return node_headline(node, "" if hidden.hides(epoch_name) else epoch_name), label
+
+
 def _node_label(
-    node: NodeState, layout: Layout, positions: Mapping[NodeId, Point], hidden: Hidden
+    node: NodeState, lines: tuple[str, str], layout: Layout, positions: Mapping[NodeId, Point]
 ) -> Iterator[str]:
     """Draw a node's label.
 
@@ -381,9 +414,7 @@ def _node_label(
         yield text_at(x, y, truncate(node.name, 16), 10, INK, anchor, 600)
         return
     is_crowded = len(layout.positions) > LABELED_NODES_MAX
-    head, label = ("", "") if is_crowded else (node_headline(node), hidden.label(node.label))
-    if hidden.hides("epoch"):
-        head = head.replace(f" · epoch {node.epoch}", "")
+    head, label = ("", "") if is_crowded else lines
     if len(node.name) > 4:
         head = " · ".join(filter(None, [node.name, head]))
     distance = radius + (24 if node.isolated else 16)

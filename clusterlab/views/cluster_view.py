@@ -30,6 +30,7 @@ from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.hiding import Hidden
 from clusterlab.views.loading import FIRST_EVENTS, batch
 from clusterlab.views.page import replay_message, run_id, save, script, style
+from clusterlab.views.source import Source
 from clusterlab.views.state import State, describe_state
 from clusterlab.views.values import FieldHistory
 
@@ -105,7 +106,14 @@ class ClusterView(ResponsiveWidget):
         self._feed: Feed | None = None
         if cluster is not None:
             self._feed = Feed(
-                cluster, self._publish, speed, layout, unfold, may_rewind=True, flow_control=True
+                cluster,
+                self._publish,
+                speed,
+                layout,
+                unfold,
+                may_rewind=True,
+                flow_control=True,
+                shows_processes=True,
             )
         self._set_trace(trace)
         self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
@@ -269,7 +277,8 @@ class ClusterView(ResponsiveWidget):
         captions = "".join(f"<li>{escape(chapter.text)}</li>" for chapter in self._chapters or ())
         return (
             f'<img alt="{summary}" src="data:image/svg+xml;base64,{svg}" style="max-width: 100%">'
-            f"<p>{summary} This is a static image. Run the cell again for the interactive view.</p>"
+            f"<p>{Source.of(self._given).recorded}. {summary} "
+            "This is a static image. Run the cell again for the interactive view.</p>"
         ) + (f"<ol>{captions}</ol>" if captions else "")
 
 

@@ -24,6 +24,7 @@ from clusterlab.views.damage import damage_message
 from clusterlab.views.flow_control import FlowControl
 from clusterlab.views.page import HISTORY_LIMIT, history_message, run_id
 from clusterlab.views.records import records_json
+from clusterlab.views.source import Source
 from clusterlab.views.state import State
 from clusterlab.views.values import FieldHistory
 
@@ -37,6 +38,9 @@ A view that receives nothing for several of these intervals assumes that the ker
 Views that are out of sight get no more than this. They can't go without, because a running cell may
 keep the kernel from hearing that they are back.
 """
+
+DETAILS_S = 1.0
+"""How often the memory and the files of the servers' processes are measured."""
 
 FOLLOW_S, FIRST_FOLLOW_S, REWIND_FOLLOW_S = 0.01, 0.5, 4.0
 """The time budgets for computing the nodes' figures: per period, for a new view, after a rewind."""
@@ -75,6 +79,7 @@ class Feed:
         past_limit: The number of recent events that a new view receives.
         may_rewind: Whether views may take a simulated cluster back to an earlier time.
         flow_control: Whether to send fewer batches if a view can't keep up.
+        shows_processes: Whether views get the servers' process IDs, memory and files.
     """
 
     def __init__(
@@ -89,8 +94,11 @@ class Feed:
         *,
         may_rewind: bool = False,
         flow_control: bool = False,
+        shows_processes: bool = False,
     ) -> None:
         self.cluster = cluster
+        self._shows_processes = shows_processes
+        self._details_at = 0.0
         self._period_s = period_s
         self._past_limit = past_limit
         self._may_rewind = may_rewind and getattr(cluster, "_can_rewind", False)
@@ -310,8 +318,22 @@ class Feed:
                 "unfold": self._unfold,
                 "fresh": fresh,
                 "stopped": not self.cluster.is_running,
+                **self._describe_processes(in_detail=True),
             }
         )
+
+    def _describe_processes(self, *, in_detail: bool) -> dict[str, Any]:
+        """Return what the trace doesn't record about the servers' processes, for a message."""
+        if not self._shows_processes or self.cluster.engine == "sim":
+            return {}
+        if not in_detail:
+            return {"pids": self.cluster._server_pids()}
+        self._details_at = time.monotonic()
+        return {
+            "pids": self.cluster._server_pids(),
+            "details": self.cluster._process_details(),
+            "source": Source.of(self._trace)._asdict(),  # a server may have joined
+        }
 
     def _tick(self) -> bool:
         try:
@@ -387,6 +409,7 @@ class Feed:
                 "starting": starting,
                 "now_ms": now_ms,
                 "idle": getattr(self.cluster, "_is_idle", False),
+                **self._describe_processes(in_detail=at - self._details_at >= DETAILS_S),
             }
             if self._flow is None:
                 self._send(batch)

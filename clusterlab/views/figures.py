@@ -9,7 +9,15 @@ from typing import NamedTuple
 
 from clusterlab.core.node import NodeId
 from clusterlab.replay.figures import FigureJson
-from clusterlab.views.log_rows import log_row, log_window, match_mark, next_mark
+from clusterlab.views.log_rows import (
+    ERASED_DROP,
+    has_overwritten,
+    log_row,
+    log_window,
+    look_paint,
+    match_mark,
+    next_mark,
+)
 from clusterlab.views.palette import cell_style
 from clusterlab.views.records import truncate
 from clusterlab.views.shorten import shorten_all
@@ -27,6 +35,13 @@ GROWING = ("log", "queue", "ranges", "ring", "items", "stream", "error")
 FIXED_WIDTH = 190
 ITEM_WIDTH = 84
 RECORD_WIDTH = 40
+ENTRY_WORDS = {
+    "committed": "committed",
+    "unheard": "committed, but this node doesn't know",
+    "uncommitted": "uncommitted",
+    "refused": "refused",
+    "erased": "overwritten or removed",
+}
 GRAY, GREEN, ORANGE = ("#d0d4d9", INK), ("#007a59", BACKGROUND), ("#e69f00", INK)
 
 
@@ -38,14 +53,20 @@ class Context(NamedTuple):
     node: NodeId
     column: Mapping[NodeId, list[FigureJson]]
     """The figures that have the same kind and name as this figure, across all nodes."""
+    lost: Mapping[str, str]
 
 
 def figure_rows(
-    state: State, figures: Mapping[NodeId, list[FigureJson]], top: float, width: float
+    state: State,
+    figures: Mapping[NodeId, list[FigureJson]],
+    top: float,
+    width: float,
+    lost: Mapping[str, str],
 ) -> tuple[list[str], float]:
     """Return the SVG elements for the nodes' figures, and their total height.
 
-    The first row starts at the y coordinate `top`.
+    The first row starts at the y coordinate `top`. `lost` has the labels of lost writes, each with
+    its words for the legend.
     """
     columns: dict[tuple[str, str], dict[NodeId, list[FigureJson]]] = {}
     for name in state.nodes:
@@ -55,25 +76,33 @@ def figure_rows(
                 column.setdefault(name, []).append(figure)
     rows = [name for name in state.nodes if any(name in column for column in columns.values())]
     names = shorten_all(rows, 8)
-    parts = []
-    for number, name in enumerate(rows[:ROWS_MAX]):
+    # Reserve the same columns in all rows, so that logs line up whatever follows them.
+    fixed = Counter(n for (kind, _), own in columns.items() if kind not in GROWING for n in own)
+    logged = (n for (kind, _), own in columns.items() if kind == "log" for n in own)
+    reserved = max([1, *(fixed[name] for name in logged)])
+    parts, height = [], 0
+    for name in rows[:ROWS_MAX]:
+        more = ERASED_DROP * any(f["kind"] == "log" and has_overwritten(f) for f in figures[name])
         own = {key: column for key, column in columns.items() if name in column}
-        band = element("rect", x=16, y=-3, width=width - 32, height=50, rx=8, fill="#f5f6f7")
+        band = element("rect", x=16, y=-3, width=width - 32, height=50 + more, rx=8, fill="#f5f6f7")
         label = text_at(28, 27, names[name], 13, INK, weight=600)
         parts.append(
             element(
                 "g",
-                band + label + "".join(_row(own, state, name, width - LEFT - 28)),
+                band + label + "".join(_row(own, state, name, width - LEFT - 28, reserved, lost)),
                 class_="figures",
                 opacity=0.5 if state.nodes[name].dead else None,
-                transform=f"translate(0 {top + number * ROW_HEIGHT})",
+                transform=f"translate(0 {top + height})",
             )
         )
-    height = min(len(rows), ROWS_MAX) * ROW_HEIGHT
+        height += ROW_HEIGHT + more
     if len(rows) > ROWS_MAX:
         parts.append(
             text_at(28, top + height + 10, f"{len(rows) - ROWS_MAX} more nodes", 12, MUTED)
         )
+        height += 20
+    if legend := _entry_legend("".join(parts), lost, top + height + 6):
+        parts += legend
         height += 20
     if any("peers" in figure for own in figures.values() for figure in own):
         y = top + height + 6
@@ -83,22 +112,39 @@ def figure_rows(
     return parts, height + 8 if rows else 0
 
 
+def _entry_legend(drawn: str, lost: Mapping[str, str], y: float) -> list[str]:
+    """Explain the looks of the log entries in the SVG `drawn`, unless all are committed."""
+    words = {**ENTRY_WORDS, "lost": next(iter(lost.values()), "")}
+    looks = [look for look in words if f' class="{look}"' in drawn]
+    parts, x = [], float(LEFT)
+    for look in looks if looks != ["committed"] else ():
+        paint = look_paint(look, "#8a9199") | {"class_": None}
+        parts.append(element("rect", x=x, y=y - 6, width=13, height=11, rx=3, **paint))
+        parts.append(text_at(x + 18, y + 4, words[look], 11, MUTED))
+        x += 34 + 5.9 * len(words[look])
+    return parts
+
+
 def _row(
     columns: Mapping[tuple[str, str], Mapping[NodeId, list[FigureJson]]],
     state: State,
     node: NodeId,
     room: float,
+    reserved: int,
+    lost: Mapping[str, str],
 ) -> Iterator[str]:
-    """Draw as many of a node's figures as fit, from left to right."""
+    """Draw as many of a node's figures as fit, from left to right.
+
+    At least `reserved` columns stay free for figures that don't grow.
+    """
     growing = sum(kind in GROWING for kind, _ in columns)
-    # Reserve a column, so that logs line up whether or not a quorum figure follows them.
-    fixed = FIXED_WIDTH * max(1, len(columns) - growing)
+    fixed = FIXED_WIDTH * max(reserved, len(columns) - growing)
     x = 0.0
     for (kind, _), column in columns.items():
         width = max(FIXED_WIDTH, (room - fixed) / growing) if kind in GROWING else FIXED_WIDTH
         if x + width > room + 1:
             return
-        context = Context(width - 12, state, node, column)
+        context = Context(width - 12, state, node, column, lost)
         inside = "".join(_DRAWERS[kind](column[node][0], context))
         yield element("g", inside, class_=kind, transform=f"translate({LEFT + x:.1f} 0)")
         x += width
@@ -131,7 +177,7 @@ def _box(
 
 
 def _log(log: FigureJson, context: Context) -> Iterator[str]:
-    window = log_window([own[0] for own in context.column.values()], context.width)
+    window = log_window([own[0] for own in context.column.values()], context.width, context.lost)
     return log_row(log, window, *_progress(context))
 
 

@@ -16,6 +16,9 @@ from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.story import Sentence, Story, explain_run
+from clusterlab.views.palette import LEADER_ROLES
+from clusterlab.views.records import role_of
+from clusterlab.views.state import State
 
 FIELDS_MAX = 4
 """The maximum number of fields that are shown with a violation."""
@@ -51,6 +54,8 @@ class ViolationDisplay:
     story: Story
     state: dict[NodeId, dict[str, str]] = field(default_factory=dict)
     """The values of the relevant fields on those nodes, as short strings."""
+    _former_leaders: tuple[NodeId, ...] = ()
+    """The nodes that the explanation calls leaders, but that no longer lead."""
 
     @classmethod
     def of(cls, result: HasViolation | Trace) -> ViolationDisplay | None:
@@ -73,7 +78,10 @@ class ViolationDisplay:
         last = trace.events[-1]
         nodes = nodes_named_in(explanation, trace) or ((last.node,) if last.node else ())
         state = _violating_state(trace, name, explanation, nodes)
-        return cls(name, explanation, last.seq, nodes, story, state)
+        former = _former_roles(trace, explanation, nodes)
+        for node, role in former.items():
+            state[node] = {**state.get(node, {}), "earlier": role}
+        return cls(name, explanation, last.seq, nodes, story, state, tuple(former))
 
     def data(self) -> dict[str, Any]:
         """Return the finding as JSON."""
@@ -85,6 +93,7 @@ class ViolationDisplay:
             "sentences": [sentence._asdict() for sentence in self.story.sentences],
             "end": self.story.end,
             "state": self.state,
+            "former_leaders": list(self._former_leaders),
         }
 
 
@@ -95,6 +104,23 @@ def _at_its_end(sentence: Sentence, trace: Trace) -> Sentence:
     later = trace.events[sentence.seq :]
     restarts = (e.seq for e in later if e.kind == "restart" and e.node == sentence.node)
     return sentence._replace(seq=next(restarts, sentence.seq))
+
+
+def _former_roles(trace: Trace, explanation: str, nodes: tuple[NodeId, ...]) -> dict[NodeId, str]:
+    """Find the nodes that have lost a leading role which the explanation mentions.
+
+    Without this, the last frame of "n1 and n3 both became leader" would show only one leader.
+    """
+    final, former = State.of(trace).nodes, {}
+    for event in trace:
+        if event.node is None or event.node not in nodes:
+            continue
+        # A node that crashes as it takes a role may have left only a note with the role's name.
+        role = event.data["name"] if event.kind == "note" else None
+        role = role_of(event.data) if event.kind == "state" else role
+        if role in LEADER_ROLES and _mentions(explanation, role) and final[event.node].role != role:
+            former[event.node] = str(role)
+    return former
 
 
 def nodes_named_in(explanation: str, trace: Trace) -> tuple[NodeId, ...]:

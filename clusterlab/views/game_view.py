@@ -15,7 +15,7 @@ class GameView(ClusterView):
     """Shows a game. Games are short, so the whole run is sent again after each move."""
 
     def __init__(self, game: Game) -> None:
-        super().__init__(game.trace, hide=game.hide)
+        super().__init__(game.trace, layout=game.layout, hide=game.hide)
         self._game = game
         game.listeners.append(self._refresh)
         self._cleanups += [self._stop_listening, when_run_again(self.close)]

@@ -3,7 +3,7 @@
 `js/topology/logs.js` draws logs in the interactive view.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from clusterlab.core.node import NodeId
@@ -11,14 +11,17 @@ from clusterlab.replay.divergence import known_cells, last_index
 from clusterlab.replay.figures import FigureJson
 from clusterlab.views.palette import WRITER_STYLES, cell_style
 from clusterlab.views.shorten import shorten_all, without_key
-from clusterlab.views.svg import BACKGROUND, BAD, FAINT, INK, MUTED, element, stroke, text_at
+from clusterlab.views.svg import BACKGROUND, FAINT, INK, MUTED, element, stroke, text_at
 
 TOP, HEIGHT = 15, 24
 BASELINE = TOP + 16
-TAG_TOP, TAG_HEIGHT = TOP - 2, 12
-"""The tag of an overwritten entry covers the top of its cell."""
+ERASED_DROP = HEIGHT + 7
+"""How far below its place an overwritten entry is drawn."""
 CHAR = 6.2
 LABEL_CHARS_MIN, LABEL_CHARS_MAX = 5, 10
+WHOLE_CHARS = 14
+"""The length of the longest label that is shown whole if it has no key to leave out."""
+LOST_RED = "#c4281c"
 PINNED_MAX = 4
 """The number of cells at a divergence, starting with the last one on which the logs agree."""
 GAP, SKIP_WIDTH, END_ROOM, WRITER_ROOM = 3, 20, 12, 9
@@ -36,6 +39,8 @@ class LogWindow(NamedTuple):
     """The position of the marker for skipped entries, if there are any."""
     labels: Mapping[str, str]
     writers: Sequence[NodeId]
+    lost_labels: Collection[str]
+    """The labels of the entries whose writes are lost."""
 
 
 def writers_of(logs: Sequence[FigureJson]) -> list[NodeId]:
@@ -45,14 +50,12 @@ def writers_of(logs: Sequence[FigureJson]) -> list[NodeId]:
     return writers if len(writers) > 1 else []
 
 
-def log_window(logs: Sequence[FigureJson], width: float) -> LogWindow:
+def log_window(logs: Sequence[FigureJson], width: float, lost: Collection[str] = ()) -> LogWindow:
     """Choose the newest entries and, if it would have scrolled away, the place of a divergence."""
     cells = [(i, cell) for log in logs for i, cell in known_cells(log).items() if cell]
     cells += [(index, cell) for log in logs for index, *cell in log["lost"]]
     newest = max([*(index for index, _ in cells), *map(last_index, logs)])
-    labels = [cell[1] for _, cell in cells]
-    lengths = [len(without_key(text) if len(text) > LABEL_CHARS_MAX else text) for text in labels]
-    chars = min(LABEL_CHARS_MAX, max([LABEL_CHARS_MIN, *lengths]))
+    chars = max([LABEL_CHARS_MIN, *(_label_chars(cell[1]) for _, cell in cells)])
     digits = max((len(str(cell[0])) for _, cell in cells if cell[0] is not None), default=0)
     tab = 6 + 7 * digits if digits else 0
     writers = writers_of(logs)
@@ -61,15 +64,54 @@ def log_window(logs: Sequence[FigureJson], width: float) -> LogWindow:
     first = max(1, newest - count + 1)
     lefts = {first + number: number * pitch for number in range(count)}
     _, pin = max((log.get("pin", [-1, None]) for log in logs), key=lambda pin: pin[0])
+    losses = [index for index, cell in cells if pin and index >= pin and cell[1] in lost]
+    pin = min(losses, default=pin)
     both = int((width - END_ROOM - SKIP_WIDTH) / pitch)
     pinned = min(PINNED_MAX, both // 2) if pin is not None and pin < first else 0
     if pinned:
-        first = max(1, pin - 1) if pinned > 2 else pin
+        first = max(1, pin - 1) if pinned > 2 and not losses else pin
         lefts = {first + number: number * pitch for number in range(pinned)}
         lefts |= {newest - both + 1 + n: n * pitch + SKIP_WIDTH for n in range(pinned, both)}
     short = shorten_all((cell[1] for index, cell in cells if index in lefts), chars)
     skip_x = pinned * pitch + (SKIP_WIDTH - GAP) / 2 if pinned else None
-    return LogWindow(lefts, pitch - GAP, tab, skip_x, short, writers)
+    return LogWindow(lefts, pitch - GAP, tab, skip_x, short, writers, lost)
+
+
+def _label_chars(label: str) -> int:
+    """Return the number of characters that a label needs to be readable."""
+    if "=" not in label and len(label) <= WHOLE_CHARS:
+        return len(label)
+    return min(LABEL_CHARS_MAX, len(without_key(label) if len(label) > LABEL_CHARS_MAX else label))
+
+
+def has_overwritten(log: FigureJson) -> bool:
+    """Whether a log needs a second line, for the entries that it has overwritten."""
+    return any(index <= last_index(log) for index, *_ in log["lost"])
+
+
+def entry_look(log: FigureJson, index: int, label: str, lost: Collection[str]) -> str:
+    """Return `lost`, `refused`, `committed`, `unheard` or `uncommitted` for an entry."""
+    if label in lost:
+        return "lost"
+    if index in log.get("refused", ()):
+        return "refused"
+    if log["committed"] is None or index <= log["committed"]:
+        return "committed"
+    return "unheard" if index in log.get("unheard", ()) else "uncommitted"
+
+
+def look_paint(look: str, color: str) -> dict[str, Any]:
+    """Return the SVG attributes for the box of an entry. `erased` is one that a log has dropped."""
+    edge = {"stroke": color, "stroke_width": 1.75}
+    paints: dict[str, dict[str, Any]] = {
+        "committed": {"fill": color},
+        "unheard": {"fill": color, "fill_opacity": 0.38, **edge},
+        "uncommitted": {"fill": BACKGROUND, "stroke_dasharray": "4 2.5", **edge},
+        "refused": {"fill": BACKGROUND, "stroke": FAINT},
+        "erased": {"fill": BACKGROUND, "stroke": INK},
+        "lost": {"fill": LOST_RED, "stroke": INK, "stroke_width": 2},
+    }
+    return {"class_": look, **paints[look]}
 
 
 def log_row(
@@ -85,15 +127,12 @@ def log_row(
     for index, x in window.lefts.items():
         yield text_at(x + width / 2, 10, str(index), 9, MUTED, "middle")
         if cell := cells.get(index):
-            is_committed = log["committed"] is None or index <= log["committed"]
-            baseline = BASELINE + 5 * (index in lost)
-            yield from _entry(cell, x, baseline, window, is_committed=is_committed)
+            yield from _entry(cell, x, window, entry_look(log, index, cell[1], window.lost_labels))
             if index in lost:
-                yield from _overwritten(lost[index], x, window)
+                erased = "".join(_erased(lost[index], x, window))
+                yield element("g", erased, transform=f"translate(0 {ERASED_DROP})")
         elif index in lost:
-            yield _rect(x, width, fill=BACKGROUND, stroke=BAD, stroke_dasharray="2 2")
-            yield from _texts(lost[index], x, BASELINE, window, INK)
-            yield stroke(f"M{x + 2:.1f} {TOP + HEIGHT - 2} l{width - 4:.1f} -20", BAD, 1.5)
+            yield from _erased(lost[index], x, window)
         elif log["start"] < index <= last:
             yield _rect(x, width, fill=FAINT)
     if window.skip_x is not None:
@@ -111,42 +150,31 @@ def _rect(x: float, width: float, **paint: Any) -> str:
     return element("rect", x=float(x), y=TOP, width=float(width), height=HEIGHT, rx=4, **paint)
 
 
-def _entry(
-    cell: list[Any], x: float, baseline: float, window: LogWindow, *, is_committed: bool
-) -> Iterator[str]:
+def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[str]:
     """Draw an entry in the color of its epoch or, without epochs, of its writer."""
     epoch, label, *writer = cell
     number = window.writers.index(writer[0]) if writer and window.writers else None
     shade = 0 if number is None else number + 1
     color, ink = cell_style(shade if epoch is None else epoch - 1, label)
-    if is_committed:
-        yield _rect(x, window.cell_width, fill=color)
-    else:
-        outline = {"stroke": color, "stroke_width": 1.75, "stroke_dasharray": "4 2.5"}
-        yield _rect(x, window.cell_width, fill=BACKGROUND, **outline)
+    yield _rect(x, window.cell_width, **look_paint(look, color))
+    if epoch is not None and look != "erased":
+        is_filled = look in ("committed", "lost")
+        yield _rect(x, window.tab_width, fill=BACKGROUND if is_filled else color, opacity=0.32)
+    ink = {"committed": ink, "lost": BACKGROUND, "refused": MUTED}.get(look, INK)
     if epoch is not None:
-        yield _rect(x, window.tab_width, fill=BACKGROUND if is_committed else color, opacity=0.32)
-    yield from _texts(cell, x, baseline, window, ink if is_committed else INK)
-    if number is not None:
-        yield writer_mark(number, x + window.cell_width - 7, baseline - 4)
-
-
-def _overwritten(cell: list[Any], x: float, window: LogWindow) -> Iterator[str]:
-    """Draw the entry that a cell used to have, crossed out."""
-    width = float(window.cell_width)
-    box = {"x": float(x), "y": TAG_TOP, "width": width, "height": TAG_HEIGHT, "rx": 4}
-    yield element("rect", class_="overwritten", fill=BACKGROUND, stroke=BAD, **box)
-    yield stroke(f"M{x + 2:.1f} {TAG_TOP + TAG_HEIGHT / 2} h{width - 4:.1f}", BAD, 0.75)
-    yield from _texts(cell, x, TAG_TOP + 9.5, window, INK)
-
-
-def _texts(
-    cell: list[Any], x: float, baseline: float, window: LogWindow, ink: str
-) -> Iterator[str]:
-    if cell[0] is not None:
-        yield text_at(x + window.tab_width / 2, baseline, str(cell[0]), 10.5, ink, "middle", 700)
+        yield text_at(x + window.tab_width / 2, BASELINE, str(epoch), 10.5, ink, "middle", 700)
     middle = (window.tab_width + window.cell_width - WRITER_ROOM * bool(window.writers)) / 2
-    yield text_at(x + middle, baseline, window.labels[cell[1]], 10, ink, "middle")
+    yield text_at(x + middle, BASELINE, window.labels[label], 10, ink, "middle")
+    if number is not None:
+        yield writer_mark(number, x + window.cell_width - 7, BASELINE - 4)
+
+
+def _erased(cell: list[Any], x: float, window: LogWindow) -> Iterator[str]:
+    """Draw an entry that a log used to have: red if its write is lost, or else crossed out."""
+    is_lost = cell[1] in window.lost_labels
+    yield from _entry(cell, x, window, "lost" if is_lost else "erased")
+    if not is_lost:
+        yield stroke(f"M{x + 2:.1f} {TOP + HEIGHT - 2} l{window.cell_width - 4:.1f} -20", MUTED)
 
 
 def writer_mark(number: int, x: float, y: float) -> str:

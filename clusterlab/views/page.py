@@ -27,7 +27,8 @@ from clusterlab.views.hiding import NOTHING_HIDDEN, Hidden
 from clusterlab.views.loading import FIGURES_WITH_EVENTS_S, FIRST_EVENTS
 from clusterlab.views.palette import for_browser
 from clusterlab.views.records import records_json
-from clusterlab.views.state import State, describe_state
+from clusterlab.views.source import Source
+from clusterlab.views.state import State, describe_state, epoch_names
 from clusterlab.views.svg import FONT
 from clusterlab.views.values import FieldHistory
 
@@ -42,6 +43,7 @@ STYLES = (
     "guide",
     "dock",
     "damage",
+    "decision",
 )
 HISTORY_LIMIT = 20_000
 """The number of recent events that a new view of a running cluster receives."""
@@ -96,6 +98,8 @@ def history_message(
         "left_out": start,
         "damage": damage_message(trace),
         "automatic": layout == AUTO,
+        "source": Source.of(trace)._asdict(),
+        "epoch_names": epoch_names(trace),
         **arrangements(layout, list(servers), trace),
     }
 

@@ -12,7 +12,7 @@ protocol-specific names.
 
 import math
 import re
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.core.trace_events import EVENT_KINDS
@@ -181,6 +181,16 @@ discarded those writes. A "lost" disk was replaced by an empty one, and a "damag
 unreadable data.
 """
 
+DECISION_WORDS: dict[str, Any] = {
+    "title": "Every vote so far. No node sees this table.",
+    "overwritten": "Outlined: a vote that is no longer stored, but still counts",
+    "name": "votes in each ballot",
+    "round": "ballot",
+    "count": "votes",
+    "cells": {"promise": "promised", "forgotten promise": "forgot promise"},
+}
+"""The words in the table of a decision."""
+
 CELL_STYLES = (
     ("#56B4E9", DARK_INK),
     ("#E69F00", DARK_INK),
@@ -279,6 +289,7 @@ def for_browser() -> dict[str, object]:
         "writers": [style._asdict() for style in WRITER_STYLES],
         "disks": {state: style._asdict() for state, style in DISK_STYLES.items()},
         "signs": ICONS,
+        "decision": DECISION_WORDS,
         "kinds": EVENT_KINDS,
         "faults": sorted(kind for kind in FAULT_KINDS if not kind.endswith("_message")),
     }

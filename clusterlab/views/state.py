@@ -335,7 +335,16 @@ def _describe_group(names: list[NodeId], predicate: str) -> str:
     return f"{', '.join(names[:-1])} and {names[-1]} are {predicate}"
 
 
-def node_headline(node: NodeState) -> str:
+def epoch_names(trace: Trace) -> dict[NodeId, str]:
+    """Return what nodes call their epochs, if their classes say so in `_epoch_name`.
+
+    An empty name means that the epoch has no effect on the node, and isn't shown.
+    """
+    names = {node.id: getattr(node, "_epoch_name", None) for node in trace.nodes}
+    return {node: name for node, name in names.items() if isinstance(name, str)}
+
+
+def node_headline(node: NodeState, epoch_name: str = "epoch") -> str:
     """The first line of a node's label, such as `leader · epoch 3`."""
     if node.dead:
         return "crashed"
@@ -343,7 +352,7 @@ def node_headline(node: NodeState) -> str:
     in_label = re.search(rf"[A-Za-z] {re.escape(str(node.epoch))}(\D|$)", node.label)
     words = [
         node.role or "",
-        f"epoch {node.epoch}" if node.epoch is not None and not in_label else "",
+        f"{epoch_name} {node.epoch}" if epoch_name and node.epoch and not in_label else "",
     ]
     words += ["paused" if node.paused else "", "isolated" if node.isolated else ""]
     return " · ".join(filter(None, words))

@@ -1,6 +1,6 @@
 """Short simulations that each end at a moment worth drawing, for tests and for the manual."""
 
-from clusterlab import Client, Network, Put, Raft
+from clusterlab import Buy, Client, Network, Put, Raft
 from clusterlab.core.delays import Exponential
 from clusterlab.core.history import Apply
 from clusterlab.protocols.computing.all_reduce import Ring
@@ -9,6 +9,7 @@ from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.paxos import Acceptor, Propose, Proposer
 from clusterlab.protocols.primary_backup import PrimaryBackup
+from clusterlab.protocols.replication import Asynchronous
 from clusterlab.protocols.sharding import Mover, Planner, SlotServer, moves_between
 from clusterlab.protocols.streams import Broker, Producer, Worker
 from clusterlab.protocols.systems import ControlPlane, Host
@@ -132,6 +133,38 @@ def split_brain():
     write(cluster, "c1", "n1", ("x", 4), ("y", 5))
     write(cluster, "c2", "n2", ("x", 7), ("y", 8), ("x", 9))
     return stop_at(cluster)
+
+
+def orders(customer, first=120):
+    return lambda number: Buy(first + number, customer)
+
+
+def failover(seed=1):
+    """A primary has crashed before it shipped its last sales, and its standby has taken over."""
+    manager = {"failure_timeout_ms": 300}
+    cluster = simulate(Asynchronous.group(2, lag_ms=200, manager_options=manager), seed)
+    cluster.run_until_leader()
+    office = {"workload": orders("Ada"), "every_ms": 40, "retry_ms": 200}
+    cluster.add_client(Client("office", servers=("n1", "n2"), **office))
+    cluster.run(1_130)
+    cluster.kill("n1")
+    cluster.run(1_500)
+    return cluster
+
+
+def oversold(seed=1):
+    """Two offices order the same seats. Both servers sold some during a partition, now healed."""
+    cluster = simulate(PrimaryBackup.pair(), seed)
+    cluster.run_until_leader()
+    for name, customer, servers in (("west", "Ada", ("n1", "n2")), ("east", "Bob", ("n2", "n1"))):
+        office = {"workload": orders(customer), "every_ms": 40, "retry_ms": 100}
+        cluster.add_client(Client(name, servers=servers, **office))
+    cluster.run(500)
+    cluster.partition(["n1", "west"], ["n2", "east"])
+    cluster.run(1_200)
+    cluster.heal()
+    cluster.run(500)
+    return cluster
 
 
 def cap():

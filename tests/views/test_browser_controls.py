@@ -144,6 +144,8 @@ def test_batches_errors_and_a_new_history_are_shown_and_announced(
     screen.send_to_page(past)
     screen.wait(100)
     assert screen.js("view.clock.shown") == 900
+    assert screen.status == "", "the limit matters only to someone who goes back"
+    screen.js("view.seek(0)")
     assert "20,005 older ones are left out" in screen.status
 
 

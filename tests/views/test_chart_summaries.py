@@ -330,10 +330,10 @@ def test_a_client_in_the_minority_has_its_own_outage() -> None:
     lengths = {round((box.y0 + box.y1) / 2): box.x1 - box.x0 for box in boxes}
     assert len(boxes) == 2
     assert lengths[0] < 0.8
-    assert lengths[1] == pytest.approx(1.5, abs=0.08)
+    assert lengths[1] == pytest.approx(1.4, abs=0.08), "it is cut to the window"
     assert all(box.y1 - box.y0 < 1 for box in boxes), "an outage stays in its row"
     labels = {note.text for note in chart.layout.annotations}
-    assert {f"outage: {1000 * length:,.0f} ms" for length in lengths.values()} <= labels
+    assert {f"outage: at least {1000 * length:,.0f} ms" for length in lengths.values()} <= labels
 
 
 def test_a_short_role_is_labeled_with_its_epoch_at_a_legible_size() -> None:

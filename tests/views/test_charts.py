@@ -219,7 +219,8 @@ def test_a_growing_trace_is_drawn_from_a_snapshot(trace: Trace, draw) -> None:
 def test_an_outage_is_a_bar_as_long_as_it_lasted(trace: Trace) -> None:
     bars, lost = charts.outages(trace, gap_ms=100).data
     gaps = charts.gaps(trace, 100)
-    assert list(bars.text) == [f"{gap.ms:,.0f} ms" for gap in gaps]
+    unfinished = {trace[-1].at_ms: "at least "}
+    assert list(bars.text) == [f"{unfinished.get(g.until_ms, '')}{g.ms:,.0f} ms" for g in gaps]
     assert list(bars.x) == [pytest.approx(gap.ms / 1000, abs=1e-6) for gap in gaps]
     assert len(lost.x) == 0, "this cluster keeps what it acknowledges"
     assert "writes lost: 0" in charts.outages(trace).summary

@@ -23,7 +23,7 @@ from clusterlab.core.message import NodeId, Timer
 
 __all__ = [
     "Arrow", "Figure", "HashRing", "Item", "Items", "Lease", "Log", "Queue", "Quorum", "Ranges",
-    "Request", "Stream", "Value",
+    "Request", "Stream", "Value", "Vote", "VotingRule",
 ]  # fmt: skip
 
 ItemState: TypeAlias = Literal["active", "pending", "stopping", "failing"]
@@ -37,7 +37,8 @@ class Log:
 
     Args:
         entries: A list, tuple or deque of entries (None is a hole), or a dict from index to entry.
-        committed: The index of the last committed entry. Later entries are drawn with an outline.
+        committed: The index of the last committed entry. Later entries are drawn with an outline,
+            which is dashed unless another node or a client knows that they are committed.
         applied: The index of the last entry that was applied to the state machine.
         start: How many entries a snapshot has replaced. `entries[0]` has index `start + 1`.
         term: A function that returns the term of an entry. By default, the term is the entry's
@@ -101,6 +102,35 @@ class Quorum:
     have: Collection[NodeId] | int
     of: Collection[NodeId]
     need: int | None = None
+
+
+@dataclass(frozen=True)
+class Vote:
+    """A node's latest vote. The views collect all votes of a run in a table of ballots by voters.
+
+    The table keeps votes that were overwritten, and marks a value as chosen once a majority of the
+    voters have voted for it in the same ballot, whether or not any node knows that.
+
+    Args:
+        ballot: The ballot of the vote, or None if the node hasn't voted.
+        value: The value that the node voted for.
+        promised: The ballot that the node has promised, if any.
+    """
+
+    ballot: Hashable | None
+    value: Any = None
+    promised: Hashable | None = None
+
+
+@dataclass(frozen=True)
+class VotingRule:
+    """Which votes choose a value, if that isn't any majority. Any node can declare the rule.
+
+    Args:
+        is_quorum: A function that takes a set of voters, and returns whether they are enough.
+    """
+
+    is_quorum: Callable[[Collection[NodeId]], bool]
 
 
 @dataclass(frozen=True)
@@ -247,7 +277,18 @@ class Arrow:
 
 
 Figure: TypeAlias = (
-    Log | Value | Quorum | Queue | Ranges | HashRing | Items | Stream | Lease | Arrow
+    Log
+    | Value
+    | Quorum
+    | Queue
+    | Ranges
+    | HashRing
+    | Items
+    | Stream
+    | Lease
+    | Arrow
+    | Vote
+    | VotingRule
 )
 
 

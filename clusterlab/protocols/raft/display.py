@@ -30,7 +30,10 @@ def figures(
     votes: Collection[NodeId],
     is_quorum: Callable[[Collection[NodeId]], bool],
 ) -> list[draw.Figure]:
-    """The diagrams that views show for a server: its log and its progress toward a quorum.
+    """The diagrams that views show for a server: its log, its vote and its progress to a quorum.
+
+    The vote is shown until the log has a client's command from the current term, because from then
+    on the election is history.
 
     For a candidate, the quorum diagram shows the votes. It keeps doing so for a new leader until
     a follower has accepted its entries, and then shows the servers that have the newest entry.
@@ -44,6 +47,9 @@ def figures(
         next_index=server.next_index if is_leader else None,
         match_index=server.match_index if is_leader else None,
     )
+    shown: list[draw.Figure] = [drawn]
+    if not (log and log[-1].term == server.current_term and log[-1].command):
+        shown.append(draw.Value("voted for", server.voted_for, compare=False))
     is_newly_elected = is_leader and set(server.match_index.values()) == {0}
     if server.role == CANDIDATE:
         name, have = "votes", set(votes)
@@ -54,11 +60,11 @@ def figures(
         name = f"replicas of #{newest}"
         have = {server.id, *(peer for peer, at in server.match_index.items() if at >= newest)}
     else:
-        return [drawn]
+        return shown
     # After a membership change, a quorum may not be a simple majority of the original members.
     if is_quorum(have) != is_majority(have, server.members):
-        return [drawn]
-    return [drawn, draw.Quorum(name, len(have) if is_newly_elected else have, server.members)]
+        return shown
+    return [*shown, draw.Quorum(name, len(have) if is_newly_elected else have, server.members)]
 
 
 def describe_change(field: str, before: RaftServer, after: RaftServer) -> str:

@@ -3,6 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from clusterlab.core.history import Operation, Outcome
 from clusterlab.core.naming.old_imports import module_aliases
@@ -25,10 +26,14 @@ from clusterlab.views.charts.parts import (
     initial_range,
     seconds,
 )
+from clusterlab.views.damage import lost_nouns, lost_operations
+from clusterlab.views.log_rows import LOST_RED
 from clusterlab.views.page import trace_snapshot
 from clusterlab.views.records import format_call
 
 SUCCESS = "#009E73"
+EDGE = 0.2
+"""The share of a chart's width, on each side, in which a centered label may not fit."""
 LABELED_MAX = 6
 """If a chart has at most this many operations, each is labeled with its call and result."""
 # Outcomes differ in marker shape as well as color.
@@ -89,7 +94,9 @@ def availability(
 
     Each type of operation, such as `Put` or `Get`, has its own row. Outages are highlighted, and
     the longest is labeled with its duration. That duration is the recovery time, which you can
-    compare with a recovery time objective (RTO).
+    compare with a recovery time objective (RTO). An outage that extends beyond the time range
+    counts only as far as it is visible, and lasted "at least" that long. Writes that the run has
+    lost are drawn as red crosses.
 
     By default, the chart shows the whole run. If the faults occupy only a small part of the run,
     the chart zooms in on that part.
@@ -112,9 +119,8 @@ def availability(
     history = history_of(trace)
     end_ms = min(until_ms, trace.events[-1].at_ms)
 
-    def outages_of(client: NodeId | None) -> list[Gap]:
-        found = gaps(trace, gap_ms, client=client)
-        return [gap for gap in found if gap.until_ms > since_ms and gap.since_ms < end_ms]
+    def outages_of(client: NodeId | None) -> list[_Outage]:
+        return _clip(gaps(trace, gap_ms, client=client), since_ms, end_ms, trace)
 
     acknowledged = [op for op in history.ok() if since_ms <= (op.returned_ms or 0.0) <= end_ms]
     labels = [op.client if by_client else type(op.call).__name__ for op in acknowledged]
@@ -128,17 +134,18 @@ def availability(
     else:
         summary = _describe(outages_of(None), gap_ms)
         strips = [(outages_of(None), -0.5, max(1, len(rows)) - 0.5)]
-    figure = figure_of("Availability", summary or _describe((), gap_ms), "", trace)
-    figure.add_scatter(
-        x=[seconds(op.returned_ms or 0.0) for op in acknowledged],
-        y=[escape_text(label) for label in labels],
-        mode="markers",
-        name="acknowledged operation",
-        showlegend=True,
-        marker={"color": SUCCESS, "symbol": "line-ns-open", "size": 30, "line": {"width": 1.5}},
-        text=[_tooltip(op) for op in acknowledged],
-        hovertemplate="%{text}<br>%{x:.3f} s<extra></extra>",
-    )
+    lost, (one_lost, many_lost) = lost_operations(trace), lost_nouns(trace)
+    marks = list(zip(acknowledged, labels, strict=True))
+    lost_marks = [(op, label) for op, label in marks if op.invoke_seq in lost]
+    summary = summary or _describe((), gap_ms)
+    if lost_marks:
+        summary += f"; {len(lost_marks):,} {many_lost if len(lost_marks) > 1 else one_lost}"
+    figure = figure_of("Availability", summary, "", trace)
+    kept_marks = [(op, label) for op, label in marks if op.invoke_seq not in lost]
+    tick = {"color": SUCCESS, "symbol": "line-ns-open", "size": 30, "line": {"width": 1.5}}
+    _add_marks(figure, "acknowledged operation", kept_marks, tick)
+    if lost_marks:
+        _add_marks(figure, one_lost, lost_marks, {"color": LOST_RED, "symbol": "x", "size": 11})
     if unserved := [escape_text(row) for row in rows if row not in labels]:
         # Plotly omits a row without data, but a client that was never served must have one.
         figure.add_scatter(x=[None] * len(unserved), y=unserved, showlegend=False)
@@ -158,20 +165,69 @@ def availability(
     return figure
 
 
-def _describe(long: Sequence[Gap], gap_ms: float) -> str:
+def _add_marks(
+    figure: Chart, name: str, marks: Sequence[tuple[Operation, str]], marker: dict[str, object]
+) -> None:
+    """Draw operations at the times when they returned, each in the row that it is paired with."""
+    figure.add_scatter(
+        x=[seconds(op.returned_ms or 0.0) for op, _ in marks],
+        y=[escape_text(row) for _, row in marks],
+        mode="markers",
+        name=name,
+        showlegend=True,
+        marker=marker,
+        text=[_tooltip(op) for op, _ in marks],
+        hovertemplate="%{text}<br>%{x:.3f} s<extra></extra>",
+    )
+
+
+class _Outage(NamedTuple):
+    """The part of an outage that a chart covers."""
+
+    since_ms: float
+    until_ms: float
+    is_whole: bool
+
+    @property
+    def ms(self) -> float:
+        return self.until_ms - self.since_ms
+
+    @property
+    def duration(self) -> str:
+        return f"{'' if self.is_whole else 'at least '}{self.ms:,.0f} ms"
+
+
+def _clip(found: Iterable[Gap], since_ms: float, until_ms: float, trace: Trace) -> list[_Outage]:
+    """Cut outages to a time range, longest first. One that lasts to the run's end isn't whole."""
+    last = trace.events[-1]
+    returns = (e for e in reversed(trace.events) if e.kind == "return")
+    is_served_last = next((e.at_ms == last.at_ms for e in returns), False)
+    clipped = [
+        _Outage(
+            max(gap.since_ms, since_ms),
+            min(gap.until_ms, until_ms),
+            since_ms <= gap.since_ms
+            and gap.until_ms <= until_ms
+            and (gap.until_ms < last.at_ms or is_served_last),
+        )
+        for gap in found
+        if gap.until_ms > since_ms and gap.since_ms < until_ms
+    ]
+    return sorted(clipped, key=lambda outage: -outage.ms)
+
+
+def _describe(long: Sequence[_Outage], gap_ms: float) -> str:
     """Summarize some outages, of which the first is the longest."""
     if not long:
         return f"no outage longer than {gap_ms:.0f} ms"
     if len(long) == 1:
-        return f"no operation succeeded for {long[0].ms:,.0f} ms"
-    total_ms = sum(gap.ms for gap in long)
-    return (
-        f"{len(long)} outages, {total_ms:,.0f} ms in total; the longest lasted {long[0].ms:,.0f} ms"
-    )
+        return f"no operation succeeded for {long[0].duration}"
+    total = _Outage(0, sum(gap.ms for gap in long), all(gap.is_whole for gap in long))
+    return f"{len(long)} outages, {total.duration} in total; the longest lasted {long[0].duration}"
 
 
 def _mark_gaps(
-    figure: Chart, long: Sequence[Gap], shown_ms: tuple[float, float], rows: tuple[float, float]
+    figure: Chart, long: Sequence[_Outage], shown_ms: tuple[float, float], rows: tuple[float, float]
 ) -> None:
     """Highlight each outage, between two positions on the y axis.
 
@@ -196,12 +252,17 @@ def _mark_gaps(
     for index, gap in enumerate(visible):
         start_ms, end_ms = max(gap.since_ms, since_ms), min(gap.until_ms, until_ms)
         if index == 0 or end_ms - start_ms > (until_ms - since_ms) / 4:
+            # A label near an edge extends inward, so that it doesn't run over the axis.
+            place = ((start_ms + end_ms) / 2 - since_ms) / (until_ms - since_ms)
+            anchor = "left" if place < EDGE else "right" if place > 1 - EDGE else "center"
+            at_ms = {"left": start_ms, "right": end_ms}.get(anchor, (start_ms + end_ms) / 2)
             figure.add_annotation(
-                x=seconds((start_ms + end_ms) / 2),
+                x=seconds(at_ms),
+                xanchor=anchor,
                 y=top,
                 yanchor="bottom",
                 showarrow=False,
-                text=f"outage: {gap.ms:,.0f} ms",
+                text=f"outage: {gap.duration}",
             )
 
 
@@ -224,8 +285,10 @@ def outages(trace: Trace, gap_ms: float = 150.0, lost: Iterable[Operation] | Non
     history = history_of(trace)
     missing = missing_writes(history) if lost is None else MissingWrites(tuple(lost), 0)
     long = gaps(trace, gap_ms)
-    summary = f"the longest outage lasted {long[0].ms:,.0f} ms" if long else "no outage"
-    summary += f"; acknowledged writes lost: {len(missing.lost):,}"
+    clipped = _clip(long, 0.0, math.inf, trace)
+    summary = f"the longest outage lasted {clipped[0].duration}" if long else "no outage"
+    summary += f"; {lost_nouns(trace)[1]}: {len(missing.lost):,}"
+    noun = "ticket" if "ticket" in lost_nouns(trace)[0] else "write"
     if missing.unread:
         summary += f" ({missing.unread:,} more never read back, so possibly lost too)"
     figure = figure_of("Outages", summary, "", trace)
@@ -236,20 +299,20 @@ def outages(trace: Trace, gap_ms: float = 150.0, lost: Iterable[Operation] | Non
         base=[seconds(gap.since_ms) for gap in long],
         name=f"no operation succeeded for more than {gap_ms:.0f} ms",
         marker={"color": GAP, "pattern": {"shape": "/"}},
-        text=[f"{gap.ms:,.0f} ms" for gap in long],
+        text=[outage.duration for outage in clipped],
         textposition="outside",
         hovertemplate="%{text} from %{base:.3f} s<extra></extra>",
     )
     figure.add_scatter(
         x=[seconds(op.returned_ms or 0.0) for op in missing.lost],
-        y=["lost writes"] * len(missing.lost),
+        y=[f"lost {noun}s"] * len(missing.lost),
         mode="markers",
-        name="write that was acknowledged, then lost",
+        name=f"{noun} that was acknowledged, then lost",
         marker={"color": DOWN, "symbol": "x", "size": 9},
         text=[_tooltip(op) for op in missing.lost],
         hovertemplate="%{text}<extra></extra>",
     )
-    rows = ["lost writes", "outages"]
+    rows = [f"lost {noun}s", "outages"]
     figure.update_yaxes(
         type="category", categoryorder="array", categoryarray=rows, range=[-0.5, len(rows) - 0.5]
     )

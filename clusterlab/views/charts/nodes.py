@@ -11,6 +11,8 @@ from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.verdict import pluralize
 from clusterlab.views.charts.parts import (
     DOWN,
+    LABELS_MAX,
+    Band,
     Chart,
     add_line,
     check_positive,
@@ -21,7 +23,9 @@ from clusterlab.views.charts.parts import (
     line_style,
     peak_per_window,
     seconds,
+    shade,
 )
+from clusterlab.views.intervals import fault_periods
 from clusterlab.views.page import trace_snapshot
 from clusterlab.views.palette import LEADER_ROLES, SHAPES, message_style, role_style
 from clusterlab.views.records import type_of
@@ -47,7 +51,7 @@ class _Span(NamedTuple):
 
 
 def roles(trace: Trace) -> Chart:
-    """Plot each node's role and epoch over time, including when it was down.
+    """Plot each node's role and epoch over time, with its crashes and the other faults.
 
     The roles come from the nodes' `status()` methods. With more than 20 nodes, the chart shows the
     number of nodes in each role instead of a row for each node.
@@ -63,6 +67,7 @@ def roles(trace: Trace) -> Chart:
     if len({span.node for span in spans}) > ROWS_MAX:
         return _role_counts(spans, known, trace)
     figure = figure_of("Roles", _roles_summary(spans), "", trace, faults=False)
+    _mark_faults(figure, trace)
     shown: set[str] = set()
     whole_ms = max(span.until_ms for span in spans) - min(span.since_ms for span in spans)
     for span in spans:
@@ -97,6 +102,25 @@ def roles(trace: Trace) -> Chart:
     order = sorted({escape_text(span.node) for span in spans}, reverse=True)
     figure.update_yaxes(categoryorder="array", categoryarray=order, showgrid=False)
     return figure
+
+
+def _mark_faults(figure: Chart, trace: Trace) -> None:
+    """Frame each fault above the bars, and say when it ended. A crash has a bar of its own."""
+    end_ms = trace.events[-1].at_ms
+    faults = [
+        Band(label, since_ms, until_ms)
+        for label, since_ms, until_ms, _ in fault_periods(trace, end_ms)
+        if until_ms is not None and not label.endswith(" is down")
+    ]
+    named = [
+        band._replace(what=f"{band.what} until {band.until_ms / 1000:.1f} s")
+        if band.until_ms < end_ms
+        else band
+        for band in faults
+    ]
+    shade(figure, named)
+    if len(faults) <= LABELS_MAX:
+        figure.update_shapes(layer="above", line={"width": 2, "dash": "dash", "color": DOWN})
 
 
 def _roles_summary(spans: list[_Span]) -> str:

@@ -7,7 +7,9 @@ leaves room for doubt, nothing is marked, so the marks are no substitute for che
 """
 
 import threading
-from typing import Any
+from collections.abc import Callable, Iterable
+from operator import attrgetter
+from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.trace import Trace
@@ -15,6 +17,8 @@ from clusterlab.core.trace_events import is_external
 from clusterlab.views.damage.marks import Kind, Mark
 from clusterlab.views.damage.tracker import Tracker
 from clusterlab.views.records import truncate
+
+T = TypeVar("T")
 
 _trackers: WeakKeyDictionary[Trace, Tracker] = WeakKeyDictionary()
 _lock = threading.Lock()
@@ -40,6 +44,27 @@ def damage_in(trace: Trace, start: int = 0) -> list[Mark]:
 def _nouns(trace: Trace) -> dict[Kind, tuple[str, str]]:
     with _lock:
         return _follow(trace).nouns
+
+
+def lost_nouns(trace: Trace) -> tuple[str, str]:
+    """Return what a run's lost writes are called, in the singular and the plural."""
+    return _nouns(trace)["lost"]
+
+
+def lost_operations(trace: Trace) -> set[int]:
+    """Return the `invoke` events of the writes that are lost at the end of a trace."""
+    return set(_still_lost(trace, attrgetter("operations")))
+
+
+def lost_labels(trace: Trace) -> dict[str, str]:
+    """Return the labels of the lost writes' log entries, each with its words for a legend."""
+    return dict.fromkeys(_still_lost(trace, attrgetter("labels")), lost_nouns(trace)[0])
+
+
+def _still_lost(trace: Trace, parts_of: Callable[[Mark], Iterable[T]]) -> list[T]:
+    marks = (mark for mark in damage_in(trace) if mark.kind == "lost")
+    is_lost = {part: mark.amount > 0 for mark in marks for part in parts_of(mark)}
+    return [part for part in is_lost if is_lost[part]]
 
 
 def mark_violation(trace: Trace, text: str) -> None:

@@ -1,7 +1,9 @@
 """Marks of damage, and the sentences that describe them."""
 
+from collections.abc import Collection
 from typing import Literal, NamedTuple, TypeAlias
 
+from clusterlab.core.display.sentences import join_with_and
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Buy, Dequeue
@@ -38,6 +40,8 @@ class Mark(NamedTuple):
     """A sentence that names the operations."""
     operations: tuple[int, ...] = ()
     """The `invoke` events of the affected operations, if they are known."""
+    labels: tuple[str, ...] = ()
+    """For lost writes, the labels of their log entries."""
 
 
 def stale_read(read: Operation, missed: Operation) -> str:
@@ -49,8 +53,13 @@ def stale_read(read: Operation, missed: Operation) -> str:
     )
 
 
-def lost_writes(event: AnyEvent, writes: list[Operation]) -> str:
-    """Describe the writes that an event has lost."""
+def lost_writes(
+    event: AnyEvent, writes: list[Operation], stranded_on: Collection[object] = ()
+) -> str:
+    """Describe the writes that an event has lost. Crashed servers may still have copies."""
+    if stranded_on:
+        crashed = join_with_and(sorted(map(str, stranded_on)))
+        return f"The cluster went on without {_name(writes)}, left behind on the crashed {crashed}."
     causes = {
         "save": f"{event.node} discarded the last copy of",
         "restart": f"{event.node} lost its disk, with the last copy of",
@@ -61,6 +70,8 @@ def lost_writes(event: AnyEvent, writes: list[Operation]) -> str:
 
 def recovered_writes(event: AnyEvent, writes: list[Operation]) -> str:
     """Describe the lost writes that an event has brought back."""
+    if event.kind == "state":
+        return f"{event.node} leads again, and still has {_name(writes)}."
     return f"{event.node} stored {_name(writes)} again."
 
 

@@ -1,7 +1,7 @@
 """Feeds the events of a trace to the detectors in `histories`, and marks what they find."""
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 
 from clusterlab.core.faults import Restart
@@ -20,12 +20,14 @@ from clusterlab.histories.writes import (
     kind_of,
     record_invocation,
 )
+from clusterlab.replay.figures import label_of
 from clusterlab.views.damage import marks
 from clusterlab.views.damage.marks import Kind, Mark
 from clusterlab.views.records import brief
 
 VIOLATION_NOTE = "violation"
 """The name of the note with which a node reports a violation. Its data is a sentence."""
+_SERVER_KINDS = frozenset({"save", "state", "kill", "error"})
 _DISK_KINDS = frozenset({"restart", "disk_lies", "corrupt_disk"})
 
 
@@ -59,14 +61,17 @@ class Tracker:
         """Process the events that are new."""
         events = trace.events[self.count :]
         clients = set(trace.meta.get("clients", ()))
+        self._logs.servers = tuple(trace.meta.get("servers", ()))
         for event in events:
-            if event.kind == "invoke":
+            if event.kind == "deliver":
+                self._logs.contacts.add((event.data["src"], event.node))
+            elif event.kind == "invoke":
                 self._invoke(event)
             elif event.kind == "return":
                 self._return(event)
             elif event.kind == "note":
                 self._note(event)
-            elif event.kind == "save" and event.node not in clients:
+            elif event.kind in _SERVER_KINDS and event.node not in clients:
                 self._mark_logs(event, self._logs.observe(event))
             elif event.kind in _DISK_KINDS:
                 self._disk_fault(event)
@@ -143,7 +148,9 @@ class Tracker:
         if damage is None:
             return
         if lost := damage.lost:
-            self._mark(event, "lost", len(lost), marks.lost_writes(event, lost), lost)
+            self._mark(
+                event, "lost", len(lost), marks.lost_writes(event, lost, damage.stranded_on), lost
+            )
         if found := damage.recovered:
             self._mark(event, "lost", -len(found), marks.recovered_writes(event, found), found)
         for origin, call, amount in damage.duplicated:
@@ -152,11 +159,14 @@ class Tracker:
                 self._mark(event, "duplicate", amount, marks.repeated_write(event, call, amount))
 
     def _mark(
-        self, event: AnyEvent, kind: Kind, amount: int, text: str, about: Iterable[Operation] = ()
+        self, event: AnyEvent, kind: Kind, amount: int, text: str, about: Sequence[Operation] = ()
     ) -> None:
         if amount:
             invokes = tuple(operation.invoke_seq for operation in about)
-            self.marks.append(Mark(event.seq, event.at_ms, kind, amount, text, invokes))
+            # Equal increments are different writes, so their labels wouldn't identify them.
+            calls = (op.call for op in about if kind == "lost" and kind_of(op.call) is Register)
+            labels = tuple(label_of(call, 1) for call in calls)
+            self.marks.append(Mark(event.seq, event.at_ms, kind, amount, text, invokes, labels))
 
 
 def _key(operation: Operation) -> Hashable:

@@ -22,6 +22,7 @@ import { Clock, watchableSpeed } from "./run/clock.js";
 import { cursorOf } from "./run/cursor.js";
 import { describeRecord } from "./run/descriptions.js";
 import { Model } from "./run/model.js";
+import { Processes } from "./run/processes.js";
 import { messageOf } from "./run/search.js";
 import { Checkpoints, Timeline } from "./run/timeline.js";
 import { settleDocks } from "./topology/dock.js";
@@ -55,6 +56,7 @@ class ClusterView {
     this.root.append(this.status.element);
     el.append(this.root);
     this.width = this.root.clientWidth;
+    this.processes = new Processes(this);
     this.panels = [];
     this.motion = window.matchMedia("(prefers-reduced-motion: reduce)");
     this.onMessage = (content) => this.receive(content);
@@ -135,6 +137,7 @@ class ClusterView {
     this.model = this.states.at(0);
     if (!again) buildComponents(this, past);
     this.damage.add(past.damage);
+    this.processes.add(past);
     this.choose(null);
     this.noteStarting(past);
     this.clock = new Clock(this.timeline, {
@@ -155,20 +158,23 @@ class ClusterView {
     if (this.live && again && !again.following && !isRewound) this.goToTime(again.shown);
     if (!this.live && !this.finding) this.clock.playing = past.start === "play" && !this.motion.matches;
     if (isRewound) this.status.keep(describeRewind(past, hadNodes), false, REWOUND_STAYS_MS);
-    else if (past.left_out)
-      this.status.write(
-        `Showing the latest ${this.timeline.records.length.toLocaleString("en-US")} events. ${past.left_out.toLocaleString("en-US")} older ones are left out.`,
-        false,
-      );
-    else this.status.write("", false);
+    else this.status.write(this.live ? "" : this.describeLeftOut(), false);
     if (past.stopped) this.stop();
     if (!again) keepInView(past.fresh ? this.host.closest(".jp-Cell") : null);
+  }
+
+  // Say why the view doesn't reach back to the start of the run. Returns "" if it does.
+  describeLeftOut() {
+    const { records, dropped } = this.timeline;
+    const [shown, older] = [records.length, this.past.left_out + dropped].map((n) => n.toLocaleString("en-US"));
+    return this.past.left_out || dropped ? `Showing the latest ${shown} events. ${older} older ones are left out.` : "";
   }
 
   // The cluster has stopped or the kernel is silent, so treat the run so far as a recording.
   stop() {
     if (!this.live) return;
     this.live = false;
+    this.model.version++; // the process IDs disappear
     settleDocks();
     this.clock.stop();
     this.show(this.clock.shown, this.timeline.countAt(this.clock.shown), false);
@@ -186,6 +192,7 @@ class ClusterView {
     this.lost = false;
     this.silent = false;
     this.live = true;
+    this.model.version++;
     settleDocks();
     this.clock.wake();
   }
@@ -246,6 +253,8 @@ class ClusterView {
     if (content.drawings) figureHistoryOf(this.past).add(content.drawings);
     if (content.damage) this.damage.add(content.damage);
     this.take(JSON.parse(content.records));
+    this.processes.add(content);
+    if (content.source) this.past.source = content.source;
     if (this.timeline.dropped) figureHistoryOf(this.past).forgetBefore(this.timeline.records[0].seq - 1);
     this.clock.heard(content.now_ms, content.interval_ms);
     this.isIdle = Boolean(content.idle);
@@ -402,7 +411,9 @@ class ClusterView {
   // events along the way.
   show(atMs, count, aloud) {
     const { timeline } = this;
-    this.announce = aloud ? (key, text) => this.status.announce(key, text) : null;
+    this.announce = aloud
+      ? (key, text, isRevision) => this.status[isRevision ? "revise" : "announce"](key, text)
+      : null;
     this.loader.postponed = null;
     count = timeline.endOfStep(count);
     if (!aloud && count !== timeline.count) this.status.forgetEvents();
@@ -451,6 +462,7 @@ class ClusterView {
   seek(share) {
     if (share >= 1 && this.live) this.toEnd();
     else this.goToTime(share >= 1 ? this.clock.to : this.clock.from + share * (this.clock.to - this.clock.from));
+    if (share <= 0 && this.describeLeftOut()) this.status.writeEvents(this.describeLeftOut());
     this.spaceTime.edge = null;
   }
 

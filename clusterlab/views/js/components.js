@@ -7,10 +7,12 @@ import { OperatorPanel } from "./operator.js";
 import { ChapterPanel, chaptersOf } from "./panels/chapters.js";
 import { NodeBar, Notice, Toolbar } from "./panels/controls.js";
 import { DamagePanel } from "./panels/damage.js";
+import { DecisionTable } from "./panels/decision.js";
 import { Detail } from "./panels/detail.js";
 import { Help } from "./panels/help.js";
 import { Legend } from "./panels/legend.js";
 import { Sections } from "./panels/sections.js";
+import { SourceBadges } from "./panels/source.js";
 import { Transport, WindowTools } from "./panels/transport.js";
 import { watchableSpeed } from "./run/clock.js";
 import { SearchBox } from "./run/search.js";
@@ -23,11 +25,13 @@ const GAME_PANELS = { network: GamePanel, traitor: TraitorPanel, operator: Opera
 
 export function buildComponents(view, past) {
   view.speed = view.live ? (past.speed ?? 1) : watchableSpeed(view.timeline.records);
+  view.source = new SourceBadges(view);
   view.toolbar = new Toolbar(view);
   view.stage = new Stage(view);
   view.bar = new NodeBar((action) => view.act(action, view.stage.selected));
   view.legend = new Legend();
   view.noticed = new Notice(() => view.channel.send({ do: "speed", speed: view.speed }));
+  view.noticed.words.before(view.source.create());
   view.damage = new DamagePanel(view);
   view.spaceTime = new SpaceTime(view);
   view.detail = new Detail(view);
@@ -45,6 +49,7 @@ export function buildComponents(view, past) {
     revealInDrawer(view, name);
   });
   const scene = html("div", { class: "cl-scene" }, view.stage.element, view.game?.list);
+  view.decision = new DecisionTable(view, scene);
   if (view.live) {
     view.dock = new Dock(view, scene);
     view.frames.observe(view.dock.strip);
@@ -62,6 +67,7 @@ export function buildComponents(view, past) {
   view.drawer = html("div", { class: "cl-drawer" }, view.help.element, view.diagramPart, view.panelPlace);
   view.root.replaceChildren(
     view.live ? view.toolbar.element : "",
+    view.live || view.chapters || view.game ? "" : html("div", { class: "cl-sourcerow" }, view.source.create()),
     view.noticed.element,
     view.chapters?.element ?? view.game?.head ?? "",
     view.damage.element,
@@ -101,6 +107,7 @@ function showSections(view) {
 }
 
 export function drawComponents(view, now, dt, reducedMotion) {
+  view.decision.update(); // first, because it takes some of the stage's room
   const width = view.stage.element.clientWidth;
   if (!width) return; // the stage is being moved to or from the dock
   view.damage.update(view.cursor.seq);
@@ -108,6 +115,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.chapters?.draw();
   view.game?.update();
   view.stage.draw(view.model, now, view.clock.moving ? dt : 0, view.theme, reducedMotion);
+  view.source.update();
   view.dock?.draw(view.model);
   if (view.dock?.alone) return;
   if (!view.diagramPart.hidden)

@@ -141,7 +141,7 @@ export class GamePanel extends GameControls {
     model.flying.clear(); // the markers replace the dots on the canvas
     model.falling = [];
     if (this.placedFor === stage.layout && !stage.moves.size) return;
-    this.placedFor = stage.layout;
+    this.placedFor = stage.moves.size ? null : stage.layout; // place them once more when the nodes have arrived
     if (stage.moves.size) this.placeMarkers([]);
     else queueMicrotask(() => this.placeMarkers(this.obstacles())); // after this frame has placed the labels
   }
@@ -150,7 +150,7 @@ export class GamePanel extends GameControls {
   obstacles() {
     const { element } = this.view.stage;
     const corner = (clientX, clientY) => pointIn(element, { clientX, clientY });
-    return [...element.querySelectorAll("svg text, .cl-body")]
+    return [...element.querySelectorAll("svg text, .cl-body, .cl-is-card")]
       .map((part) => part.getBoundingClientRect())
       .filter(({ width }) => width)
       .map(({ left, top, right, bottom }) => [...corner(left, top), ...corner(right, bottom)]);

@@ -19,7 +19,7 @@ export class GameControls {
     this.head = html(
       "section",
       { class: "cl-chapters cl-gamehead", "aria-label": "goal" },
-      html("div", { class: "cl-transport" }, this.goal, this.counter, this.undo, this.reset),
+      html("div", { class: "cl-transport" }, this.goal, view.source.create(), this.counter, this.undo, this.reset),
       this.outcome,
     );
     this.list = html("section", { class: "cl-moves", "aria-label": "available moves", tabindex: "-1" });

@@ -1,7 +1,7 @@
 // The data behind the space-time diagram, built from all records received so far, regardless of the cursor.
 
 import { describePartition, FAULTS, markLabel } from "../run/descriptions.js";
-import { epochWord, healthOf, Model } from "../run/model.js";
+import { healthOf, Model } from "../run/model.js";
 
 const PAST_LIMIT = 120000; // the most messages kept for a live run; fewer marks and spans are kept
 export const REDRAW_AFTER = 5000; // if more messages than this have ended, the whole diagram is drawn again
@@ -116,9 +116,10 @@ const HISTORY = {
     if (longer && !history.model.node(r.node).client) history.longestTimer = r.data;
   },
   state(history, r) {
-    if (r.data.epoch === null || history.seen.has("epoch")) return;
+    const { epochName } = history.model.node(r.node);
+    if (r.data.epoch === null || !epochName || history.seen.has("epoch")) return;
     history.seen.add("epoch");
-    history.epochWord = epochWord(r.data);
+    history.epochWord = epochName.split(" ").at(-1);
   },
   partition(history, r) {
     endWall(history, r.at_ms);

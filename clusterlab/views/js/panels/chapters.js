@@ -61,6 +61,7 @@ export class ChapterPanel {
         this.counter,
         finding ? html("strong", { class: "cl-storyhead", text: `Violated: ${finding.property}` }) : null,
         html("span", { class: "cl-spring" }),
+        view.source.create(),
         this.toggle,
       ),
       this.list,
@@ -134,8 +135,10 @@ export class ChapterPanel {
     const tense = this.travel ? "future" : view.timeline.count > count ? "past" : "present";
     const violated = Boolean(chapters[index]?.violation) && tense === "present";
     if (view.finding)
-      for (const [name, parts] of view.stage.nodes.parts)
+      for (const [name, parts] of view.stage.nodes.parts) {
         put(parts.group, "data-contradicts", violated && view.finding.nodes.includes(name));
+        put(parts.group, "data-led", violated && Boolean(view.finding.former_leaders?.includes(name)));
+      }
     if (`${index} ${tense}` === this.drawn) return;
     this.drawn = `${index} ${tense}`;
     const last = index === chapters.length - 1;

@@ -36,6 +36,7 @@ export class Toolbar {
     this.element = html(
       "div",
       { class: "cl-toolbar" },
+      view.source.create(),
       html("span", { class: "cl-caption", text: "Tool" }),
       html("div", { class: "cl-segments", role: "group", "aria-label": "tool" }, ...this.tools),
       html("span", { class: "cl-spring" }),
@@ -97,7 +98,12 @@ export class NodeBar {
     );
     if (!node) return;
     putText(this.name, node.name);
-    putText(this.words, [nodeHeadline(node), node.dead ? "" : node.label].filter(Boolean).join(" · "));
+    const words = [
+      nodeHeadline(node),
+      node.dead ? "" : stage.data.withoutBareValues(node),
+      ...stage.view.processes.describe(node),
+    ];
+    putText(this.words, words.filter(Boolean).join(" · "));
     for (const [i, action] of NODE_ACTIONS.entries()) this.buttons[i].hidden = !action.can(node);
   }
 }
@@ -128,6 +134,7 @@ export class Status {
   constructor() {
     this.element = html("div", { class: "cl-status", role: "status", "aria-live": "polite" });
     this.waiting = new Map();
+    this.shown = new Map(); // the announcements on display
     this.announcedAt = -Infinity;
   }
 
@@ -136,6 +143,12 @@ export class Status {
     this.waiting.delete(key); // a Map keeps insertion order, so this moves the key to the end
     this.waiting.set(key, text);
     while (this.waiting.size > 4) this.waiting.delete(this.waiting.keys().next().value);
+  }
+
+  // Replace an announcement that is no longer accurate, whether it is waiting or on display.
+  revise(key, text) {
+    if (this.waiting.has(key)) this.waiting.set(key, text);
+    if (this.shown.has(key) && this.shown.get(key) !== text) this.writeAnnouncements(this.shown.set(key, text));
   }
 
   error(text) {
@@ -151,10 +164,14 @@ export class Status {
 
   flush() {
     if (!this.waiting.size || performance.now() - this.announcedAt < ANNOUNCE_EVERY_MS) return;
-    const text = [...this.waiting.values()].join("; ");
-    this.waiting.clear();
-    this.writeEvents(`${text}.`);
+    this.writeAnnouncements(this.waiting);
+    this.waiting = new Map();
     this.announcedAt = performance.now();
+  }
+
+  writeAnnouncements(announcements) {
+    this.writeEvents(`${[...announcements.values()].join("; ")}.`);
+    this.shown = announcements;
   }
 
   // Write a text that is only true of the moment on display.
@@ -171,6 +188,7 @@ export class Status {
 
   write(text, isError) {
     this.isAboutEvents = false;
+    this.shown = new Map();
     this.element.classList.toggle("cl-error", isError);
     this.element.textContent = text;
   }

@@ -9,6 +9,7 @@ export class DamagePanel {
     this.view = view;
     this.marks = [];
     this.rows = new Map(); // kind -> row
+    this.lost = new Set(); // the labels of the log entries whose writes are lost at the cursor
     this.element = html("div", { class: "cl-damage", role: "group", "aria-label": "damage", hidden: true });
   }
 
@@ -19,6 +20,11 @@ export class DamagePanel {
     for (const [kind, names] of Object.entries(nouns ?? {}))
       if (!this.rows.has(kind)) this.rows.set(kind, this.newRow(kind, names));
     this.counted = null;
+  }
+
+  // What one lost write is called in this run.
+  get lostWords() {
+    return this.rows.get("lost")?.names[0] ?? "";
   }
 
   newRow(kind, names) {
@@ -41,6 +47,9 @@ export class DamagePanel {
     const counted = firstWhere(this.marks.length, (i) => this.marks[i].seq > seq);
     if (counted === this.counted) return;
     this.counted = counted;
+    this.lost = new Set();
+    for (const { amount, labels = [] } of this.marks.slice(0, counted))
+      for (const label of labels) this.lost[amount > 0 ? "add" : "delete"](label);
     for (const [kind, row] of this.rows) {
       const marks = this.marks.slice(0, counted).filter((mark) => mark.kind === kind);
       const total = marks.reduce((sum, mark) => sum + mark.amount, 0);

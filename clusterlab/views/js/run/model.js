@@ -17,6 +17,7 @@ function newNode(name, client) {
     name,
     client,
     dead: false,
+    startedBy: null, // the seq of the event that last started or crashed the node
     paused: false,
     isolated: false,
     role: null,
@@ -122,7 +123,8 @@ export class Model {
     return this.leaders()[0] ?? null;
   }
 
-  // Apply one record. If `announce(key, words)` is given, it is called with any announcement for the status line.
+  // Apply one record. If `announce(key, words, isRevision)` is given, it is called with any announcement for the status
+  // line, and with any correction of an earlier one.
   apply(r, announce) {
     this.now = Math.max(this.now, r.at_ms);
     const change = CHANGES[r.kind];
@@ -181,6 +183,7 @@ function onStartOrCrash(model, r) {
   const node = model.node(r.node);
   abandon(node.asked, r.at_ms);
   forgetMemory(node);
+  node.startedBy = r.seq;
   node.dead = r.kind === "kill" || r.kind === "error";
   if (r.data.disk === "lose") node.disk = "lost";
   else if (node.disk === "lies") node.disk = "forgot";
@@ -251,7 +254,7 @@ function endMessage(m, r, whereLost, isolated) {
 }
 
 // Return the word that a node's label uses for its epoch, such as "view" in "view 3".
-export function epochWord({ epoch, label }) {
+function epochWord({ epoch, label }) {
   const named = typeof epoch === "number" && new RegExp(`([A-Za-z]+) ${epoch}(\\D|$)`).exec(label);
   return named ? named[1] : "epoch";
 }
@@ -263,13 +266,17 @@ function onState(model, r, announce) {
   node.changes += changed;
   if (!node.client && role !== null && !model.roles.includes(role)) model.roles.push(role);
   const { hidden } = model.past;
-  const hidesEpoch = Boolean(hidden) && hides(hidden, epochWord(r.data));
-  Object.assign(node, { role, epoch, hidesEpoch, label: visibleLabel(hidden, label), waiting });
+  const epochName = model.past.epoch_names?.[r.node] ?? epochWord(r.data);
+  const hidesEpoch = !epochName || (Boolean(hidden) && hides(hidden, epochName));
+  const isNewEpoch = epoch !== node.epoch;
+  Object.assign(node, { role, epoch, epochName, hidesEpoch, label: visibleLabel(hidden, label), waiting });
   model.version++;
-  if (!changed || node.client || role === null) return;
-  const inEpoch = epoch === null || hidesEpoch ? "" : `, ${epochWord(r.data)} ${epoch}`;
+  if (!(changed || isNewEpoch) || node.client || role === null) return;
+  const inEpoch = epoch === null || hidesEpoch ? "" : `, ${epochName} ${epoch}`;
   // A role such as "detected a failure" has its own verb.
   const change = /^\w+ed an? /.test(role) ? role : `became ${role}`;
+  // The epoch in which the node took its role would now contradict the node's label.
+  if (!changed) return announce?.(`role ${r.node}`, `${r.node} ${change}`, true);
   // Don't announce "bank became bank" when a node that is named after its role restarts.
   const isNotable = leads(role) || (node.changes > 1 && role !== r.node);
   if (isNotable) announce?.(`role ${r.node}`, `${r.node} ${change}${inEpoch}`);

@@ -48,6 +48,7 @@ export class Dock {
       "div",
       { class: "cl-dockhead" },
       this.summary,
+      view.source.create(),
       this.pastNote.words,
       this.pastNote.button,
       button("close", "×", "Close this panel and show the cluster in its cell", () => this.close()),
@@ -65,7 +66,7 @@ export class Dock {
     this.placeholder = html(
       "div",
       { class: "cl-placeholder" },
-      "The live cluster is in the panel on the right. ",
+      `${view.past.source?.subject ?? "The cluster"} is in the panel on the right. `,
       button("to-cluster", "Go to the cluster", "Go to the cluster", () => this.focusNode()),
     );
     this.frame = html("div", { class: "cl-dockframe" });

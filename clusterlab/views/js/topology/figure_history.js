@@ -22,6 +22,7 @@ class FigureHistory {
     this.columns = new Map(); // key -> the width of the peers' figures, apart from logs
     this.logs = { chars: 0, epochDigits: 0, length: 0, writers: [] };
     this.writers = new Set();
+    this.erasers = new Set(); // the peers that have overwritten entries
     this.outline = ""; // changes whenever the figures need another layout
     if (drawings) this.add(drawings);
   }
@@ -53,6 +54,7 @@ class FigureHistory {
     for (const figure of figures) {
       if (isPeer) this.kinds.add(figure.kind);
       if (figure.kind !== "log") continue;
+      if (isPeer && figure.lost.some(([index]) => index < figure.first + figure.cells.length)) this.erasers.add(name);
       logs.length = Math.max(logs.length, lastIndexOf(figure));
       for (const [epoch, label, writer] of figure.cells.filter(Boolean)) {
         if (label.length > logs.chars) logs.chars = Math.max(logs.chars, labelChars(label));
@@ -74,13 +76,19 @@ class FigureHistory {
     return [...this.kinds].every((kind) => COMPACT_KINDS.includes(kind));
   }
 
-  // What the peers' rows need: {width, compact, hasLogs, hasTallies}.
+  // What the peers' rows need: {width, compact, hasLogs, hasTallies, erasers, zoomWidth}. The short logs of a recording
+  // or a game can be enlarged, and `zoomWidth` is then the width of a row without its tally.
   get needs() {
     const hasLogs = this.kinds.has("log");
     const others = [...this.columns.values()].reduce((sum, width) => sum + width + 14, 0);
     const cells = this.logs.length <= 3 ? 3 : this.logs.length <= 6 ? 6 : 24;
-    const width = others + (hasLogs ? logWidth({ ...this.logs, marksWriters: this.writers.size > 1 }, cells) : 0);
+    const widthOf = (count) => logWidth({ ...this.logs, marksWriters: this.writers.size > 1 }, count);
+    const width = others + (hasLogs ? widthOf(cells) : 0);
+    const tally = this.columns.has("quorum") ? this.columns.get("quorum") + 14 : 0;
+    const canZoom = hasLogs && this.compact && !this.live && cells < 24;
     return {
+      erasers: [...this.erasers],
+      zoomWidth: canZoom ? others - tally + widthOf(Math.max(3, this.logs.length)) + 16 : null,
       width: WIDTH_STEP * Math.ceil(width / WIDTH_STEP),
       compact: this.compact,
       hasLogs,

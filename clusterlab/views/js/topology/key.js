@@ -1,7 +1,8 @@
 // The key below the rows, which explains the marks that are currently visible.
 
 import { MATCH_MARK, NEXT_MARK } from "./logs.js";
-import { CAPTION_CHAR, textShape } from "./shape_parts.js";
+import { textShape } from "./shape_parts.js";
+import { textWidth } from "./text_width.js";
 
 const BOX = { w: 13, h: 11 };
 const inLog = (test) => (shape) => shape.key.includes("\u0000log ") && test(shape);
@@ -10,21 +11,26 @@ const named = (name) => inLog(({ key }) => key.endsWith(`\u0000${name}`));
 const pointer = (d) => ({ kind: "pointer", d, dx: 8, dy: 6 });
 
 // Each entry is [which shapes it explains, its text, a sample]. If there is no room, the first ones are left out.
-const entriesFor = ({ epochWord, commits }) => [
+const entriesFor = ({ epochWord, lostWords, commits }) => [
   [inLog(({ tab }) => tab), epochWord, { kind: "neutral", ...BOX, texts: [["2", 6.5, 9, "tiny middle"]] }],
-  [(shape) => commits && ofKind("solid")(shape), "committed", { kind: "neutral", ...BOX }],
-  [ofKind("outline"), "uncommitted", { kind: "empty", ...BOX }],
   [named("applied"), "applied up to here", { kind: "bar", w: 2.5, h: 13, dx: 8, dy: -1 }],
   [named("match"), "matchIndex", pointer(MATCH_MARK)],
   [named("next"), "nextIndex", pointer(NEXT_MARK)],
+  [(shape) => commits && ofKind("solid")(shape), "committed", { kind: "neutral", ...BOX }],
+  [ofKind("unheard"), "committed, but this node doesn't know", { kind: "unheard", ...BOX, color: "#8a9199" }],
+  [ofKind("outline"), "uncommitted", { kind: "empty", ...BOX }],
+  [ofKind("refused"), "refused", { kind: "refused", ...BOX, texts: [["–", 6.5, 9, "tiny middle"]] }],
   [ofKind("overwritten"), "overwritten", { kind: "overwritten", ...BOX, d: "M2 5.5 H11" }],
   [ofKind("lost"), "removed", { kind: "lost", ...BOX, d: "M1 10 L12 1" }],
+  [ofKind("gone"), lostWords, { kind: "gone", ...BOX }],
   [({ kind }) => kind === "alert", "differs", { kind: "alert", w: 12, h: 12, texts: [["≠", 6, 9, "tiny middle"]] }],
 ];
 
-// `area` is {left, top, width, lines, pitch}.
-export function keyShapes(shapes, area, words) {
-  const entries = entriesFor(words).filter(([explains]) => shapes.some(explains));
+// `area` is {left, top, width, lines, pitch, font}.
+// `seen` remembers the states of entries that have occurred. They come and go too fast for the key to follow.
+export function keyShapes(shapes, area, words, seen) {
+  const entries = entriesFor(words).filter(([explains, text]) => seen.has(text) || shapes.some(explains));
+  for (const [, text] of entries) if (/committed|refused/.test(text)) seen.add(text);
   while (entries.length && flow(entries, area).at(-1).line >= Math.max(1, area.lines)) entries.shift();
   return flow(entries, area).flatMap(({ x, line }, i) => {
     const [, text, { dx = 0, dy = 0, ...sample }] = entries[i];
@@ -37,13 +43,13 @@ export function keyShapes(shapes, area, words) {
 }
 
 // Place the entries from left to right, and wrap them like words.
-function flow(entries, { left, width }) {
+function flow(entries, { left, width, font }) {
   let [x, line] = [0, 0];
   return entries.map(([, text]) => {
-    const needed = 17 + CAPTION_CHAR * text.length;
+    const needed = 17 + textWidth(text, `10.5px ${font}`);
     if (x && x + needed > width) [x, line] = [0, line + 1];
     const place = { x: left + x, line };
-    x += needed + 7;
+    x += needed + 10;
     return place;
   });
 }

@@ -53,7 +53,7 @@ function placeLabels(items, taken, cards, busyRoutes) {
 }
 
 // Increasingly short versions of a node's label.
-function shortenedLabels({ head, label, client }) {
+function shortenedLabels({ head, label, client, pid }) {
   const parts = label.split(" · ");
   const versions = [[head, label]];
   if (client) {
@@ -67,6 +67,9 @@ function shortenedLabels({ head, label, client }) {
     const wrapped = [...head.split(" · "), ...parts].filter(Boolean).map((part) => wrapText(part, SHORT_LINE_CHARS));
     versions.push(...[3, 2, 1].map((count) => wrapped.slice(0, count).flat()));
   }
+  // The process ID stays for as long as there is room for two other parts, such as the role and the epoch.
+  if (pid)
+    versions.splice(0, Infinity, ...versions.slice(0, -1).map((lines) => [...lines, pid]), ...versions.slice(-2));
   return versions.map((lines) => lines.filter(Boolean));
 }
 
@@ -124,13 +127,14 @@ function crossed({ left, top, right, bottom }, busyRoutes) {
 }
 
 // The labels of all nodes: name -> {lines, dx, dy, anchor, side}. `sides` has their current sides.
-export function nodeLabels({ model, layout, targets, width, corner, data }, sides, busyRoutes) {
+export function nodeLabels({ model, layout, targets, width, corner, data, view }, sides, busyRoutes) {
   const coveredArea = layout.radius < MIN_NAMED_RADIUS; // names don't fit inside the nodes
   const items = [];
   const outside = new Map();
   const written = [];
   // Crashed nodes get their labels first. Names that don't fit are still available as tooltips.
-  for (const node of [...model.nodes.values()].sort((a, b) => b.dead - a.dead)) {
+  for (const state of [...model.nodes.values()].sort((a, b) => b.dead - a.dead)) {
+    const node = { ...state, pid: view.processes.labelOf(state) };
     if (layout.bandHeight && layout.rows.has(node.name)) outside.set(node.name, rowLabel(node, layout, targets, data));
     else if (coveredArea && !node.client) outside.set(node.name, nameOutside(node, layout, targets, written));
     else items.push(itemOf({ ...node, label: labelOf(node, data) }, layout, targets, width, sides));
@@ -155,7 +159,7 @@ function rowLabel(node, layout, targets, data) {
   const head = [node.name.length > 4 || radius < MIN_NAMED_RADIUS ? node.name : "", nodeHeadline(node)]
     .filter(Boolean)
     .join(" · ");
-  const label = labelOf(node, data);
+  const label = [node.pid, labelOf(node, data)].filter(Boolean).join(" · ");
   const at = { dx: labelX - targets.get(node.name)[0], anchor: "start" };
   const chars = Math.floor((labelWidth - 8) / (SMALL_CHAR_WIDTH * layout.letters));
   const headChars = Math.floor((labelWidth - 8) / (7.9 * layout.letters));
@@ -195,6 +199,7 @@ function itemOf(node, layout, targets, width, sides) {
     crown: leads(node.role) && !node.dead,
     head: [tellsName ? name : "", client ? "" : text].filter(Boolean).join(" · "),
     label: client ? text || describeOperation(node) || taskOf(node) : crowd ? "" : node.label,
+    pid: crowd ? "" : node.pid,
     sides: labelSides(name, client, x, layout, width),
     was: sides.get(name),
     // At the top and bottom of a ring, shift the label out of the route to the next node.

@@ -6,12 +6,14 @@ import { shortenAll, withoutKey } from "./shorten.js";
 import { BODY_TOP, COMPACT_HEIGHT } from "./sizes.js";
 
 const LABEL_CHARS = [5, 10]; // the narrowest and the widest label of a cell
-const CELLS_WANTED = 4; // labels are shortened until this many cells fit
+const WHOLE_CHARS = 14; // the widest label that has no key to leave out, such as `#1234 Margaret`
+const CELLS_WANTED = 3; // labels are shortened until this many cells fit
 const PINNED_MAX = 4; // cells at the divergence, starting with the last one on which the logs agree
 const CELL_GAP = 3;
 const SKIP_WIDTH = 16; // px for the marker of skipped entries
 const END_ROOM = 6; // px after the last cell, for a nextIndex that points past it
 const WAS = { y: -4, h: 12, baseline: 9.5 }; // px; the tag of an overwritten entry covers the top of its cell
+export const ERASED_LIFT = COMPACT_HEIGHT + 3; // px; in a tall row, an overwritten entry has a full cell above its place
 const BASELINES = { alone: 15, belowTag: 19 };
 export const MATCH_MARK = "M-3.5 0 a3.5 3.5 0 1 0 7 0 a3.5 3.5 0 1 0 -7 0";
 export const NEXT_MARK = "M0 -4.5 L5 3.5 H-5 Z";
@@ -29,8 +31,10 @@ export function hasSeveralWriters(figures) {
 }
 
 // The number of characters that a label needs to be readable.
-export const labelChars = (label) =>
-  Math.min(LABEL_CHARS[1], (label.length > LABEL_CHARS[1] ? withoutKey(label) : label).length);
+export function labelChars(label) {
+  if (!label.includes("=") && label.length <= WHOLE_CHARS) return label.length;
+  return Math.min(LABEL_CHARS[1], (label.length > LABEL_CHARS[1] ? withoutKey(label) : label).length);
+}
 
 const tabWidth = ({ epochDigits }) => (epochDigits ? 6 + 7 * epochDigits : 0);
 const writerRoom = ({ marksWriters }) => (marksWriters ? 11 : 0);
@@ -40,27 +44,29 @@ const pitchOf = (style, chars) => Math.ceil(tabWidth(style) + chars * SMALL_CHAR
 export const logWidth = (style, count) => count * pitchOf(style, Math.max(LABEL_CHARS[0], style.chars)) + END_ROOM;
 
 // The indexes that fit into `room`: the newest ones and, if it would have scrolled away, the place where the logs
-// diverge. The first `pinned` indexes belong to that place.
-function chooseIndexes(newest, pin, room, pitch) {
+// diverge. The first `pinned` indexes belong to that place. If it has lost writes, they get most of the room.
+function chooseIndexes(newest, pin, isLoss, room, pitch) {
   const run = (from, count) => Array.from({ length: count }, (_, i) => from + i);
   const count = Math.max(1, Math.floor(room / pitch));
   const first = Math.max(1, newest - count + 1);
   const both = Math.floor((room - SKIP_WIDTH) / pitch);
   if (pin === null || pin >= first || both < 2) return { indexes: run(first, count), pinned: 0 };
-  const pinned = Math.min(PINNED_MAX, Math.floor(both / 2));
-  const from = pinned > 2 ? Math.max(1, pin - 1) : pin;
+  const pinned = Math.min(PINNED_MAX, isLoss ? Math.max(1, both - 2) : Math.floor(both / 2));
+  const from = pinned > 2 && !isLoss ? Math.max(1, pin - 1) : pin;
   return { indexes: [...run(from, pinned), ...run(newest - (both - pinned) + 1, both - pinned)], pinned };
 }
 
 // The part of these logs that is shown in `width`. Cells grow until their labels fit, or until too few would be left.
 export function logWindow(logs, width, style) {
   const newest = Math.max(0, ...logs.map(lastIndexOf));
-  const [, pin] = logs.reduce((latest, log) => (log.pin?.[0] > latest[0] ? log.pin : latest), [-1, null]);
+  const [, fork] = logs.reduce((latest, log) => (log.pin?.[0] > latest[0] ? log.pin : latest), [-1, null]);
   const cells = style.thin ? [] : logs.flatMap((log) => [...knownCells(log), ...log.lost.map(([i, ...c]) => [i, c])]);
+  const losses = cells.filter(([index, cell]) => fork !== null && index >= fork && style.lostLabels.has(cell?.[1]));
+  const pin = losses.length ? Math.min(...losses.map(([index]) => index)) : fork;
   const room = width - END_ROOM;
   for (let chars = style.thin ? 0 : LABEL_CHARS[0]; ; chars++) {
     const pitch = Math.max(20, pitchOf(style, chars));
-    const { indexes, pinned } = chooseIndexes(newest, pin, room, pitch);
+    const { indexes, pinned } = chooseIndexes(newest, pin, losses.length > 0, room, pitch);
     const places = new Map(indexes.map((index, i) => [index, i * pitch + (pinned && i >= pinned ? SKIP_WIDTH : 0)]));
     const labels = cells.filter(([index, cell]) => cell && places.has(index)).map(([, cell]) => cell[1]);
     const canGrow = Math.min(newest, CELLS_WANTED) * pitchOf(style, chars + 1) <= room - SKIP_WIDTH;
@@ -89,16 +95,16 @@ export function logShapes([log], width, context) {
     const [cell, gone] = [cells.get(index), lost.get(index)];
     const box = { x: x(index), y: 0, w, h: COMPACT_HEIGHT };
     const isOverwritten = cell && gone && !context.thin;
-    const baseline = isOverwritten ? BASELINES.belowTag : BASELINES.alone;
+    const baseline = isOverwritten && !context.isTall ? BASELINES.belowTag : BASELINES.alone;
     if (cell) shapes.push(...entryShapes(log, index, cell, box, window, { ...context, baseline }));
     else if (gone && (index > last || cells.has(index))) {
-      const d = `M2 ${COMPACT_HEIGHT - 2} L${w - 2} 2`;
-      shapes.push({ key: `lost ${index}`, kind: "lost", ...box, texts: cellTexts(gone, window, context), d });
+      const look = context.lostLabels.has(gone[1]) ? { kind: "gone" } : { kind: "lost", d: strike(w) };
+      shapes.push({ key: `lost ${index}`, ...look, ...box, texts: cellTexts(gone, window, context) });
     } else if (index <= last) shapes.push({ key: `hole ${index}`, kind: cells.has(index) ? "empty" : "track", ...box });
     if (isOverwritten) shapes.push(overwrittenShape(index, gone, box, window, context));
     if (cell && !diverged && usual.get(cellKey(log, index)) !== String(cell)) {
       diverged = true;
-      shapes.push(differsShape(box.x + w - 16, -8));
+      if (!isOverwritten) shapes.push(differsShape(box.x + w - 16, -9));
     }
   }
   shapes.push(...positionShapes(log, window, context));
@@ -119,11 +125,23 @@ function cellTexts([epoch, label], { cell: w, tab, labels }, style) {
   ];
 }
 
-// The entry that a cell used to have, crossed out.
+const strike = (w) => `M2 ${COMPACT_HEIGHT - 2} L${w - 2} 2`;
+
+// The entry that a cell used to have. It is crossed out if no harm was done, and filled in red if its write is lost.
 function overwrittenShape(index, cell, box, window, context) {
-  const texts = cellTexts(cell, window, { ...context, baseline: WAS.baseline });
-  const tag = { ...box, y: WAS.y, h: WAS.h, d: `M2 ${WAS.h / 2} H${box.w - 2}`, over: true };
-  return { key: `was ${index}`, kind: "overwritten", ...tag, texts };
+  const { y, h, baseline } = context.isTall ? { y: -ERASED_LIFT, h: box.h, baseline: BASELINES.alone } : WAS;
+  const texts = cellTexts(cell, window, { ...context, baseline });
+  const d = context.isTall ? strike(box.w) : `M2 ${h / 2} H${box.w - 2}`;
+  const look = context.lostLabels.has(cell[1]) ? { kind: "gone" } : { kind: "overwritten", d };
+  return { key: `was ${index}`, ...look, ...box, y, h, over: true, texts };
+}
+
+// An entry is solid if its node knows that it is committed, and has a solid outline if only others know.
+function entryKind(log, index, label, { lostLabels }) {
+  if (lostLabels.has(label)) return "gone";
+  if (log.refused?.includes(index)) return "refused";
+  if (log.committed === null || index <= log.committed) return "solid";
+  return log.unheard?.includes(index) ? "unheard" : "outline";
 }
 
 // An entry has the color of its epoch or, without epochs, of its writer.
@@ -133,7 +151,7 @@ function entryShapes(log, index, cell, box, window, context) {
   const hasEpoch = context.epochDigits > 0 && epoch !== null;
   const entry = {
     key: `${index} ${cell}`,
-    kind: log.committed === null || index <= log.committed ? "solid" : "outline",
+    kind: entryKind(log, index, label, context),
     ...box,
     tab: hasEpoch ? window.tab : 0,
     shade: hasEpoch ? epoch - 1 : number + 1,
@@ -155,7 +173,7 @@ function snapshotShapes({ start }, { indexes, x, cell }) {
 }
 
 // The marks for positions in a log: its end if that is out of sight, how far it is applied, and the leader's indexes.
-function positionShapes(log, { indexes, x, cell, skipX, resumesAt }, { progress, thin }) {
+function positionShapes(log, { indexes, x, cell, skipX, resumesAt }, { progress, thin, isTall }) {
   if (thin) return [];
   const shapes = [];
   const last = endOf(log);
@@ -167,20 +185,34 @@ function positionShapes(log, { indexes, x, cell, skipX, resumesAt }, { progress,
   if (log.applied !== null && log.applied < log.committed && x(log.applied) !== undefined)
     shapes.push({ key: "applied", kind: "bar", x: x(log.applied) + cell + 0.25, y: -2, w: 2.5, h: COMPACT_HEIGHT + 4 });
   const [next = null, match = null] = progress ?? [];
-  const mark = (key, at, d) => ({ key, kind: "pointer", x: at, y: COMPACT_HEIGHT + 1, d, over: true });
+  const drop = log.lost.length && !isTall ? 4 : 2; // below a tag, an entry's text is lower
+  const mark = (key, at, d) => ({ key, kind: "pointer", x: at, y: COMPACT_HEIGHT + drop, d, over: true });
   if (x(match) !== undefined) shapes.push(mark("match", x(match) + cell - 6, MATCH_MARK));
   const nextX = x(next) ?? (next === indexes.at(-1) + 1 ? x(next - 1) + cell + CELL_GAP : undefined);
   if (nextX !== undefined) shapes.push(mark("next", nextX + 5, NEXT_MARK));
   return shapes;
 }
 
-export function describeLog({ name, first, cells, committed, applied, start, lost, peers = [] }) {
+export function describeLog({
+  name,
+  first,
+  cells,
+  committed,
+  applied,
+  start,
+  lost,
+  peers = [],
+  unheard = [],
+  refused = [],
+}) {
   const last = first + cells.length - 1;
   const newest = cells
     .slice(-4)
     .map((cell) => (cell ? `${cell[1]}${cell[0] === null ? "" : ` (${cell[0]})`}` : "hole"));
   const text = [`${name}: ${last} ${last === 1 ? "entry" : "entries"}`];
   if (committed !== null) text.push(`${committed} committed`);
+  if (unheard.length) text.push(`committed up to ${Math.max(...unheard)} without this node knowing`);
+  if (refused.length) text.push(`refused at index ${refused.join(", ")}`);
   if (applied !== null) text.push(`${applied} applied`);
   if (start) text.push(`${start} in a snapshot`);
   if (lost.length) text.push(`overwritten or lost at index ${lost.map(([index]) => index).join(", ")}`);

@@ -34,7 +34,9 @@ export function nodeItems(node, pointerInput) {
   const lies = node.disk !== "lies";
   if (!node.dead) {
     items.push(["Link to …", () => pointerInput.beginLink(name)]);
-    items.push(act(lies ? "Make its disk ignore fsync" : "Make its disk honor fsync", { do: "disk_lies", lies }));
+    // A lying disk is an advanced fault, so it comes with the other advanced tools.
+    if (!lies || pointerInput.view.folds.has("tools"))
+      items.push(act(lies ? "Make its disk ignore fsync" : "Make its disk honor fsync", { do: "disk_lies", lies }));
   }
   const skew = (text, offset_ms, rate) => act(text, { do: "skew", offset_ms, rate });
   items.push(

@@ -36,6 +36,7 @@ export class NodeData {
     this.columns = new Map(); // key -> {kind, width}; columns only grow, so that rows don't jitter
     this.cardSizes = new Map(); // name -> [width, height]; cards only grow, too
     this.cards = new Map(); // name -> its box on the stage
+    this.explained = new Set(); // the entries of the key that stay
     this.layout = null;
     this.paintedAt = -Infinity;
     this.burst = 0;
@@ -51,8 +52,20 @@ export class NodeData {
     return this.figures.get(name)?.some((figure) => figure.kind === kind) ?? false;
   }
 
+  // A node's label, without any value that a figure shows under its name. In the label, it would seem to belong to the
+  // part before it.
+  withoutBareValues({ name, label }) {
+    const values = (this.figures.get(name) ?? []).filter(({ kind }) => kind === "value").map(({ text }) => text);
+    return label
+      .split(" · ")
+      .filter((part, i) => !i || !values.includes(part))
+      .join(" · ");
+  }
+
   // A node's label, without the parts that its figures already show.
-  labelOf({ name, label }) {
+  labelOf(node) {
+    const { name } = node;
+    const label = this.withoutBareValues(node);
     if (this.has(name, "queue") && /^([\d,]+ (busy|waiting)(, )?)+$/.test(label)) return "";
     const inTable = this.layout?.table && this.layout.rows.has(name) && this.has(name, "log");
     return inTable ? label.replace(/ · \d+ committed/, "") : label;
@@ -64,7 +77,7 @@ export class NodeData {
       if (x > box.left && x < box.right && y > box.top && y < box.bottom) return name;
     const half = (this.layout?.rowHeight * this.layout?.scale) / 2;
     for (const [name, row] of this.layout?.rows ?? [])
-      if (x > row.x && x < row.x + row.width && Math.abs(y - row.y) < half) return name;
+      if (x > row.x && x < row.x + row.width && y < row.y + half && y > row.y - half - (row.lift ?? 0)) return name;
     return null;
   }
 
@@ -76,8 +89,11 @@ export class NodeData {
     if (!fresh && !reducedMotion && sinceMs < this.pauseMs(model)) return false;
     if (!this.figureHistory.changes.size && !this.shapes.drawn.size) return false;
     const nodes = [...model.nodes.values()];
+    const { damage } = this.stage.view;
     const figures = new Map(nodes.map(({ name }) => [name, this.figureHistory.at(name, seq)]));
-    const context = nodes.map((node) => (node.dead ? "" : layout.table ? node.role : "up")) + this.stage.corner.width;
+    const context =
+      nodes.map((node) => (node.dead ? "" : layout.table ? node.role : "up")) +
+      `${this.stage.corner.width} ${damage.lost.size}`;
     const changed =
       fresh || context !== this.context || [...figures].some(([name, own]) => own !== this.figures.get(name));
     const changedBefore = this.justChanged;
@@ -107,18 +123,27 @@ export class NodeData {
     const groups = new Map([...figures].map(([name, own]) => [name, groupFigures(own)]));
     const thin = Boolean(layout.grid);
     const marksWriters = !thin && hasSeveralWriters([...figures.values()].flat());
-    const style = { ...this.figureHistory.logs, thin, marksWriters };
+    const { damage, history } = this.stage.view;
+    const style = { ...this.figureHistory.logs, thin, marksWriters, lostLabels: damage.lost };
     const common = { ...compareNodes(model, groups, style), ...style, now };
     const contextOf = (name, inRow) => {
       const { dead, timers } = model.nodes.get(name);
       const progress = layout.table ? this.progressOf(name, model) : null;
-      return { ...common, node: name, dead, timers, inRow, compact: inRow && layout.compact, progress };
+      const isTall = inRow && Boolean(layout.rows?.get(name)?.lift);
+      return { ...common, node: name, dead, timers, inRow, compact: inRow && layout.compact, progress, isTall };
     };
     const shapes = [...this.rowShapes(model, groups, contextOf), ...this.cardShapes(model, groups, contextOf, fresh)];
     const area = layout.table?.key ?? layout.key;
     if (area) {
       const commits = [...figures.values()].flat().some(({ kind, committed }) => kind === "log" && committed !== null);
-      shapes.push(...keyShapes(shapes, area, { epochWord: this.stage.view.history.epochWord, commits }));
+      shapes.push(
+        ...keyShapes(
+          shapes,
+          { ...area, font: layout.font },
+          { epochWord: history.epochWord, lostWords: damage.lostWords, commits },
+          this.explained,
+        ),
+      );
     }
     // Thin rows stay on their own layer, where no message flies, so that repainting them doesn't repaint the nodes.
     const parent = layout.grid ? this.element : this.stage.figureLayer;
@@ -311,8 +336,8 @@ export class NodeData {
 }
 
 // The background of a row in the table.
-function stripe(name, { y }, { left, right, pitch }) {
-  const box = { x: left - 4, y: y - pitch / 2 + 1, w: right - left + 8, h: pitch - 2 };
+function stripe(name, { y, lift }, { left, right, pitch }) {
+  const box = { x: left - 4, y: y - pitch / 2 + 1 - lift, w: right - left + 8, h: pitch - 2 + lift };
   return { key: `band ${name}`, kind: "row", ...box, under: true };
 }
 
@@ -372,6 +397,6 @@ function onStage(shapes, node, figure, left, top, scale, faded) {
     small: scale < 0.65,
     scale,
     node,
-    faded,
+    faded: faded && shape.kind !== "gone",
   }));
 }

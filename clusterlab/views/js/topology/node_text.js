@@ -11,7 +11,8 @@ export function nodeHeadline(node) {
   if (node.dead) return node.starting ? "starting" : "crashed";
   const text = [];
   if (node.role && !node.client) text.push(node.role);
-  if (node.epoch !== null && !node.client && !node.hidesEpoch && !labelHasEpoch(node)) text.push(`epoch ${node.epoch}`);
+  if (node.epoch !== null && !node.client && !node.hidesEpoch && !labelHasEpoch(node))
+    text.push(`${node.epochName ?? "epoch"} ${node.epoch}`);
   if (node.paused) text.push("paused");
   if (node.isolated) text.push("isolated");
   return text.join(" · ");

@@ -102,7 +102,8 @@ export class Nodes {
     const plain = node.dead || node.client;
     const descriptions = [
       `${node.name}: ${nodeHeadline(node) || "up"}`,
-      node.dead ? "" : node.label,
+      node.dead ? "" : data.withoutBareValues(node),
+      data.stage.view.processes.labelOf(node),
       describeMarks(node),
     ];
     descriptions.push(...data.descriptionOf(node.name));

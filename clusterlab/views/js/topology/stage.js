@@ -357,7 +357,10 @@ export class Stage {
     const text = this.pointerInput.cut.active
       ? ""
       : node
-        ? tipOf(node, now, this.data.descriptionOf(name))
+        ? tipOf({ ...node, label: this.data.withoutBareValues(node) }, now, [
+            ...this.data.descriptionOf(name),
+            ...this.view.processes.describe(node),
+          ])
         : message
           ? describeMessage(message.m)
           : "";

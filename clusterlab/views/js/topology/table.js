@@ -1,6 +1,7 @@
 // The layout for replicas: the nodes have most of the view, and a table below or beside them lines up their data.
 
 import { layOut, NARROW } from "./layout.js";
+import { ERASED_LIFT } from "./logs.js";
 import { COMPACT_HEIGHT, FIGURE_HEIGHT } from "./sizes.js";
 
 export const ROWS_MAX = 12;
@@ -12,8 +13,10 @@ const MARGIN = 10;
 const CORNER_HEIGHT = 36; // px for the buttons in the top right corner
 const BELOW_SHARE = 0.47; // the part of the height that a table below the nodes may take
 const SCALES = { below: [0.8, 1.1], beside: [0.5, 1.1] };
-const RING_WIDTH = { least: 290, roomy: 430, perClientColumn: 70 };
-const WIDE = 1.75; // from this ratio of width to height on, the table goes beside the nodes
+const TALL_ROWS_FROM = 0.88; // the smallest scale that full cells for overwritten entries may cost
+const ZOOM_MAX = 1.7; // the largest scale for short logs
+const RING_WIDTH = { least: 290, zoomed: 340, roomy: 430, perClientColumn: 70 };
+const WIDE = { ratio: 1.75, width: 640 }; // from this ratio of width to height on, the table goes beside the nodes
 const TALLY = { width: 135, height: 31, besideFrom: 540 }; // px; tallies are beside the logs in a table this wide
 const GRID_ROWS = 25;
 
@@ -28,9 +31,16 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
     nameWidth: 30 + 7.6 * Math.min(12, Math.max(...peers.map((name) => name.length))),
     // The room for one partition is always there, so that the ring keeps its size.
     extra: HEADER_HEIGHT + SIDE_GAP * Math.max(1, sides.length - 1) + KEY_LINE + 2,
+    lifts: 0, // px that the rows with overwritten entries have in addition
   };
-  const isBeside =
-    width > 1.8 * RING_WIDTH.least && (width > WIDE * height || scaleIn(BELOW_SHARE * height, size) < SCALES.below[0]);
+  // The key needs a second line for all that a log can show.
+  if (needs.hasLogs && scaleIn(BELOW_SHARE * height - KEY_LINE, size) >= 1) size.extra += KEY_LINE;
+  const isWide = width > Math.max(WIDE.width, WIDE.ratio * height);
+  const isBeside = width > 1.8 * RING_WIDTH.least && (isWide || scaleIn(BELOW_SHARE * height, size) < SCALES.below[0]);
+  const erasers = needs.compact ? needs.erasers.filter((name) => peers.includes(name)) : [];
+  const room = isBeside ? height - CORNER_HEIGHT - KEY_LINE : BELOW_SHARE * height;
+  if (scaleIn(room, { ...size, lifts: erasers.length * ERASED_LIFT }) >= TALL_ROWS_FROM)
+    size.lifts = erasers.length * ERASED_LIFT;
   const place = isBeside ? beside(size, needs, cluster.clients, width, height) : below(size, width, height);
   const { top, scale, pitch, tallyLines = 0 } = place;
   const [left, right] = [place.left + MARGIN, width - MARGIN];
@@ -43,7 +53,9 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
       y += SIDE_GAP;
     }
     for (const name of side) {
-      rows.set(name, { x: left + size.nameWidth, y: y + pitch / 2, width: right - left - size.nameWidth });
+      const lift = size.lifts && erasers.includes(name) ? ERASED_LIFT * scale : 0;
+      y += lift;
+      rows.set(name, { x: left + size.nameWidth, y: y + pitch / 2, width: right - left - size.nameWidth, lift });
       y += pitch;
     }
   }
@@ -72,16 +84,18 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
 }
 
 // The largest scale at which a table fits into this height, and the distance between its rows at a given scale.
-const scaleIn = (height, { count, rowHeight, extra }) => (height - extra) / (count * (rowHeight + ROW_GAPS[0]));
-function pitchIn(height, { count, rowHeight, extra }, scale) {
+const scaleIn = (height, { count, rowHeight, extra, lifts }) =>
+  (height - extra) / (count * (rowHeight + ROW_GAPS[0]) + lifts);
+function pitchIn(height, { count, rowHeight, extra, lifts }, scale) {
   const limits = ROW_GAPS.map((gap) => (rowHeight + gap) * scale);
-  return clamp((height - extra) / count, limits);
+  return clamp((height - extra - lifts * scale) / count, limits);
 }
+const heightOf = ({ count, extra, lifts }, scale, pitch) => count * pitch + lifts * scale + extra;
 
 function below(size, width, height) {
   const scale = clamp(scaleIn(BELOW_SHARE * height, size), [SCALES.below[0], width > 700 ? SCALES.below[1] : 1]);
   const pitch = pitchIn(0.4 * height, size, scale);
-  return { left: 0, top: height - size.count * pitch - size.extra, scale, pitch };
+  return { left: 0, top: height - heightOf(size, scale, pitch), scale, pitch };
 }
 
 // The table takes only the width that it wants. If it gets less, the tallies go below the logs instead of beside them.
@@ -93,10 +107,27 @@ function beside(size, needs, clients, width, height) {
   const left = Math.max(ringWidth, width - size.nameWidth - needs.width * scale - 4 * MARGIN);
   const isCramped = needs.hasLogs && needs.hasTallies && needs.compact && width - ringWidth < TALLY.besideFrom;
   const lines = [size.count > 3 ? 2 : 1, 1].find((count) => scaleIn(room - count * TALLY.height, size) >= 1);
-  const tallyLines = isCramped ? (lines ?? 0) : 0;
-  const pitch = pitchIn(room - KEY_LINE - tallyLines * TALLY.height, size, scale);
-  const spare = height - size.count * pitch - size.extra - KEY_LINE - tallyLines * TALLY.height;
-  return { left, top: Math.max(Math.min(CORNER_HEIGHT, spare), spare / 2), scale, pitch, tallyLines };
+  const place = zoomed(size, needs, width, room) ?? { left, scale, tallyLines: isCramped ? (lines ?? 0) : 0 };
+  const tallyHeight = place.tallyLines * TALLY.height;
+  const pitch = pitchIn(room - KEY_LINE - tallyHeight, size, place.scale);
+  const spare = height - heightOf(size, place.scale, pitch) - KEY_LINE - tallyHeight;
+  return { ...place, top: Math.max(Math.min(CORNER_HEIGHT, spare), spare / 2), pitch };
+}
+
+// Short logs are what a puzzle or a counterexample is about, so they take all the room that the ring can spare. Returns
+// null if that wouldn't make them larger.
+function zoomed(size, { zoomWidth, hasTallies }, width, room) {
+  if (!zoomWidth) return null;
+  const tallyLines = hasTallies ? 1 : 0;
+  const frame = size.nameWidth + 2 * MARGIN;
+  const ringWidth = Math.max(RING_WIDTH.zoomed, 0.4 * width);
+  const scale = Math.min(
+    ZOOM_MAX,
+    (width - ringWidth - frame) / zoomWidth,
+    scaleIn(room - tallyLines * TALLY.height, size),
+  );
+  const tableWidth = Math.max(frame + zoomWidth * scale, 2 * (size.nameWidth + TALLY.width + MARGIN));
+  return scale > SCALES.beside[1] ? { left: Math.max(ringWidth, width - tableWidth), scale, tallyLines } : null;
 }
 
 // The peers of each side of a partition, or all peers as one side.

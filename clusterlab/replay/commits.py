@@ -1,0 +1,91 @@
+"""What is true of log entries, as opposed to what the node that stores them knows.
+
+An entry is committed from the moment when any node declares it committed, or when a client receives
+its result. It stays committed even if that node crashes and forgets. Entries at the same index of
+logs with the same name are the same if they have the same term and label.
+"""
+
+from collections.abc import Iterable
+from typing import Any, TypeAlias
+
+from clusterlab.core.display.draw import Log
+from clusterlab.core.history import OpenCalls
+from clusterlab.core.node import NodeId
+from clusterlab.core.spec import CompareAndSet
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
+from clusterlab.replay.divergence import known_cells, last_index
+from clusterlab.replay.figures import FigureJson, cells_at, label_of
+
+_Entry: TypeAlias = tuple[str, int, int | None, str]
+"""The name of a log, an index, a term and a label."""
+
+
+class Commits:
+    """The entries that are committed, and those whose operations were refused."""
+
+    def __init__(self, trace: Trace) -> None:
+        self.version = 0
+        """Increases whenever `marks_of` may return something new."""
+        self._trace = trace
+        self._committed: set[_Entry] = set()
+        self._refused: dict[_Entry, bool] = {}
+        """Has every entry whose result a client has received."""
+        self._open_calls: dict[NodeId | None, OpenCalls] = {}
+
+    def add_log(self, source: Log, log: FigureJson, old: FigureJson | None) -> None:
+        """Record the entries that a node has newly declared committed."""
+        known_before = max(log["start"], (old and old["committed"]) or 0)
+        indexes = range(known_before + 1, min(log["committed"] or 0, last_index(log)) + 1)
+        count = len(self._committed)
+        self._committed.update(_entries(log, zip(indexes, cells_at(source, indexes), strict=True)))
+        self.version += len(self._committed) - count
+
+    def add_operation(self, event: AnyEvent, figures: dict[NodeId, list[FigureJson]]) -> None:
+        """Follow a client's `invoke` or `return`. A result settles entries of the replying node."""
+        calls = self._open_calls.setdefault(event.node, OpenCalls())
+        if event.kind == "invoke":
+            calls.begin(event.data["operation"], event.seq)
+        if event.kind != "return":
+            return
+        seq = calls.finish(event.data.get("operation"))
+        if seq is None or event.data["outcome"] != "ok" or event.cause is None:
+            return
+        invoke, reply = self._trace[seq], self._trace[event.cause]
+        if invoke.kind != "invoke" or reply.kind != "deliver":
+            return
+        call = invoke.data["operation"]
+        is_refused = isinstance(call, CompareAndSet) and event.data.get("value") is False
+        for log in figures.get(reply.data["src"], ()):
+            if log["kind"] == "log":
+                self._settle(log, label_of(call, 1), event.node, is_refused=is_refused)
+
+    def _settle(
+        self, log: FigureJson, label: str, client: NodeId | None, *, is_refused: bool
+    ) -> None:
+        """Record the result of an operation, which retries may have put in a log several times."""
+        cells = known_cells(log).items()
+        own = ((i, cell) for i, cell in cells if cell and cell[1:] in ([label], [label, client]))
+        entries = [entry for entry in _entries(log, own) if entry not in self._refused]
+        self._refused |= dict.fromkeys(entries, is_refused)
+        if entries and self._committed.isdisjoint(entries):
+            self._committed.add(entries[0])
+            self.version += 1
+        self.version += is_refused
+
+    def marks_of(self, log: FigureJson) -> FigureJson:
+        """Return the indexes at which the node doesn't know of a commit, and those of refusals."""
+        known = log["committed"]
+        if known is None and not self._refused:
+            return {"unheard": [], "refused": []}
+        entries = _entries(log, known_cells(log).items())
+        unknown = () if known is None else (entry for entry in entries if entry[1] > known)
+        return {
+            "unheard": [entry[1] for entry in unknown if entry in self._committed],
+            "refused": [entry[1] for entry in entries if self._refused.get(entry)],
+        }
+
+
+def _entries(log: FigureJson, cells: Iterable[tuple[int, Any]]) -> list[_Entry]:
+    name = log["name"]
+    return [(name, index, cell[0], cell[1]) for index, cell in cells if cell]

@@ -1,0 +1,40 @@
+"""Say what a view shows: real processes, a simulation or a recording."""
+
+from typing import NamedTuple
+
+from clusterlab.core.trace import Trace
+
+_NOUNS = {
+    "live": ("process on Ray", "processes on Ray"),
+    "real": ("real server", "real servers"),
+    "program": ("process", "processes"),
+}
+"""What the servers of each engine are, in the singular and the plural."""
+
+
+class Source(NamedTuple):
+    """The words for what produces a run."""
+
+    running: str
+    """The header of a view while the cluster runs."""
+    recorded: str
+    """The header of a replay."""
+    subject: str
+    """The running cluster as the subject of a sentence."""
+
+    @classmethod
+    def of(cls, trace: Trace) -> "Source":
+        """Describe the engine that a trace comes from.
+
+        >>> Source.of(Trace(engine="live", servers=["n1", "n2"])).recorded
+        'Recording of 2 processes on Ray'
+        """
+        engine, count = str(trace.meta.get("engine")), len(trace.meta.get("servers", ()))
+        if engine == "sim":
+            return cls("Simulation", "Recording of a simulation", "The simulated cluster")
+        if engine == "explore":
+            return cls("Model checker", "Recording from the model checker", "The model")
+        if engine not in _NOUNS or not count:
+            return cls("Running", "Recording", "The cluster")
+        servers = f"{count} {_NOUNS[engine][count > 1]}"
+        return cls(servers, f"Recording of {servers}", f"The cluster of {servers}")
