@@ -87,7 +87,7 @@ def test_a_node_shows_the_pid_that_it_had_at_the_moment_on_display(show_page, bu
     assert (header.inner_text(), "PID 4211" in tags.text_content()) == ("5 processes on Ray", True)
     screen.node("n1").hover()
     screen.wait()
-    assert "PID 4211\nFolder: /tmp/<b>run" in screen.page.locator(".cl-tip").inner_text()
+    assert "PID 4211\nFolder: /tmp/<b>run" in screen.page.locator(".cl-stage .cl-tip").inner_text()
 
     def send(at_ms, kind, pids, **data):
         builder.at(at_ms).add("n1", kind, **data)
