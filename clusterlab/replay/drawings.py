@@ -8,7 +8,7 @@ import threading
 import time
 from bisect import bisect_left
 from collections import Counter, deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Any, NamedTuple, TypeAlias
@@ -128,7 +128,7 @@ class Drawings:
             while self.reached < end:
                 chunk = self.trace.events[self.reached : min(end, self.reached + CHUNK)]
                 end = next((event.seq for event in chunk if _is_trace_full(event)), end)
-                operations = deque(event for event in chunk if event.kind in ("invoke", "return"))
+                operations = deque[AnyEvent](e for e in chunk if e.kind in ("invoke", "return"))
                 for event, tracker in self._reconstruction.trackers(min(end, self.reached + CHUNK)):
                     if tracker.node is None:
                         continue
@@ -299,7 +299,7 @@ def _is_trace_full(event: AnyEvent) -> bool:
     return event.node is None and event.kind == "note" and event.data["name"] == "trace is full"
 
 
-def _drawn(figures: list[Figure]) -> list[Figure]:
+def _drawn(figures: list[Figure]) -> Sequence[Figure]:
     """Return the figures that are drawn with their node. The others go into `Ballots`."""
     return [figure for figure in figures if not isinstance(figure, Vote | VotingRule)][:FIGURES_MAX]
 
