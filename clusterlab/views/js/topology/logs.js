@@ -212,7 +212,7 @@ export function describeLog({
   const text = [`${name}: ${last} ${last === 1 ? "entry" : "entries"}`];
   if (committed !== null) text.push(`${committed} committed`);
   if (unheard.length) text.push(`committed up to ${Math.max(...unheard)} without this node knowing`);
-  if (refused.length) text.push(`refused at index ${refused.join(", ")}`);
+  if (refused.length) text.push(`at least ${refused.length} refused`);
   if (applied !== null) text.push(`${applied} applied`);
   if (start) text.push(`${start} in a snapshot`);
   if (lost.length) text.push(`overwritten or lost at index ${lost.map(([index]) => index).join(", ")}`);
