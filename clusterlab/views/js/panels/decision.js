@@ -2,10 +2,9 @@
 // kernel collects it from the nodes' figures, and decision_table.py draws the same table as static SVG.
 
 import { html, put } from "../dom.js";
-import { figureHistoryOf } from "../topology/figure_history.js";
+import { figureHistoryOf, OBSERVER } from "../topology/figure_history.js";
 import { cellStyle } from "../topology/shapes.js";
 
-const OBSERVER = ""; // the owner of the figures that belong to no single node
 const BESIDE_FROM = 850; // px; in a narrower view, the table is below the cluster
 
 export class DecisionTable {

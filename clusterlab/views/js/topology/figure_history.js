@@ -5,6 +5,7 @@ import { FIGURES, groupFigures } from "./figures.js";
 import { labelChars, lastIndexOf, logWidth } from "./logs.js";
 import { ROWS_MAX } from "./table.js";
 
+export const OBSERVER = ""; // the owner of the figures that belong to no single node
 const COMPACT_KINDS = ["log", "value", "quorum", "arrow"];
 const WIDTH_STEP = 120; // px; a table grows in steps, because each step moves the nodes
 const CHANGES_KEPT = 20000; // per node; a running cluster drops older changes
@@ -76,8 +77,8 @@ class FigureHistory {
     return [...this.kinds].every((kind) => COMPACT_KINDS.includes(kind));
   }
 
-  // What the peers' rows need: {width, compact, hasLogs, hasTallies, erasers, zoomWidth}. The short logs of a recording
-  // or a game can be enlarged, and `zoomWidth` is then the width of a row without its tally.
+  // What the peers' rows need: {width, compact, hasLogs, hasTallies, hasVoters, erasers, zoomWidth}. The short logs of a
+  // recording or a game can be enlarged, and `zoomWidth` is then the width of a row without its tally.
   get needs() {
     const hasLogs = this.kinds.has("log");
     const others = [...this.columns.values()].reduce((sum, width) => sum + width + 14, 0);
@@ -92,6 +93,7 @@ class FigureHistory {
       width: WIDTH_STEP * Math.ceil(width / WIDTH_STEP),
       compact: this.compact,
       hasLogs,
+      hasVoters: this.changes.has(OBSERVER),
       hasTallies: this.kinds.has("quorum"),
     };
   }

@@ -22,7 +22,7 @@ export function inRows({ servers, clients, groups }, peers, needs, [width, heigh
   const pitch = Math.min(PITCH_MAX, free / units);
   const clientRoom = !clients.length || (narrow && others.length) ? 0 : 100;
   const radius = Math.max(8, Math.min(narrow ? 18 : 23, pitch / 2 - (pitch < 46 ? 1 : 8)));
-  const hasSideLabels = needs.width * 1.1 + SIDE_LABEL_WIDTH >= SIDE_LABEL_MIN_WIDTH || pitch < 54;
+  const hasSideLabels = !needs.hasVoters || pitch < 54; // voters exchange so many messages that the links need the room
   const labelRoom = !narrow && hasSideLabels ? SIDE_LABEL_WIDTH : pitch < 54 ? 72 : 0;
   const wanted = Math.max(210, Math.min(needs.width * (narrow ? 1 : 1.1) + labelRoom, (narrow ? 0.44 : 0.52) * width));
   const left = width - 14 - wanted;
