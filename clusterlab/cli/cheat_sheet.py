@@ -15,7 +15,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "topics",
         nargs="*",
-        help="election, replication, consensus, split-brain or cap (default: all five)",
+        help="election, replication, consensus, split-brain, cap, caching, sharding, overload, "
+        "idempotency or estimates (default: all ten)",
     )
     parser.add_argument(
         "--output",

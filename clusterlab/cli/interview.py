@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from pathlib import Path
 
 SUMMARY = "practice with a mock interview in the terminal"
 
@@ -17,9 +18,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--minutes",
         type=float,
-        default=20.0,
         metavar="M",
-        help="the length of the interview (default: 20)",
+        help="the length of the interview (default: 20, or 45 with --design)",
     )
     parser.add_argument(
         "--level",
@@ -38,17 +38,36 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="NAME",
         help="print a design challenge as a program to edit, or without a name list the challenges",
     )
+    parser.add_argument(
+        "--design",
+        nargs="?",
+        const="",
+        metavar="NAME",
+        help="hold a whole interview about one design challenge (default: the next unsolved one)",
+    )
+    parser.add_argument(
+        "--review",
+        type=Path,
+        metavar="FILE",
+        help="ask follow-up questions about the `design` that a Python file defines",
+    )
 
 
 def run(options: argparse.Namespace) -> int:
     """Run a mock interview."""
     from clusterlab.interviews import terminal
+    from clusterlab.interviews.design_round import terminal as design_terminal
 
+    minutes = getattr(options, "minutes", None)
     # Programs that build the options themselves may not know about the newer ones.
     if name := getattr(options, "walkthrough", None):
         terminal.show_walkthrough(name)
     elif (name := getattr(options, "challenge", None)) is not None:
         terminal.show_challenge(name)
+    elif (name := getattr(options, "design", None)) is not None:
+        design_terminal.run_interview(name or None, 45 if minutes is None else minutes)
+    elif path := getattr(options, "review", None):
+        design_terminal.run_review(path)
     else:
-        terminal.run(options.minutes, options.topics, options.level)
+        terminal.run(20.0 if minutes is None else minutes, options.topics, options.level)
     return 0

@@ -19,6 +19,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.design import regions
 from clusterlab.design.part import MACHINES_MAX, Part
+from clusterlab.design.scoring.own_rules import Rule
 from clusterlab.design.scoring.rows import Requirements
 from clusterlab.design.scoring.run import run_design
 from clusterlab.design.scoring.scorecard import Scorecard
@@ -45,6 +46,8 @@ class Design:
             "eu/a" means zone a in the region "eu".
         region_delay_ms: The one-way delay between regions: a number, or a dict such as
             `{("us", "eu"): 40, ("us", "asia"): 80}`.
+        ms_per_kb: The time that each kilobyte of a value adds to a request, on the database, the
+            cache and the app server that handle it. At 0, the size of a value costs nothing.
 
     Raises:
         ScenarioError: The design makes no sense. For example, it has a cycle, or a part that no
@@ -59,8 +62,14 @@ class Design:
         *parts: Part,
         zones: str | Sequence[str] = regions.DEFAULT_ZONES,
         region_delay_ms: float | Mapping[tuple[str, str], float] = regions.REGION_DELAY_MS,
+        ms_per_kb: float = 0,
     ) -> None:
         _check_parts(parts)
+        if type(ms_per_kb) not in (int, float) or not 0 <= ms_per_kb < math.inf:
+            raise ScenarioError(
+                f"The design has ms_per_kb={ms_per_kb!r}. Use a number of 0 or more."
+            )
+        self.ms_per_kb = ms_per_kb
         self.parts = parts
         self.zones = regions.checked_zones("The design", zones)
         self.region_delay_ms = region_delay_ms
@@ -114,7 +123,11 @@ class Design:
             check_name(argument, known, f"argument of {type(self[name]).__name__} named")
         changed = replace(self[name], **changes)
         parts = (changed if part.name == name else part for part in self.parts)
-        return Design(*parts, zones=self.zones, region_delay_ms=self.region_delay_ms)
+        return self._with_parts(parts)
+
+    def _with_parts(self, parts: Iterable[Part], **changes: Any) -> Design:
+        kept = {name: getattr(self, name) for name in ("zones", "region_delay_ms", "ms_per_kb")}
+        return Design(*parts, **kept | changes)
 
     # --- Machines and where they are ---
 
@@ -166,6 +179,7 @@ class Design:
         requirements: Requirements | None = None,
         warm_up_seconds: float = 0,
         seed: int = 0,
+        rules: Sequence[Rule] = (),
     ) -> Scorecard:
         """Simulate the design under its users' load, and return its scorecard.
 
@@ -186,11 +200,14 @@ class Design:
             requirements: The limits by which each row of the scorecard passes or fails.
             warm_up_seconds: The first part of `seconds`, in which only wrong results are counted.
             seed: The seed for all random decisions.
+            rules: Functions that check your application's own rules at the end. Each gets the keys
+                and values of every database, as in `data["db"]["sold"]`, and the users' history.
+                It returns True, or else False or a sentence that says what is wrong.
 
         Raises:
             ScenarioError: An argument is invalid, or the run would have over 500,000 requests.
         """
-        return run_design(self, seconds, faults, requirements, warm_up_seconds, seed)
+        return run_design(self, seconds, faults, requirements, warm_up_seconds, seed, rules=rules)
 
     def start(self, **options: Any) -> Cluster:
         """Start a cluster in which the machines are servers and the users are clients.
@@ -240,6 +257,8 @@ class Design:
             arguments.append(f"zones={list(self.zones)!r}")
         if self.region_delay_ms != regions.REGION_DELAY_MS:
             arguments.append(f"region_delay_ms={self.region_delay_ms!r}")
+        if self.ms_per_kb:
+            arguments.append(f"ms_per_kb={self.ms_per_kb!r}")
         return "Design(\n" + "".join(f"    {argument},\n" for argument in arguments) + ")"
 
     # --- Wiring and placement ---

@@ -16,6 +16,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.protocols.services.messages import Origin
 from clusterlab.protocols.services.requester import Route
+from clusterlab.protocols.services.sizes import paying_for_size
 
 MACHINES_MAX = 100
 """The most machines in a design."""
@@ -31,6 +32,7 @@ class Wiring(Protocol):
     """What a part may ask its design while it creates its nodes. `Design` documents each member."""
 
     parts: tuple[Part, ...]
+    ms_per_kb: float
 
     def __getitem__(self, name: str) -> Part: ...
     def targets(self, part: Part) -> tuple[Part, ...]: ...
@@ -190,6 +192,11 @@ class Part:
             check_name(name, sorted(cls._config - {"id"}), f"setting in {cls.__name__} named")
         nodes = (node for shard in self.shard_ids() for node in shard)
         settings = {node: {**self.settings(design, node), **self.options} for node in nodes}
+        if design.ms_per_kb and (sized := paying_for_size(cls)):
+            cls = sized
+            settings = {
+                n: {"ms_per_kb": design.ms_per_kb, **given} for n, given in settings.items()
+            }
         try:
             return [cls(node, **given) for node, given in settings.items()]
         except TypeError as error:

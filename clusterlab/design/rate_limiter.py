@@ -38,6 +38,7 @@ class RateLimiter(ServerPart):
         shared: Whether the limiters count together, on one more machine, limiter-store. Otherwise
             each of them allows the whole `limit`.
         fail_open: Whether requests pass while the shared store is unavailable.
+        local_fallback: Whether each limiter counts by itself during that time instead.
     """
 
     limit: float = 100
@@ -49,6 +50,7 @@ class RateLimiter(ServerPart):
     machines: int = 1
     shared: bool = False
     fail_open: bool = True
+    local_fallback: bool = False
     name: str = "limiter"
     service_ms: Delay = 0.1
 
@@ -69,6 +71,11 @@ class RateLimiter(ServerPart):
                     f"{self.name} has burst={self.burst}, which only a token bucket uses. Remove "
                     "`burst` or `algorithm`."
                 )
+        if self.local_fallback and not self.shared:
+            raise ScenarioError(
+                f"{self.name} has local_fallback=True, but no shared store to fall back from. Add "
+                "shared=True, or remove `local_fallback`."
+            )
         if self.shared and self.algorithm == CONCURRENCY:
             raise ScenarioError(
                 f"{self.name} can't share a concurrency limit, because each limiter counts its own "
@@ -105,7 +112,8 @@ class RateLimiter(ServerPart):
             return settings | {"routes": routes}
         timeout_ms = STORE_TIMEOUT_MS + design.round_trip_ms((node, self._store))
         routes += (Route(self._store, ((self._store,),), timeout_ms=timeout_ms),)
-        return settings | {"routes": routes, "store": self._store, "fail_open": self.fail_open}
+        outage = {"fail_open": self.fail_open, "local_fallback": self.local_fallback}
+        return settings | outage | {"routes": routes, "store": self._store}
 
     def build(self, design: Wiring) -> list[Node]:
         limiters = super().build(design)

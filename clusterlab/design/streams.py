@@ -147,7 +147,8 @@ class Workers(Part):
             retries forever.
         fan_out: How many writes each job makes to the first database, or to the one named by `to`.
             For the key k7, they go to k7/1, k7/2 and so on. You can also pass a function from the
-            user's operation to a list of operations.
+            user's operation to a list of operations. It may read first, as in `followers = yield
+            Get("followers")`, and then return or yield its writes.
         log: The name of the log to read. The default is the last one that is listed before.
     """
 
@@ -215,7 +216,12 @@ class Workers(Part):
                 "AppServers(2), Log(), Workers(2), and don't name the workers in `to=`."
             )
         targets = design.targets(self)
-        if (self.fan_out or self.to) and [isinstance(t, Database) for t in targets] != [True]:
+        for target in (target for target in targets if not isinstance(target, Database)):
+            raise ScenarioError(
+                f"{self.name} has to={self.to!r}, but workers can write only to a database, and "
+                f"{target.name} is a {target.kind}. Name a Database, or remove `to`."
+            )
+        if (self.fan_out or self.to) and len(targets) != 1:
             raise ScenarioError(
                 f"{self.name} needs exactly one database to write to. Add a Database to the "
                 "design, or name one with `to=`."

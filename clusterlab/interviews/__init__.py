@@ -10,6 +10,7 @@
 | `deck`, `cheat_sheets` | The Anki deck and the printable cheat sheets |
 | `incidents` | Simulated outages to diagnose and fix |
 | `challenges` | Designs to build, which are tested under a load and faults |
+| `design_round` | A challenge as a whole interview, and the follow-ups for any design |
 | `interview` | The functions that the notebook calls |
 """
 

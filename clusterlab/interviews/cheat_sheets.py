@@ -1,7 +1,7 @@
 """Printable one-page summaries of the core interview topics.
 
-The diagram, definitions and numbers come from `course/cheat_sheets.toml`. The key terms and
-follow-ups come from the topic's interview questions, so they always match the mock interview.
+The diagram, definitions and numbers come from `course/cheat_sheets.toml`. The follow-ups come from
+the topic's interview questions, so they always match the mock interview.
 """
 
 import os
@@ -9,17 +9,17 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from html import escape
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import load
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.diagram import DiagramEntry, read_diagram
-from clusterlab.interviews.questions import in_topic, topics
+from clusterlab.interviews.questions import in_topic, questions, topics
 
 FILE = COURSE / "cheat_sheets.toml"
-FOLLOW_UP_CHARACTERS, TERM_CHARACTERS = 1_500, 330
+FOLLOW_UP_CHARACTERS = 1_500
 """How much text from the questions fits on a page of A4 or US Letter paper."""
 STYLE = """
 .cheat-sheet { font: 9pt/1.25 Helvetica, Arial, sans-serif; max-width: 186mm; margin: 0 auto 3em }
@@ -46,6 +46,11 @@ PAGE_STYLE = """
 class SheetEntry(TypedDict):
     """One topic in `cheat_sheets.toml`."""
 
+    title: NotRequired[str]
+    topic: NotRequired[str]
+    """The interview topic, if it has another name than the sheet."""
+    questions: NotRequired[list[str]]
+    """The questions whose follow-ups are shown. The default is those of the topic."""
     summary: str
     diagram: DiagramEntry
     caption: str
@@ -107,32 +112,27 @@ def _entries() -> dict[str, SheetEntry]:
     return load(FILE, dict[str, SheetEntry])
 
 
-def _sheet(topic: str) -> str:
-    entry, questions = _entries()[topic], in_topic(topic)
+def _sheet(name: str) -> str:
+    entry = _entries()[name]
+    topic = entry.get("topic", name)
+    asked = [questions()[key] for key in entry.get("questions", ())] or in_topic(topic)
     definitions = "".join(
         f"<p><b>{escape(term)}:</b> {escape(meaning)}</p>"
         for term, meaning in entry["definitions"].items()
     )
-    defined = {term.lower() for term in entry["definitions"]}
-    terms = {term.lower(): term for question in questions for term in question.terms}
-    others = _within(
-        TERM_CHARACTERS, ((term, ", ") for key, term in terms.items() if key not in defined)
-    )
-    also = escape(", ".join(term for term, _ in others))
-    probes = ((question.text, question.probe, question.points[-1]) for question in questions)
+    probes = ((question.text, question.probe, question.points[-1]) for question in asked)
     follow_ups = "".join(
         f"<p><i>After “{escape(ask)}”</i><br><b>{escape(probe)}</b> {escape(answer)}</p>"
         for ask, probe, answer in _within(FOLLOW_UP_CHARACTERS, probes)
     )
     numbers = "".join(f"<li>{escape(number)}</li>" for number in entry["numbers"])
     return (
-        f"<section class='cheat-sheet'><h1>{escape(topics()[topic])}</h1>"
+        f"<section class='cheat-sheet'><h1>{escape(entry.get('title', topics()[topic]))}</h1>"
         f"<p>{escape(entry['summary'])}</p>"
-        f"{read_diagram(entry['diagram'], FILE, f'{topic}.diagram').svg()}"
+        f"{read_diagram(entry['diagram'], FILE, f'{name}.diagram').svg()}"
         f"<p>{escape(entry['caption'])}</p>"
         f"<h2>Key terms</h2><div class='columns'>{definitions}</div>"
-        + (f"<p><b>Interviewers also listen for:</b> {also}.</p>" if also else "")
-        + f"<h2>Numbers to remember</h2><ul>{numbers}</ul>"
+        f"<h2>Numbers to remember</h2><ul>{numbers}</ul>"
         f"<h2>Common follow-up questions</h2><div class='columns'>{follow_ups}</div>"
         f"<p>To practice, run <code>clusterlab interview {escape(topic)}</code>.</p></section>"
     )

@@ -5,7 +5,7 @@ All text is escaped before it is displayed as HTML.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from html import escape
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
@@ -18,7 +18,10 @@ from clusterlab.interviews.questions import InterviewQuestion, select_questions,
 if TYPE_CHECKING:
     from ipywidgets import VBox
 
+    from clusterlab.design import Design, Requirements, Scorecard
+    from clusterlab.design.scoring.own_rules import Rule
     from clusterlab.interviews.challenges.challenge import DesignChallenge
+    from clusterlab.interviews.design_round.pushback import DesignReview
 
 
 def studio() -> VBox:
@@ -70,6 +73,36 @@ def challenges() -> Table:
     )
 
 
+def design(name: str | None = None, minutes: float = 45) -> VBox:
+    """Start a whole design interview: clarify, estimate, outline, build and face the follow-ups.
+
+    `name` is one of `challenges()`. The default is the easiest one that you haven't solved.
+    """
+    from clusterlab.interviews.design_round.whole import DesignInterview  # noqa: PLC0415 - slow
+    from clusterlab.interviews.design_round.widgets import Panel  # noqa: PLC0415
+
+    return Panel(DesignInterview(name, minutes)).box
+
+
+def review(
+    design: Design | Scorecard, requirements: Requirements | None = None, rules: Sequence[Rule] = ()
+) -> DesignReview:
+    """Let the simulator ask an interviewer's follow-up questions about a design.
+
+    A notebook asks for your prediction before each answer. Print the result to get only the
+    weaknesses, which takes up to 30 seconds.
+
+    Args:
+        design: A design, or the result of a challenge's `check`, which brings its own load.
+        requirements: What the design must achieve. By default, no result may be wrong, and requests
+            must succeed again soon after a fault.
+        rules: Your application's own rules, as in `Design.run`.
+    """
+    from clusterlab.interviews.design_round.pushback import review_of  # noqa: PLC0415 - slow
+
+    return review_of(design, requirements, rules)
+
+
 def estimates() -> Table:
     """Compare the design questions' estimates with simulations. This takes a few seconds."""
     from clusterlab.interviews import estimate_checks  # noqa: PLC0415 - slow to import
@@ -95,9 +128,10 @@ def crash(design: str, count: int = 1) -> Table:
 
 
 def cheat_sheets(*names: str) -> CheatSheets:
-    """Show one-page summaries of the named topics, or of all five. Call `.save()` to print them.
+    """Show one-page summaries of the named topics, or of all ten. Call `.save()` to print them.
 
-    The topics are `election`, `replication`, `consensus`, `split-brain` and `cap`.
+    The topics are `election`, `replication`, `consensus`, `split-brain`, `cap`, `caching`,
+    `sharding`, `overload`, `idempotency` and `estimates`.
     """
     return CheatSheets(names)
 
@@ -118,9 +152,11 @@ class QuestionList:
     def _html(self) -> str:
         """Render a single question with its answer, or several as collapsible topics."""
         if len(self.questions) == 1:
-            return (
-                f"<p><b>{escape(self.questions[0].text)}</b></p>{_answer_html(self.questions[0])}"
-            )
+            (question,) = self.questions
+            answer = _answer_html(question)
+            if question.walkthrough:  # a design takes minutes to answer, so don't give it away
+                answer = _details("Answer aloud, and then open the model answer", answer)
+            return f"<p><b>{escape(question.text)}</b></p>{answer}"
         parts = []
         for topic, group in groupby(self.questions, key=lambda question: question.topic):
             folded = [_collapsed_question(question) for question in group]

@@ -187,6 +187,12 @@ def _question(path: Path, name: str, entry: QuestionEntry) -> InterviewQuestion:
     return question._replace(walkthrough=walkthrough)
 
 
+def walkthrough_entry(name: str) -> WalkthroughEntry:
+    """Return the pieces of a design question's walkthrough, for showing them one at a time."""
+    entries = {key: e for topic in _topic_files().values() for key, e in topic["questions"].items()}
+    return entries[name]["walkthrough"]
+
+
 def select_questions(name: str | None) -> list[InterviewQuestion]:
     """Return the question with this name, or else the questions of this topic. None selects all."""
     if name is None:

@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from rich.console import Console
 from rich.markup import escape
+from rich.text import Text
 
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.histories.verdict import pluralize
@@ -70,7 +71,7 @@ def _ask(console: Console, interview: Interview) -> None:
     interview.stop_clock()
     took = format_duration(left_s - interview.left_s)
     console.print(f"You took {took}. Did you cover these points? Type y for yes, or Enter for no.")
-    named = [_ask_point(console, point) for point in turn.points]
+    named = [ask_point(console, point) for point in turn.points]
     terms = _ask_terms(console, turn.terms)
     try:
         if turn.is_last:
@@ -102,13 +103,15 @@ def show_challenge(name: str) -> None:
         status = " (solved)" * challenge.is_solved
         console.out(f"{challenge.name:16}{challenge.text['title']}{status}")
     console.out("\nTo start one, run: clusterlab interview --challenge NAME > my_design.py")
+    console.out("For a whole interview about it: clusterlab interview --design NAME")
 
 
 def _offer(challenge: DesignChallenge) -> str:
     file = f"my_{challenge.name.replace('-', '_')}.py"
     return (
         f"To build this design and test it under load ({challenge.text['title']}), run:\n"
-        f"  clusterlab interview --challenge {challenge.name} > {file}\n  python {file}"
+        f"  clusterlab interview --challenge {challenge.name} > {file}\n  python {file}\n"
+        f"For a whole interview about it, run: clusterlab interview --design {challenge.name}"
     )
 
 
@@ -135,10 +138,10 @@ def _debrief(console: Console, question: InterviewQuestion) -> None:
                 console.print(f"Type a whole number from 1 to {test.max_count}.")
 
 
-def _ask_point(console: Console, point: str) -> bool:
+def ask_point(console: Console, point: str) -> bool:
     """Return whether the candidate covered this point."""
     while True:
-        initial = console.input(escape(f"- {point} [y/N] ")).strip().lower()[:1]
+        initial = console.input(Text(f"- {point} [y/N] ")).strip().lower()[:1]
         if initial in ("y", "n", ""):
             return initial == "y"
         console.print("Type y for yes, or Enter for no.")

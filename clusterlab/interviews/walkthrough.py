@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from html import escape
 from pathlib import Path
 from textwrap import indent
-from typing import NamedTuple, TypeAlias, TypedDict
+from typing import NamedTuple, NotRequired, TypeAlias, TypedDict
 
 from clusterlab.core.files.content import Code
 from clusterlab.interviews.diagram import Diagram, DiagramEntry, read_diagram
@@ -15,6 +15,8 @@ class Clarification(TypedDict):
 
     question: str
     answer: str
+    keywords: NotRequired[list[str]]
+    """How a whole interview recognizes this question. See `challenges.brief.Fact`."""
 
 
 class WalkthroughEntry(TypedDict):
@@ -50,14 +52,14 @@ class Walkthrough(NamedTuple):
     def text(self) -> str:
         """The walkthrough as plain text."""
         return "\n\n".join(
-            "\n".join([heading, "-" * len(heading), *map(_text, blocks)])
+            "\n".join([heading, "-" * len(heading), *map(block_text, blocks)])
             for heading, blocks in self.sections
         )
 
     def html(self) -> str:
         """The walkthrough as HTML."""
         return "".join(
-            f"<p><b>{heading}</b></p>{''.join(map(_html, blocks))}"
+            f"<p><b>{heading}</b></p>{''.join(map(block_html, blocks))}"
             for heading, blocks in self.sections
         )
 
@@ -84,7 +86,8 @@ def read_walkthrough(
     return Walkthrough(tuple(sections.items()), diagram)
 
 
-def _text(block: Block) -> str:
+def block_text(block: Block) -> str:
+    """Format a block as plain text."""
     if isinstance(block, str):
         return block
     if isinstance(block, Listing):
@@ -94,7 +97,8 @@ def _text(block: Block) -> str:
     return "\n".join(f"- {item}" for item in block)
 
 
-def _html(block: Block) -> str:
+def block_html(block: Block) -> str:
+    """Format a block as HTML."""
     if isinstance(block, str):
         return f"<p>{escape(block)}</p>"
     if isinstance(block, Listing):

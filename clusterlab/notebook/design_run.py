@@ -159,7 +159,7 @@ class DesignRun(ControlledRun):
 
     def _follow(self) -> None:
         judge, sample = self._observer.judge, self._tracker.sample
-        for operation in judge.follow():
+        for _, operation, _ in judge.follow():
             if operation.outcome == "ok":
                 sample.good_ms.append(operation.latency_ms or 0.0)
             else:

@@ -1,10 +1,11 @@
 """The scorecard, the view's marks and the history checkers count the same damage in a design."""
 
 from collections import Counter
+from random import Random
 
 import pytest
 
-from clusterlab import Get, Heal, Kill, Link, Put, Restart
+from clusterlab import Get, Heal, Isolate, Kill, Link, Partition, Pause, Put, Restart, Resume
 from clusterlab.design import Append, AppServers, Database, Design, Log, Users, Workers
 from clusterlab.histories import check_linearizability, check_staleness, lost_writes
 from clusterlab.views.damage import damage_in
@@ -64,6 +65,41 @@ def test_a_repeated_job_counts_once_even_if_its_write_was_repeated_too(write, fa
     effects = [note.data["data"] for note in cluster.trace.notes("effect")]
     assert counted(card) == marked(cluster)
     assert card.duplicated_effects == len(effects) - len(set(effects)) > 0
+
+
+def assert_same_requests(design, faults, ms):
+    card, cluster = ordinary_run(design, faults, ms)
+    latencies = sorted(op.latency_ms for op in cluster.history.ok())
+    assert card.requests == len(cluster.history)
+    assert card.availability == len(latencies) / card.requests
+    assert card.p50_ms == (latencies[(len(latencies) - 1) // 2] if latencies else None)
+    return card
+
+
+@pytest.mark.parametrize(
+    "cut", [Isolate("db1a"), Partition((("lb1", "app1", "app2"), ("db1a",)))], ids=repr
+)
+def test_a_link_fault_does_not_end_an_isolation_or_a_partition(cut):
+    slow = [(1, Link(*ends, delay_ms=(2, 3))) for ends in (("app", "db"), ("db", "app"))]
+    assert assert_same_requests(shop(Database()), [(0, cut), *slow], 200).availability == 0
+
+
+@pytest.mark.parametrize(
+    "seed", [pytest.param(n, marks=[pytest.mark.thorough] * (n > 3)) for n in range(100)]
+)
+def test_random_faults_do_the_same_as_in_an_ordinary_cluster(seed):
+    draw, servers = Random(seed), ["lb1", "app1", "app2", "db1a"]
+
+    def fault():
+        node, other = draw.sample(servers, 2)
+        rest = tuple(server for server in servers if server not in (node, other))
+        links = [Link(node, other, block=True), Link(node, other, delay_ms=(5, 9))]
+        others = [Isolate(node), Partition(((node, other), rest)), Heal()]
+        return draw.choice([*links, *links, *others, *(f(node) for f in (Kill, Pause, Resume))])
+
+    # The studio repairs a design only after its last request has ended, so neither run is repaired.
+    faults = [(40 * turn, fault()) for turn in range(1, 9)]
+    assert_same_requests(shop(Database(), timeout_ms=200), faults, 400)
 
 
 def test_a_refused_write_makes_no_read_stale():

@@ -1,5 +1,8 @@
 """`Design.run`: its numbers against the checkers and against theory, its faults and its replays."""
 
+from dataclasses import replace
+from itertools import product
+
 import pytest
 
 from clusterlab import Heal, Isolate, Kill, Link, Partition, Restart
@@ -24,7 +27,6 @@ from clusterlab.design import (
     compare,
 )
 from clusterlab.design.scoring import run as running
-from clusterlab.design.scoring.blueprint import expand
 from clusterlab.design.scoring.scorecard import _card_of
 from clusterlab.histories import check_counter, check_set, check_staleness, lost_writes
 from clusterlab.histories.models import AddElement, ReadSet
@@ -52,13 +54,24 @@ def shop(*backends, handler=None, **users):
     return Design(Users(**users), LoadBalancer(), AppServers(2, handler=handler), *backends)
 
 
+def for_single_nodes(fault, design):
+    """Spell out a part's name without the studio's code. Other faults stay as they are."""
+    parts = {part.name: part.node_ids() for part in design.parts}
+    if isinstance(fault, Kill | Restart):
+        return [type(fault)(node) for node in parts.get(fault.node, [fault.node])]
+    if isinstance(fault, Link):
+        ends = (parts.get(name, [name]) for name in (fault.src, fault.dst))
+        return [replace(fault, src=src, dst=dst) for src, dst in product(*ends)]
+    return [fault]
+
+
 def ordinary_run(design, faults=(), ms=1_000):
     """Return the scorecard, and an ordinary cluster that has had the same load and faults."""
     design = design.replace("users", spikes=[Spike(ms, 60_000, times=0)])
     cluster = design.start(engine="sim")
     for at_ms, fault in faults:
         cluster.run(until_ms=at_ms)
-        for part in expand(fault, design):
+        for part in for_single_nodes(fault, design):
             cluster.apply(part)
     cluster.run(until_ms=ms + 1_500)
     return design.run(ms / 1000, faults=faults), cluster

@@ -1,10 +1,11 @@
 """For each design challenge, designs that solve it and tempting designs that don't."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
-from clusterlab import CompareAndSet, Get, interview
+from clusterlab import CompareAndSet, Get, Put, interview
 from clusterlab.course.design_challenges.news_feed import CHALLENGE as FEED
 from clusterlab.design import (
     Append,
@@ -38,7 +39,7 @@ def starting_design(name: str) -> Design:
 
 
 def web(*backends, handler=None, **client) -> Design:
-    return Design(Users(**client), LoadBalancer(), AppServers(2, handler=handler), *backends)
+    return Design(Users(**client), LoadBalancer(2), AppServers(2, handler=handler), *backends)
 
 
 # --- Ticket sales ---
@@ -79,8 +80,8 @@ def credit(entry):
 
 
 def saga(*, outbox=True, idempotent=True, fan_out=credit) -> Design:
-    workers = Workers(1, fan_out=fan_out, idempotent=idempotent)
-    return web(SYNC, Log(outbox=outbox), workers, handler=debit, **KEYS)
+    workers = Workers(2, fan_out=fan_out, idempotent=idempotent)
+    return web(SHARDS, Log(outbox=outbox), workers, handler=debit, **KEYS)
 
 
 # --- The news feed ---
@@ -105,7 +106,32 @@ def serve_by_pulling(request):
     return [text for texts in lists for text in texts or ()]
 
 
+def serve_latest(request):
+    if isinstance(request, FEED.Post):
+        return (yield Append(request.key, request.text))
+    lists = yield [Get(f"feed/{request.key}"), Get("star")]
+    return [text for texts in lists for text in (texts or ())[-20:]]
+
+
+def serve_from_one_key(request):
+    if isinstance(request, FEED.Post):
+        return (yield Append("all", (request.key, request.text)))
+    posts = yield Get("all")
+    return [text for author, text in posts or () if author in FEED.following(request.key)]
+
+
+def serve_from_one_index(request):
+    """Keep only short IDs in the one key, so that its size costs little."""
+    if isinstance(request, FEED.Post):
+        name = request.text.rstrip(".")
+        yield Put(name, request.text)
+        return (yield Append("all", (request.key, name)))
+    posts = yield Get("all")
+    return [name for author, name in posts or () if author in FEED.following(request.key)]
+
+
 SYNC = Database(replicas=2, replication="sync")
+SHARDS = Database(shards=2, replicas=2, replication="sync")
 KEYS = {"attempts": 3, "idempotency_keys": True}
 REGIONS = ["east", "west", "north"]
 LINKS, NOISY, REGION, TICKETS, PAYMENTS, PUSH = map(
@@ -113,35 +139,39 @@ LINKS, NOISY, REGION, TICKETS, PAYMENTS, PUSH = map(
     ("short-links", "noisy-neighbor", "region-loss", "tickets", "payments", "news-feed"),
 )
 RAFT = REGION.replace("db", replicas=3, replication="raft", zones=REGIONS)
-BULKHEAD = NOISY.replace("limiter", limit=7, burst=None, algorithm="concurrency", per="users")
-HYBRID = PUSH.replace("app", handler=serve_hybrid).replace("workers", fan_out=push_unless_famous)
+QUOTAS = NOISY.replace("db", replicas=2, replication="sync").replace("limiter", per="users")
+BULKHEAD = QUOTAS.replace("limiter", limit=7, burst=None, algorithm="concurrency")
+SHARED = QUOTAS.replace("limiter", limit=50, burst=None, shared=True)
+SHORT_TTL = web(Cache(2, ttl_ms=1_500), SYNC)
+RETRIES = web(SHARDS, handler=PAYMENTS["app"].handler, **KEYS)
+FAN_OUT = Workers(2, fan_out=push_unless_famous, idempotent=True)
+HYBRID = web(SYNC, Log(), FAN_OUT, handler=serve_hybrid, **KEYS)
 
 SOLUTIONS = {
     "short-links": {
-        "a short TTL": LINKS.replace("cache", ttl_ms=1_500),
-        "read replicas": web(Database(replicas=3, read_from="replicas")),
+        "a short TTL": SHORT_TTL,
+        "read replicas": web(Database(replicas=3, replication="sync", read_from="replicas")),
     },
     "noisy-neighbor": {
-        "a rate per customer": NOISY.replace("limiter", limit=40, per="users"),
+        "a rate per customer": QUOTAS.replace("limiter", limit=40),
         "a bulkhead": BULKHEAD.replace("users", attempts=3, backoff_ms=50),
+        "a shared store with a fallback": SHARED.replace("limiter", local_fallback=True),
     },
     "region-loss": {
-        "a synchronous standby": REGION.replace("db", replication="sync"),
         "Raft": RAFT,
-    },
-    "tickets": {
-        "a cache as a filter": web(Cache(), SYNC, handler=buy_if_free, **KEYS),
-        "shards": web(
-            Database(shards=3, replicas=2, replication="sync"), handler=buy_by_counting, **KEYS
+        "a primary away from the users": REGION.replace(
+            "db", replication="sync", zones=["north", "east"]
         ),
     },
-    "payments": {
-        "retries": PAYMENTS.replace("users", **KEYS).replace("db", replication="sync"),
-        "an outbox": saga(),
+    "tickets": {
+        "a cache as a filter": web(Cache(2), SYNC, handler=buy_if_free, **KEYS),
+        "shards": web(replace(SYNC, shards=3), handler=buy_by_counting, **KEYS),
     },
+    "payments": {"retries": RETRIES, "an outbox": saga()},
     "news-feed": {
         "push and pull": HYBRID,
-        "pull with a cache": web(Cache(ttl_ms=1_000), Database(), handler=serve_by_pulling),
+        "the latest 20 posts": HYBRID.replace("app", handler=serve_latest),
+        "pull with a cache": web(Cache(2, ttl_ms=1_000), SHARDS, handler=serve_by_pulling, **KEYS),
     },
 }
 
@@ -153,12 +183,27 @@ MISTAKES = {
         "no cache": Mistake(web(Database()), "p99_ms", "bottleneck was db"),
         "a tiny TTL": Mistake(LINKS.replace("cache", ttl_ms=5), "p99_ms", "bottleneck was db"),
         "no database": Mistake(web(), "lost_writes", "Add a Database"),
-        "too many machines": Mistake(web(Database(shards=4)), "machines"),
+        "too many machines": Mistake(web(Database(shards=7)), "machines"),
+        "no redundancy": Mistake(
+            Design(Users(), AppServers(1), Cache(ttl_ms=1_900), Database()),
+            "availability",
+            "app1 is a single point of failure",
+        ),
+        "one balancer": Mistake(SHORT_TTL.replace("lb", machines=1), "availability", "lb1 is a"),
+        "one cache": Mistake(SHORT_TTL.replace("cache", machines=1), "p99_ms", "its cache server"),
+        "one zone": Mistake(Design(*SHORT_TTL.parts, zones="us/a"), "availability", "one place"),
+        "write-behind": Mistake(
+            SHORT_TTL.replace("cache", on_write="write-behind"), "lost_writes", "write-behind"
+        ),
+        "an asynchronous standby": Mistake(
+            SHORT_TTL.replace("db", replication="async"), "lost_writes", "asynchronously"
+        ),
+        "only shards": Mistake(web(replace(SYNC, shards=3)), "p99_ms", "One key lives on one"),
     },
     "noisy-neighbor": {
-        "start": Mistake(NOISY, "availability", "No part was near its limit"),
+        "start": Mistake(NOISY, "availability", "All users share one quota"),
         "a generous limit for each": Mistake(
-            NOISY.replace("limiter", limit=100, per="users"), "availability", "bottleneck was db"
+            NOISY.replace("limiter", limit=150, per="users"), "availability", "admit more than db"
         ),
         "a limit per key": Mistake(
             NOISY.replace("limiter", per="key"), "availability", "timed out"
@@ -173,8 +218,12 @@ MISTAKES = {
             "availability",
             "limiter-store timed out",
         ),
+        "failing open": Mistake(SHARED, "availability", "local_fallback=True"),
+        "one database machine": Mistake(
+            NOISY.replace("limiter", limit=40, per="users"), "availability", "db1a is a single"
+        ),
         "more machines": Mistake(
-            Design(Users(), AppServers(2), Database(shards=4)), "availability", "timed out"
+            Design(Users(), AppServers(2), Database(shards=3)), "availability", "timed out"
         ),
         "load shedding": Mistake(web(Database(queue_max=10), attempts=2), "availability", "full"),
         "rejecting everything": Mistake(
@@ -190,6 +239,9 @@ MISTAKES = {
         "hiding in the north": Mistake(
             REGION.replace("db", replication="sync", zones="north"), "availability"
         ),
+        "a synchronous standby": Mistake(
+            REGION.replace("db", replication="sync"), "stale_reads", "doesn't know that it was"
+        ),
         "local reads": Mistake(RAFT.replace("db", read_from="replicas"), "stale_reads"),
     },
     "tickets": {
@@ -202,6 +254,11 @@ MISTAKES = {
         ),
         "no filter": Mistake(
             web(SYNC, handler=buy_at_once, **KEYS), "availability", "db timed out"
+        ),
+        "one app server": Mistake(
+            web(SHARDS, handler=buy_at_once, **KEYS).replace("app", machines=1),
+            "availability",
+            "app1 is a single point of failure",
         ),
         "always sold out": Mistake(
             web(SYNC, handler=always(False)), "invalid_results", "no other buyer had it"
@@ -217,6 +274,8 @@ MISTAKES = {
             "debited once and",
         ),
         "only keys": Mistake(PAYMENTS.replace("users", **KEYS), "invalid_results", "never"),
+        "one shard": Mistake(RETRIES.replace("db", shards=1), "p50_ms", "twice as many transfers"),
+        "one worker": Mistake(saga().replace("workers", machines=1), "lag", "workers1 is a single"),
         "a dual write": Mistake(saga(outbox=False), "lost_writes", "never credited"),
         "dropping the jobs": Mistake(
             saga(fan_out=lambda _: []), "invalid_results", "never credited"
@@ -233,6 +292,17 @@ MISTAKES = {
             PUSH.replace("workers", fan_out=push_unless_famous), "invalid_results", "that star had"
         ),
         "pull without a cache": Mistake(web(Database(), handler=serve_by_pulling), "p99_ms"),
+        "one key": Mistake(
+            web(SYNC, handler=serve_from_one_key, **KEYS), "availability", "The service has grown"
+        ),
+        "one key in local memory": Mistake(
+            web(Cache(2, local_ttl_ms=1_000), SYNC, handler=serve_from_one_key, **KEYS),
+            "invalid_results",
+            "everybody's posts",
+        ),
+        "one index": Mistake(
+            web(SYNC, handler=serve_from_one_index, **KEYS), "invalid_results", "everybody's posts"
+        ),
         "made-up posts": Mistake(
             web(Database(), handler=always(["hello"])), "invalid_results", "had 'hello'"
         ),

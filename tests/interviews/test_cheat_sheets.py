@@ -34,4 +34,4 @@ def test_each_sheet_prints_on_one_page(tmp_path):
     with browser_page() as page:
         page.goto(path.as_uri())
         for paper in ("A4", "Letter"):
-            assert len(re.findall(rb"/Type /Page\b", page.pdf(format=paper))) == 5, paper
+            assert len(re.findall(rb"/Type /Page\b", page.pdf(format=paper))) == 10, paper

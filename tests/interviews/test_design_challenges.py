@@ -10,6 +10,7 @@ from clusterlab import Put, ScenarioError, UnknownName, interview, progress, wat
 from clusterlab.cli import main
 from clusterlab.design import AppServers, Cache, Database, Design, Log, Users, Workers
 from clusterlab.design.scoring.scorecard import _card_of
+from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews import terminal
 from clusterlab.interviews.challenges.challenge import RUNS, design_challenges
 from clusterlab.interviews.challenges.rules import HARDWARE, with_conditions
@@ -17,6 +18,7 @@ from clusterlab.interviews.questions import questions
 from clusterlab.interviews.studio import Studio
 from clusterlab.protocols.services.database import SingleDatabase
 from clusterlab.workspace.my_labs import labs_folder
+from clusterlab.workspace.progress import add_record
 from tests.interviews.challenge_designs import (
     HYBRID,
     LINKS,
@@ -36,12 +38,18 @@ def own_progress(tmp_path, monkeypatch):
     monkeypatch.setenv("CLUSTERLAB_PROGRESS", str(tmp_path / "progress.jsonl"))
 
 
-def cases(designs, quick=()):
-    """Return each challenge's name with each of its labels. Only a few run in `make test`."""
+def cases(designs, first, quick=(), long=()):
+    """Return each challenge's name with each of its labels. Most are more cases of the same."""
+
+    def marks(name, label, at):
+        if (name, label) in quick:
+            return ()
+        return pytest.mark.long if at < first or label in long else pytest.mark.thorough
+
     return [
-        pytest.param(name, label, marks=() if (name, label) in quick else pytest.mark.long)
+        pytest.param(name, label, marks=marks(name, label, at))
         for name in CHALLENGES
-        for label in designs[name]
+        for at, label in enumerate(designs[name])
     ]
 
 
@@ -58,8 +66,9 @@ def assert_fails(verdict, mistake):
 # --- Solutions and mistakes ---
 
 
-@pytest.mark.parametrize(("name", "label"), cases(SOLUTIONS, [("news-feed", "push and pull")]))
-def test_a_solution_passes_on_every_seed_and_is_saved(name, label):
+@pytest.mark.parametrize(("name", "label"), cases(SOLUTIONS, first=1))
+def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
+    monkeypatch.setattr("clusterlab.interviews.challenges.verdict.BEYOND_MAX", 0)
     challenge = CHALLENGES[name]
     verdict = challenge.check(SOLUTIONS[name][label])
     assert verdict.ok, verdict
@@ -72,7 +81,12 @@ def test_a_solution_passes_on_every_seed_and_is_saved(name, label):
 
 @pytest.mark.parametrize(
     ("name", "label"),
-    cases(MISTAKES, [("payments", "doing nothing"), ("news-feed", "made-up posts")]),
+    cases(
+        MISTAKES,
+        first=1,
+        quick=[("payments", "doing nothing"), ("news-feed", "made-up posts")],
+        long=["no redundancy", "failing open", "a synchronous standby", "one shard", "one key"],
+    ),
 )
 def test_a_mistake_fails_for_its_reason(name, label):
     challenge, mistake = CHALLENGES[name], MISTAKES[name][label]
@@ -89,18 +103,35 @@ def test_a_mistake_fails_for_its_reason(name, label):
 @pytest.mark.parametrize("name", CHALLENGES)
 def test_other_seeds_agree(name, seed):
     start = MISTAKES[name]["start"]
-    assert_fails(CHALLENGES[name]._run(start.design, seed), start)
+    challenge = CHALLENGES[name]
+    assert_fails(challenge._run(challenge._review(start.design), seed), start)
     for design in SOLUTIONS[name].values():
-        assert CHALLENGES[name]._run(design, RUNS + seed).ok
+        assert challenge._run(challenge._review(design), RUNS + seed).ok
 
 
 @pytest.mark.long
 def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challenge(monkeypatch):
     challenge, run = CHALLENGES["news-feed"], CHALLENGES["news-feed"]._run
-    unlucky = MISTAKES["news-feed"]["made-up posts"].design
-    monkeypatch.setattr(challenge, "_run", lambda design, n: run(unlucky if n else design, n))
+    unlucky = challenge._review(MISTAKES["news-feed"]["made-up posts"].design)
+    monkeypatch.setattr(challenge, "_run", lambda review, n: run(unlucky if n else review, n))
     assert "passed 1 of 3 runs by luck" in words_of(challenge.check(HYBRID))
     assert not challenge.is_solved
+
+
+@pytest.mark.long
+def test_the_text_after_a_pass_depends_on_the_design():
+    retries, outbox = (
+        words_of(CHALLENGES["payments"].check(d)) for d in SOLUTIONS["payments"].values()
+    )
+    assert "Beyond the brief." in retries
+    assert "those users never try again" in retries
+    assert "those users never try again" not in outbox
+
+
+def test_a_challenge_that_was_solved_under_earlier_rules_stays_solved():
+    add_record("passed", DESIGN_CHALLENGES["news-feed"])
+    assert not CHALLENGES["news-feed"].check(MISTAKES["news-feed"]["made-up posts"].design).ok
+    assert CHALLENGES["news-feed"].is_solved
 
 
 @pytest.mark.long
@@ -167,6 +198,7 @@ class InstantDatabase(Database):
         ("region-loss", REGION.replace("db", lag_ms=0), "Remove `lag_ms`"),
         ("region-loss", LINKS, r"some of \['east', 'west', 'north'\]"),
         ("region-loss", Design(*REGION.parts, zones="east", region_delay_ms=0), "how far apart"),
+        ("short-links", Design(*LINKS.parts, ms_per_kb=0.1), "Remove `ms_per_kb`"),
         ("tickets", LINKS, "needs a handler"),
         ("news-feed", HYBRID.replace("workers", poison_fraction=1), "Remove `poison_fraction`"),
     ],
@@ -259,6 +291,7 @@ def test_lab_22_has_the_first_starting_design_and_names_the_other_challenges():
 # --- The mock interview and the terminal ---
 
 
+@pytest.mark.long
 def test_the_terminal_lists_the_challenges_and_prints_a_program_that_runs(tmp_path, capsys):
     main(["interview", "--challenge"])
     assert [line.split()[0] for line in capsys.readouterr().out.splitlines()[:6]] == [*CHALLENGES]

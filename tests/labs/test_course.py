@@ -13,6 +13,7 @@ import pytest
 from clusterlab.cli import parser
 from clusterlab.course.game_levels import GAME
 from clusterlab.exercises.catalog import COURSE, DESIGN_CHALLENGES
+from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.interviews.questions import topics
 from clusterlab.workspace.lab_list import lab_groups, listed_labs, next_step
 from clusterlab.workspace.my_labs import lab_names
@@ -179,10 +180,14 @@ def check_command(step, words):
             assert levels[int(number) - 1] == (step.task.split('"')[1], 0), step
         case ["interview", "--challenge", name]:
             assert name in DESIGN_CHALLENGES, step
+        case ["interview", "--design", name, *_]:
+            assert name in DESIGN_CHALLENGES, step
+            assert (options.minutes or 45) == step.minutes, step
         case ["interview", *_]:
             assert set(options.topics) <= set(topics()), step
             assert options.minutes == step.minutes, step
         case ["incident", name]:
             assert (COURSE / "incidents" / f"{name.replace('-', '_')}.toml").exists(), step
         case _:
-            assert words == ["cheat-sheet"], step
+            assert words[0] == "cheat-sheet", step
+            assert CheatSheets(options.topics).names, step

@@ -2,12 +2,14 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Sized
+from dataclasses import replace
 from functools import cache
 
 from clusterlab.core.delays import Exponential
 from clusterlab.core.node import Message
-from clusterlab.design import Design, Spike, Users, Workers
+from clusterlab.design import Design, Log, Spike, Users, Workers
+from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.wrong_results import Finding, Request
@@ -25,7 +27,11 @@ USERS = 100
 FOLLOWED = 10
 """How many ordinary users each user follows."""
 CELEBRITY = "star"
-DELAY_MS_MAX = 1_500
+DELAY_MS_MAX = 2_000
+PAGE = 20
+"""A feed may leave a post out if it has this many newer ones."""
+AUTHORS_MAX = 2 * (FOLLOWED + 1)
+"""A value with entries by more authors than this grows with the whole service."""
 
 
 class Post(Message, says="Publish a post by {key}"):
@@ -45,9 +51,14 @@ def _celebrity_post(_key: str, text: str) -> Post:
     return Post(CELEBRITY, text)
 
 
+def _strangers_post(key: str, text: str) -> Post:
+    """Return one post of 20 KB, which stands for a hundred ordinary ones."""
+    return Post(key.replace("k", "x"), text.ljust(20_000, "."))
+
+
 @cache
 def _following(user: str) -> tuple[str, ...]:
-    if user == CELEBRITY:
+    if not user.startswith("k"):
         return ()
     number = int(user.removeprefix("k"))
     return (CELEBRITY, *(f"k{(number + step) % USERS + 1}" for step in range(FOLLOWED)))
@@ -66,7 +77,7 @@ class NewsFeed(DesignChallenge):
         [
             Users(60, keys=USERS, skew=0, writes=0.05, read=LoadFeed, write=Post),
             Users(
-                12,
+                20,
                 name="celebrity",
                 writes=1,
                 write=_celebrity_post,
@@ -75,8 +86,9 @@ class NewsFeed(DesignChallenge):
         ],
         database_ms=Exponential(4 * 1000 / 400),
     )
-    requirements = AuditedRequirements(p99_ms=500, availability=0.99, machines=5)
+    requirements = AuditedRequirements(p99_ms=500, availability=0.99, machines=12, lost_writes=0)
     seconds = 7
+    required = ("crash", "data")
 
     Post, LoadFeed = Post, LoadFeed
 
@@ -87,6 +99,25 @@ class NewsFeed(DesignChallenge):
     def followers(self, user: str) -> tuple[str, ...]:
         """Return the users who follow a user."""
         return _followers(user)
+
+    def follow_ups(self, design: Design) -> Iterator[FollowUp]:
+        """Add the posts of the rest of the world, which no feed here should have to read."""
+        users = parts_of(design, Users)[0]
+        strangers = replace(users, name="strangers", requests_per_s=10, keys=10_000, writes=1)
+        strangers = replace(strangers, write=_strangers_post)
+        parts = (
+            p for part in design.parts for p in ((part, strangers) if part is users else (part,))
+        )
+        question = (
+            "The service has grown. Users whom none of these readers follow now publish 200 KB of "
+            "posts per second. What happens?"
+        )
+        yield FollowUp("data", "data", question, design._with_parts(parts), is_suspect=True)
+
+    def is_required(self, follow_up: FollowUp) -> bool:
+        """Leave out the crash of the log, which a real service would replicate."""
+        logs = {f"crash {log.name}" for log in parts_of(follow_up.design, Log)}
+        return super().is_required(follow_up) and follow_up.name not in logs
 
     def faults(self, design: Design) -> Schedule:
         """Crash the first worker of each group for a moment."""
@@ -107,6 +138,27 @@ class NewsFeed(DesignChallenge):
             if isinstance(load, LoadFeed) and request.operation.outcome == "ok":
                 due = {text: p for a in _following(load.key) for text, p in posts[a].items()}
                 yield from _audit_feed(load.key, request._replace(name="the feed load"), due)
+        yield from _audit_growth(posts, evidence)
+
+
+def _audit_growth(
+    posts: Mapping[str, Mapping[str, Request]], evidence: Evidence
+) -> Iterator[Finding]:
+    """Find a value that collects everybody's posts, even if it holds only their IDs."""
+    writers = defaultdict[str, dict[str, Request]](dict)
+    for author, published in posts.items():
+        for post in published.values():
+            for key in evidence.saved.get(post.origin, ()):
+                writers[key][author] = post
+    for key, by_author in writers.items():
+        value = evidence.data.get(key)
+        if isinstance(value, Sized) and min(len(value), len(by_author)) > AUTHORS_MAX:
+            text = (
+                f"The key {key!r} grew with the posts of {len(by_author)} different authors, "
+                f"although nobody follows more than {FOLLOWED + 1}. One key can't hold everybody's "
+                "posts."
+            )
+            yield invalid(text, [*by_author.values()][-1])
 
 
 def _audit_feed(user: str, load: Request, posts: Mapping[str, Request]) -> Iterator[Finding]:
@@ -122,9 +174,13 @@ def _audit_feed(user: str, load: Request, posts: Mapping[str, Request]) -> Itera
             problem = f"had {text!r:.40}, which nobody whom {user} follows had posted"
             yield invalid(f"{subject} {problem}.", load)
             return
+    shown_ms = sorted(posts[text].operation.returned_ms or math.inf for text in {*feed})
+    oldest_ms = shown_ms[-PAGE] if len(shown_ms) >= PAGE else 0
     for text, post in posts.items():
         age_ms = began_ms - (post.operation.returned_ms or began_ms)
-        if post.operation.outcome == "ok" and age_ms > DELAY_MS_MAX and text not in feed:
+        # Posts that were in flight at the same time may be in either order.
+        is_due = age_ms > DELAY_MS_MAX and post.operation.invoked_ms > oldest_ms
+        if post.operation.outcome == "ok" and is_due and text not in feed:
             assert isinstance(post.operation.call, Post)
             problem = f"lacked a post that {post.operation.call.key} had published"
             yield invalid(f"{subject} {problem} {age_ms:,.0f} ms earlier.", post, load)

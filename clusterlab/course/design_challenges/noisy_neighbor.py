@@ -23,11 +23,11 @@ class NoisyNeighbor(DesignChallenge):
                 spikes=[Spike(1_000, math.inf, times=40)],
             ),
         ],
-        database_ms=Exponential(4 * 1000 / 200),
+        database_ms=Exponential(4 * 1000 / 300),
         abusive_users=["mallory"],
     )
     requirements = Requirements(
-        p99_ms=600, availability=0.99, machines=6, stale_reads=0, lost_writes=0
+        p99_ms=600, availability=0.99, machines=10, stale_reads=0, lost_writes=0
     )
     seconds = 6
 

@@ -1,12 +1,16 @@
 """A transfer has two steps, and a retry or a crash can come between them."""
 
+import math
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
+from clusterlab.core.delays import Exponential
 from clusterlab.core.faults import Heal, Kill, Link
 from clusterlab.core.node import Message
-from clusterlab.design import AppServers, Database, Design, Log, Users
+from clusterlab.design import AppServers, Database, Design, Log, Spike, Users
+from clusterlab.design.follow_ups.catalog import START_MS, FollowUp, with_users
 from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.wrong_results import Finding
 from clusterlab.interviews.challenges.challenge import (
@@ -41,11 +45,38 @@ def _transfer(account: str, unique: str) -> Transfer:
 class Payments(DesignChallenge):
     """The money transfers."""
 
-    conditions = Conditions([Users(100, keys=ACCOUNTS, skew=0, writes=1, write=_transfer)])
+    conditions = Conditions(
+        [Users(100, keys=ACCOUNTS, skew=0, writes=1, write=_transfer)],
+        database_ms=Exponential(1000 / 320),
+        database_slots=1,
+        job_ms=1,
+    )
     requirements = AuditedRequirements(
-        p50_ms=100, availability=0.99, machines=10, lost_writes=0, duplicated_effects=0
+        p50_ms=100, availability=0.99, machines=16, lost_writes=0, duplicated_effects=0
     )
     seconds = 7
+    required = ("crash", "zone", "duplicate", "load")
+
+    def follow_ups(self, design: Design) -> Iterator[FollowUp]:
+        """Double the load, and ask who finishes a transfer whose user has given up."""
+        users, payday = parts_of(design, Users), [Spike(START_MS, math.inf, times=2)]
+        question = "It is payday, and there are twice as many transfers. What happens?"
+        doubled = with_users(design, users, lambda group: replace(group, spikes=payday))
+        yield FollowUp("load", "load", question, doubled)
+        apps = parts_of(design, AppServers)
+        cuts = [
+            Link(db.name, a.name, block=True) for a in apps for db in parts_of(design, Database)
+        ]
+        yield FollowUp(
+            "no retry",
+            "cut",
+            "The app servers crash in the middle of some transfers, and those users never try "
+            "again. What happens?",
+            with_users(design, users, lambda group: replace(group, attempts=1)),
+            (*((0, cut) for cut in cuts), *outage((a.name for a in apps), 200, 300), (300, Heal())),
+            is_suspect=True,
+            is_about_results=True,
+        )
 
     def faults(self, design: Design) -> Schedule:
         """Lose responses, restart the app servers, and crash the log and a primary."""

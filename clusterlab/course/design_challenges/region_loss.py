@@ -16,9 +16,10 @@ class RegionLoss(DesignChallenge):
         region_delay_ms=7.5,
     )
     requirements = Requirements(
-        p50_ms=80, p99_ms=2_000, availability=0.99, machines=9, stale_reads=0, lost_writes=0
+        p50_ms=80, p99_ms=2_000, availability=0.99, machines=12, stale_reads=0, lost_writes=0
     )
     seconds = 13
+    required = ("partition",)
 
     def faults(self, design: Design) -> Schedule:
         """Take down each region in turn, so that no placement avoids the outage."""

@@ -32,10 +32,11 @@ class Tickets(DesignChallenge):
 
     conditions = Conditions(
         [Users(500, keys=250, writes=1, write=Buy, spikes=[Spike(0, 1_000, times=0.3)])],
-        database_ms=Exponential(4 * 1000 / 300),
+        database_ms=Exponential(4 * 1000 / 400),
     )
-    requirements = AuditedRequirements(p50_ms=100, availability=0.99, machines=9, lost_writes=0)
+    requirements = AuditedRequirements(p50_ms=100, availability=0.99, machines=12, lost_writes=0)
     seconds = 5
+    required = ("crash", "zone", "duplicate")
 
     def faults(self, design: Design) -> Schedule:
         """Crash the first primary of each database for the rest of the sale."""

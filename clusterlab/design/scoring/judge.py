@@ -10,8 +10,9 @@ The detectors are in `histories`. This module collects three kinds of evidence f
 A handler can make this evidence meaningless. `Judge.gaps` then says what couldn't be checked.
 """
 
+import math
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, TypeAlias
 from zlib import crc32
 
@@ -57,8 +58,8 @@ class Evidence(NamedTuple):
     requests: list[Request]
     """Every request whose operation isn't a plain `Get`, in the order in which they began."""
     data: dict[str, Any]
-    saved: set[Origin | None]
-    """The requests for which a database has ever applied a write."""
+    saved: Mapping[Origin | None, Mapping[str, NodeId]]
+    """For each request that has ever changed a database, its keys and the machine for each."""
     now_ms: float
 
 
@@ -80,6 +81,7 @@ class Judge:
         self.open: dict[Origin, Request] = {}
         """The requests that haven't returned."""
         self.invoked = 0
+        self.last_effect_ms = 0.0
         self.stale: list[Finding] = []
         self.abandoned: set[Job] = set()
         self._reads: defaultdict[Hashable, list[Request]] = defaultdict(list)
@@ -104,16 +106,16 @@ class Judge:
 
     # --- Following the run ---
 
-    def follow(self) -> list[Operation]:
-        """Read the simulation's remembered events, and return the operations that have ended."""
+    def follow(self) -> list[Request]:
+        """Read the simulation's remembered events, and return the requests that have ended."""
         for name in self._sim.database_machines:
             self._follow_changes(name)
         ended = []
         for event in self._sim.peek_rare_events(EVENT_KINDS):
             if event.kind == "invoke":
                 self._invoke(event)
-            elif event.kind == "return" and (operation := self._return(event)):
-                ended.append(operation)
+            elif event.kind == "return" and (request := self._return(event)):
+                ended.append(request)
             elif event.kind == "note":
                 self._note(event)
         return ended
@@ -133,7 +135,7 @@ class Judge:
                 call = format_call(query.operation)
                 self.gaps.setdefault("stale read", f"only your code knows what {call} means")
 
-    def _return(self, event: ReturnEvent) -> Operation | None:
+    def _return(self, event: ReturnEvent) -> Request | None:
         data = event.data
         query = data.get("operation")
         if not isinstance(query, Query) or query.origin not in self.open:
@@ -154,7 +156,7 @@ class Judge:
         has_effects = origin in self._with_jobs or origin in self._committed
         if origin not in self._key_of and (has_effects or operation.outcome == "info"):
             self._readers[origin] = request
-        return operation
+        return request
 
     def _note(self, event: NoteEvent) -> None:
         note = event.data["name"]
@@ -170,6 +172,7 @@ class Judge:
                 return
         if effect_of(event.node, note, job):
             self._done.add(job)
+            self.last_effect_ms = event.at_ms
         elif note == ABANDONED_NOTE:
             self.abandoned.add(job)
         elif note == DUE_NOTE:
@@ -273,12 +276,16 @@ class Judge:
                 new = [f for f in findings if (f.kind, _origin(f)) not in known]
                 yield from new[: max(0, len(findings) - explained[findings[0].kind, key])]
 
+    def contents(self) -> dict[str, dict[str, Any]]:
+        """Return the keys and values of each database."""
+        return {part.name: part.contents(self._sim) for part in self._databases()}
+
     def evidence(self) -> Evidence:
         """Return what an `Audit` needs."""
         return Evidence(
             [*self._writers.values()],
-            {k: v for part in self._databases() for k, v in part.contents(self._sim).items()},
-            {*self._committed},
+            {key: value for values in self.contents().values() for key, value in values.items()},
+            self._committed,
             self._sim.now_ms,
         )
 
@@ -340,19 +347,24 @@ class Judge:
                     )
         return updates.values()
 
-    def unfinished_jobs(self) -> list[Job]:
+    def unfinished_jobs(self, before_ms: float = math.inf) -> list[Job]:
         """Return the jobs of acknowledged requests that are neither done nor abandoned."""
-        return [job for job in self._due if is_acknowledged(self._request(job[1]).operation)]
+        due = ((job, self._request(job[1]).operation) for job in self._due)
+        return [job for job, op in due if is_acknowledged(op) and op.invoked_ms < before_ms]
 
-    def _lost_jobs(self) -> Iterator[Finding]:
+    def queued_jobs(self) -> list[Job]:
+        """Return the unfinished jobs that some part still holds, and so aren't lost."""
         unfinished = self.unfinished_jobs()
         parts = self._sim.design.parts if unfinished else ()
         waiting = {origin for part in parts for origin in part.waiting_jobs(self._sim.node)}
-        for name, origin in unfinished:
-            if origin not in waiting:
-                consequence = f"its job “{name}” was never done, and is in no queue"
-                lost = lost_write(self._request(origin), self._sim.now_ms, consequence)
-                yield lost._replace(is_job=True)
+        return [job for job in unfinished if job[1] in waiting]
+
+    def _lost_jobs(self) -> Iterator[Finding]:
+        queued = {*self.queued_jobs()}
+        for name, origin in (job for job in self.unfinished_jobs() if job not in queued):
+            consequence = f"its job “{name}” was never done, and is in no queue"
+            lost = lost_write(self._request(origin), self._sim.now_ms, consequence)
+            yield lost._replace(is_job=True)
 
     def _repeated_effects(self) -> Iterator[Finding]:
         for first, repeat in self._repeats:

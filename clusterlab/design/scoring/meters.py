@@ -36,6 +36,8 @@ class Readings:
     """The occupied slots."""
     slots: Counter[NodeId] = field(default_factory=Counter)
     waiting: Counter[NodeId] = field(default_factory=Counter)
+    waiting_max: Counter[NodeId] = field(default_factory=Counter)
+    """The longest queue. Unlike the sums, `total` leaves this out."""
     hits: Counter[NodeId] = field(default_factory=Counter)
     misses: Counter[NodeId] = field(default_factory=Counter)
     lag_max: int | None = None
@@ -89,6 +91,8 @@ class Meters:
             readings.busy[name] += min(busy, slots)
             readings.slots[name] += slots
             readings.waiting[name] += waiting
+            if waiting:
+                readings.waiting_max[name] = max(waiting, readings.waiting_max[name])
         if "hits" in gauges:
             hits, misses = gauges["hits"], gauges.get("misses", 0)
             old_hits, old_misses = self._totals.get(name, (0, 0))
@@ -117,7 +121,7 @@ def describe_bottleneck(loads: Mapping[str, PartLoad], verb: str) -> str:
     machine, utilization, waiting = loads[part]
     subject = "it" if machine == part else machine
     if utilization < BOTTLENECK_UTILIZATION:
-        return f"No part {verb} near its limit. The busiest {verb} {part}, at {utilization:.0%}."
+        return f"No part {verb} near its capacity. The busiest {verb} {part}, at {utilization:.0%}."
     queue = f", with about {waiting:,.0f} requests waiting" if waiting >= 10 else ""
     return f"The bottleneck {verb} {part}: {subject} {verb} {utilization:.0%} busy{queue}."
 

@@ -1,8 +1,8 @@
 """The rows of a scorecard, and the requirements that they must meet."""
 
 import math
-from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, fields
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, fields
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.errors import ScenarioError
@@ -36,6 +36,7 @@ class Requirements(_Limits):
         staleness_ms: How long a value may still be read after it was overwritten.
         lost_writes: The most lost writes, including lost updates and lost jobs.
         duplicated_effects: The most effects that may happen a second time.
+        users: The names of the `Users` whose latency and availability count. The default is all.
 
     Example:
         >>> Requirements(p99_ms=100, availability=0.999, lost_writes=0).p99_ms
@@ -52,9 +53,10 @@ class Requirements(_Limits):
     staleness_ms: float | None = None
     lost_writes: int | None = None
     duplicated_effects: int | None = None
+    users: str | Sequence[str] | None = field(default=None, repr=False, hash=False)
 
     def __post_init__(self) -> None:
-        for name in (item.name for item in fields(self)):
+        for name in (item.name for item in fields(self) if item.name in MEASURES):
             limit, is_fraction = getattr(self, name), MEASURES[name].is_minimum
             highest = 1 if is_fraction else math.inf
             if limit is not None and not (isinstance(limit, int | float) and 0 <= limit <= highest):
@@ -81,6 +83,15 @@ def format_fraction(fraction: float) -> str:
     """
     steps = 100 if fraction >= 0.99 else 10
     return f"{math.floor(fraction * 100 * steps + 1e-6) / steps:g}%"
+
+
+def format_limit(fraction: float) -> str:
+    """Format a required fraction with all its digits.
+
+    >>> format_limit(0.99999), format_limit(0.9)
+    ('99.999%', '90%')
+    """
+    return f"{fraction * 100:.10g}%"
 
 
 def format_count(count: float) -> str:
@@ -152,7 +163,7 @@ def rows_of(
             bound = "at least" if measure.is_minimum else "at most"
             requirement = f"{bound} {measure.format(limit)}" if limit else "none allowed"
             if measure.is_minimum:
-                requirement, is_met = f"{bound} {measure.format(limit)}", (value or 0) >= limit
+                requirement, is_met = f"{bound} {format_limit(limit)}", (value or 0) >= limit
             else:  # a design without a log has no lag, but one without answers is too slow
                 is_met = measure.is_optional if value is None else value <= limit
         if ("stale read" if name == "staleness_ms" else measure.counts) in unchecked:

@@ -3,24 +3,28 @@
 from __future__ import annotations
 
 import math
-from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
-from typing import Any
+from typing import Any, TypeAlias
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Link, LinkFault
-from clusterlab.core.history import Operation
+from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.design.scoring.blueprint import Blueprint
-from clusterlab.design.scoring.judge import Audit, Judge
+from clusterlab.design.scoring.judge import Audit, Evidence, Judge
 from clusterlab.design.scoring.meters import Meters, PartLoad, Readings
+from clusterlab.design.scoring.outcomes import Outcomes
+from clusterlab.design.scoring.own_rules import Rule, RuleResult, check_rule, named_rules
+from clusterlab.design.scoring.pressure import Pressure
 from clusterlab.design.scoring.replays import record
 from clusterlab.design.scoring.rows import MEASURES, Requirements
 from clusterlab.design.scoring.scorecard import Scorecard
 from clusterlab.design.scoring.simulation import DesignSimulation
-from clusterlab.design.scoring.wrong_results import KINDS, Finding, WrongResult
+from clusterlab.design.scoring.wrong_results import KINDS, Finding, Request, WrongResult
 from clusterlab.design.tiers import Users
 from clusterlab.sim.progress import with_progress
 
@@ -28,10 +32,15 @@ REQUESTS_MAX = 500_000
 SECONDS_MAX = 3_600
 READING_MS = 23.3
 """The time between two readings of the meters. It is odd, so that no timer keeps step with it."""
+READINGS_PER_PERIOD = 11
+"""Four periods make about a second."""
+STALLED_MS = 1_500
+"""Workers have stopped if they finish no job for this long, although some are waiting."""
 SETTLE_MS = 2_000
 """How long a design gets for its failovers after the faults have been repaired."""
 DRAIN_MS_MAX = 30_000
 """How long a run waits for its last requests, and then for its last jobs."""
+Schedule: TypeAlias = Sequence[tuple[float, Fault]]
 
 
 class Observer:
@@ -73,24 +82,23 @@ class Observer:
         }
 
 
+class OutOfTime(Exception):  # noqa: N818 - it isn't anybody's error
+    """A run has reached its `deadline_s`."""
+
+
 class _Run(Observer):
-    """An observer that also keeps the latency of each request that began in the measured period."""
+    """An observer that also keeps what the users saw, and the load in the measured period."""
 
     def __init__(
-        self,
-        design: Blueprint,
-        seed: int,
-        warm_up_ms: float,
-        ignored_users: Collection[str],
-        *,
-        is_audited: bool,
+        self, design: Blueprint, seed: int, outcomes: Outcomes, *, is_audited: bool
     ) -> None:
         super().__init__(design, seed, is_audited=is_audited)
-        self.ignored_users = ignored_users
-        self.errors = Counter[str]()
-        self.warm_up_ms = warm_up_ms
-        self.ended: list[tuple[float, float | None]] = []
-        """When each request began, and its latency if it succeeded."""
+        self.outcomes = outcomes
+        self.pressure: Pressure | None = None
+        """None before and after the measured period."""
+        self.history: list[Operation] | None = None
+        """Every request that has ended, if a rule needs them."""
+        self.deadline_s = math.inf
         self._readings = 0
 
     def run_to(self, end_ms: float) -> None:
@@ -103,31 +111,66 @@ class _Run(Observer):
             if sim.now_ms >= reading_ms:
                 self._readings += 1
                 self.read_meters()
+                if self.pressure and self._readings % READINGS_PER_PERIOD == 0:
+                    self.pressure.add(self.meters.take(), reading_ms)
+            if time.monotonic() > self.deadline_s:
+                raise OutOfTime
 
-    def _add(self, operations: Iterable[Operation]) -> None:
-        for op in operations:
-            if op.invoked_ms >= self.warm_up_ms and op.client not in self.ignored_users:
-                self.ended.append((op.invoked_ms, op.latency_ms if op.outcome == "ok" else None))
-                if op.outcome != "ok":
-                    self.errors[str(op.value)] += 1
+    def _add(self, requests: Collection[Request]) -> None:
+        self.outcomes.add(requests)
+        if self.history is not None:
+            self.history += (request.operation for request in requests)
 
-    def finish(self) -> list[Finding] | None:
+    def measure(self, schedule: Schedule, warm_up_ms: float, end_ms: float) -> Pressure:
+        """Run under the load and the faults, and return the load on the parts after the warm-up."""
+        machines = {part.name: part.machine_ids() for part in self.sim.design.parts}
+        pressure = Pressure(machines, warm_up_ms)
+        stops: list[tuple[float, Fault | None]] = [(warm_up_ms, None), *schedule]
+        stops.sort(key=lambda stop: stop[0])
+        for until_ms in with_progress(0, end_ms) if self.deadline_s == math.inf else [end_ms]:
+            while stops and stops[0][0] <= until_ms:
+                at_ms, due = stops.pop(0)
+                self.run_to(at_ms)
+                if due is None:
+                    self.meters.take()
+                    self.pressure = pressure
+                else:
+                    self.sim.inject(due)
+            self.run_to(until_ms)
+        self.pressure = None
+        pressure.add(self.meters.take(), end_ms, is_last=True)
+        return pressure
+
+    def finish(self, drain_ms: float) -> list[Finding] | None:
         """Let the last requests end, repair the design, and return the writes that went wrong."""
         sim, judge = self.sim, self.judge
         sim.stop_users()
         limit_ms = sim.now_ms + DRAIN_MS_MAX
         while judge.open and sim.now_ms < limit_ms:
             self.run_to(sim.now_ms + 100)
-        self._add(request.operation for request in judge.open.values())
+        self._add([*judge.open.values()])
         judge.judge_reads()
         sim.repair()
         self.run_to(sim.now_ms + SETTLE_MS)
-        limit_ms = sim.now_ms + DRAIN_MS_MAX
+        limit_ms = sim.now_ms + drain_ms
         while sim.now_ms < limit_ms and (any(self.meters.lag.values()) or not judge.has_primaries):
             self.run_to(sim.now_ms + 500)
         if judge.unfinished_jobs():  # a worker may have committed a batch that it is still doing
             self.run_to(sim.now_ms + SETTLE_MS)
         return judge.judge_writes()
+
+    def check_rules(self, rules: Mapping[str, Rule]) -> tuple[RuleResult, ...]:
+        """Check the designer's rules, unless the data isn't final or nothing has happened."""
+        history = History(sorted(self.history or (), key=lambda op: op.invoked_ms))
+        obstacles = {
+            "a shard has no primary": not self.judge.has_primaries,
+            "some jobs are still queued": bool(self.judge.queued_jobs()),
+            "no request succeeded": not history.ok(),
+        }
+        if why := next((text for text, applies in obstacles.items() if applies), ""):
+            return tuple(RuleResult(name, None, f"not checked, because {why}") for name in rules)
+        data = self.judge.contents()
+        return tuple(check_rule(name, rule, data, history) for name, rule in rules.items())
 
 
 def run_design(
@@ -138,67 +181,79 @@ def run_design(
     warm_up_seconds: float,
     seed: int,
     *,
+    rules: Sequence[Rule] = (),
     audit: Audit | None = None,
     ignored_users: Collection[str] = (),
+    on_evidence: Callable[[Evidence], None] | None = None,
+    deadline_s: float = math.inf,
 ) -> Scorecard:
-    """See `Design.run`. The latency and availability of `ignored_users` don't count."""
+    """See `Design.run`. The latency and availability of `ignored_users` don't count.
+
+    A run with a deadline, by `time.monotonic`, is one of many. It prints no progress, waits for
+    its jobs only if something depends on them, and raises OutOfTime if it is late.
+    """
     _check_arguments(design, seconds, warm_up_seconds, requirements)
-    end_ms, schedule = seconds * 1000, _checked_schedule(faults, seconds)
-    run = _Run(design, seed, warm_up_seconds * 1000, ignored_users, is_audited=audit is not None)
+    end_ms, warm_up_ms = seconds * 1000, warm_up_seconds * 1000
+    schedule, named = _checked_schedule(faults, seconds), named_rules(rules, MEASURES)
+    groups = [part.name for part in design.parts if isinstance(part, Users)]
+    outcomes = Outcomes(warm_up_ms, {*ignored_users, *_unscored(groups, requirements)})
+    run = _Run(design, seed, outcomes, is_audited=audit is not None)
+    run.history, run.deadline_s = [] if named else None, deadline_s
     for _, fault in schedule:
         run.sim.check_fault(fault)
     _check_first_link([fault for _, fault in schedule])
-    stops: list[tuple[float, Fault | None]] = [(run.warm_up_ms, None), *schedule]
-    stops.sort(key=lambda stop: stop[0])
     with no_garbage_collection():
-        for until_ms in with_progress(0, end_ms):
-            while stops and stops[0][0] <= until_ms:
-                at_ms, due = stops.pop(0)
-                run.run_to(at_ms)
-                if due is None:
-                    run.meters.take()
-                else:
-                    run.sim.inject(due)
-            run.run_to(until_ms)
-        readings = run.meters.take()
-        findings = run.finish()
-    latencies = sorted(ms for _, ms in run.ended if ms is not None)
+        pressure = run.measure(schedule, warm_up_ms, end_ms)
+        is_stalled = end_ms - run.judge.last_effect_ms > STALLED_MS
+        overdue = run.judge.unfinished_jobs(before_ms=end_ms - STALLED_MS) if is_stalled else []
+        is_hurried = deadline_s < math.inf and not (audit or named)
+        findings = run.finish(SETTLE_MS if is_hurried else DRAIN_MS_MAX)
+    if on_evidence:
+        on_evidence(run.judge.evidence())
     invalid = [*audit(run.judge.evidence())] if audit else []
     wrong = [*run.judge.stale, *(findings or ()), *invalid]
     wrong.sort(key=lambda finding: KINDS.index(finding.kind))
-    lost_jobs = sum(finding.is_job for finding in wrong)
+    lost = {finding.requests[-1].origin for finding in wrong if finding.kind == "lost write"}
     return Scorecard(
         seconds=seconds,
         faults=tuple(schedule),
         requirements=requirements,
-        requests=len(run.ended),
-        p50_ms=percentile(latencies, 50),
-        p99_ms=percentile(latencies, 99),
-        availability=len(latencies) / len(run.ended) if run.ended else None,
+        **outcomes.score()._asdict(),
+        groups={name: outcomes.score(name) for name in groups},
         machines=design.machines,
-        hit_rate=readings.hit_rate(),
-        lag=readings.lag_max,
+        hit_rate=pressure.total.hit_rate(),
+        lag=pressure.total.lag_max,
         staleness_ms=max((finding.staleness_ms for finding in wrong), default=0.0),
         invalid_results=len(invalid) if audit else None,
         wrong_results=tuple(map(run.wrong_result, wrong)),
         _script=run.sim.script,
-        _errors=run.errors,
+        _errors=outcomes.errors,
         _gaps=run.judge.gaps,
         _warm_up_seconds=warm_up_seconds,
-        _loads=run.loads(readings),
-        _unfinished_jobs=len(run.judge.unfinished_jobs()) - lost_jobs,
+        _loads=run.loads(pressure.total),
+        _peaks=pressure.peaks,
+        _longest_queue=pressure.longest_queue,
+        _growing=pressure.growing(),
+        _timeline=outcomes.timeline(end_ms),
+        _worst_requests=outcomes.worst,
+        _ignored_users=tuple(name for name in groups if name in outcomes.ignored_users),
+        _writes=outcomes.writes,
+        _refused=outcomes.refused,
+        _rules=run.check_rules(named) if named else (),
+        _stalled_jobs=sum(origin not in lost for _, origin in overdue),
+        _unfinished_jobs=sum(origin not in lost for _, origin in run.judge.queued_jobs()),
         _abandoned_jobs=len(run.judge.abandoned),
         **run.counts(findings),
     )
 
 
-def percentile(ordered: Sequence[float], percent: float) -> float | None:
-    """Return a percentile of sorted values by the nearest-rank method, or None if there are none.
-
-    >>> percentile([1, 2, 3, 4], 50), percentile([1, 2, 3, 4], 99)
-    (2, 4)
-    """
-    return ordered[math.ceil(len(ordered) * percent / 100) - 1] if ordered else None
+def _unscored(groups: Sequence[str], requirements: Requirements | None) -> list[str]:
+    """Return the groups of users that the requirements leave out."""
+    given: Any = getattr(requirements, "users", None)
+    names = [*given] if isinstance(given, list | tuple) and given else [given]
+    for name in names if given is not None else ():
+        check_name(str(name), groups, "group of users named")
+    return [] if given is None else [name for name in groups if name not in names]
 
 
 def _check_arguments(design: Blueprint, seconds: Any, warm_up: Any, requirements: Any) -> None:
@@ -216,14 +271,15 @@ def _check_arguments(design: Blueprint, seconds: Any, warm_up: Any, requirements
             f"requirements={requirements!r} isn't valid. Pass Requirements(p99_ms=100, ...)."
         )
     users = (part for part in design.parts if isinstance(part, Users))
-    if (requests := sum(_expected_requests(part, seconds * 1000) for part in users)) > REQUESTS_MAX:
+    if (requests := sum(expected_requests(part, seconds * 1000) for part in users)) > REQUESTS_MAX:
         raise ScenarioError(
             f"This run would have about {requests:,.0f} requests, but the limit is "
             f"{REQUESTS_MAX:,}. Shorten it, or scale the load and the machines down together."
         )
 
 
-def _expected_requests(users: Users, end_ms: float) -> float:
+def expected_requests(users: Users, end_ms: float) -> float:
+    """Return how many requests some users send on average until this time."""
     edges = (ms for spike in users.spikes for ms in (spike.from_ms, spike.until_ms) if ms < end_ms)
     times = sorted({0, end_ms, *edges})
     weighted_ms = sum(

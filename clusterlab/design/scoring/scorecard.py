@@ -14,11 +14,15 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.result import Result, Violation
 from clusterlab.design.scoring.blueprint import describe_fault
-from clusterlab.design.scoring.meters import (
-    BOTTLENECK_UTILIZATION,
-    PartLoad,
-    busiest,
-    describe_bottleneck,
+from clusterlab.design.scoring.meters import PartLoad, busiest
+from clusterlab.design.scoring.outcomes import Score, Step
+from clusterlab.design.scoring.own_rules import RuleResult
+from clusterlab.design.scoring.pressure import LongestQueue, Peak
+from clusterlab.design.scoring.remarks import (
+    common_error,
+    describe_regions,
+    remarks_on,
+    saturated_part,
 )
 from clusterlab.design.scoring.rows import (
     MEASURES,
@@ -29,19 +33,18 @@ from clusterlab.design.scoring.rows import (
     rows_of,
 )
 from clusterlab.design.scoring.simulation import Script
-from clusterlab.design.scoring.wrong_results import KINDS, Kind, WrongResult
-from clusterlab.views.scorecard.card import Card, Cell, Example, Line, Load, card_text
+from clusterlab.design.scoring.wrong_results import KINDS, Kind, Request, WrongResult
+from clusterlab.views.scorecard.card import Card, Cell, Example, Group, Line, Load, card_text
 
 if TYPE_CHECKING:
     from clusterlab.views.cluster_view import ClusterView
+    from clusterlab.views.scorecard.widget import CardView
 
 EXAMPLES_MAX = 200
 """How many wrong results of each kind one can step through on a card."""
 NOISE = 0.05
 """A comparison doesn't name the best latency or lag if the others are within this fraction."""
 FAULTS_SHOWN = 4
-ERRORS_SHOWN_BELOW = 0.99
-"""Below this availability, the card names the most common error even if no requirement fails."""
 NOTHING_SUCCEEDED = "No request succeeded"
 
 
@@ -78,11 +81,24 @@ class Scorecard(Result):
     """In a challenge, the results that break one of its rules, such as a seat sold twice."""
     wrong_results: tuple[WrongResult, ...]
     """The stale reads, then the lost writes, and then the duplicated effects."""
+    groups: Mapping[str, Score] = field(default_factory=dict, hash=False)
+    """For each `Users` part, its own `requests`, `availability`, `p50_ms` and `p99_ms`."""
     _script: Script = field(compare=False)
     _errors: Counter[str] = field(hash=False)
     _loads: Mapping[str, PartLoad] = field(hash=False)
     _gaps: Mapping[Kind, str] = field(hash=False)
     _warm_up_seconds: float = 0
+    _peaks: Mapping[str, Peak] = field(default_factory=dict, hash=False)
+    _longest_queue: LongestQueue = LongestQueue(0, "", 0.0)
+    _growing: Mapping[str, float] = field(default_factory=dict, hash=False)
+    _timeline: tuple[Step, ...] = ()
+    _worst_requests: Mapping[bool, Request] = field(default_factory=dict, compare=False)
+    _ignored_users: tuple[str, ...] = ()
+    _writes: int = 0
+    _refused: int = 0
+    _rules: tuple[RuleResult, ...] = ()
+    _stalled_jobs: int = 0
+    """The jobs that were waiting at the end of the load, if the workers had stopped."""
     _unfinished_jobs: int = 0
     _abandoned_jobs: int = 0
 
@@ -110,9 +126,10 @@ class Scorecard(Result):
     def violation(self) -> Violation | None:
         """The first requirement that wasn't met."""
         if self.availability == 0:
-            return Violation("Availability", f"{NOTHING_SUCCEEDED}. {self._common_error()}")
+            return Violation("Availability", f"{NOTHING_SUCCEEDED}. {common_error(self)}")
         for row in self._failed_rows() if self.requests else ():
             example = next((w.explanation for w in self.wrong_results if w.kind == row.counts), "")
+            example = next((r.explanation for r in self._rules if r.name == row.name), example)
             example = example or " ".join(self._describe_gaps([row]))
             return Violation(row.label, f"{row.text} ({row.requirement}). {example}".strip())
         return None
@@ -151,17 +168,26 @@ class Scorecard(Result):
         return self.explain()
 
     def _ipython_display_(self) -> None:
-        _display({"": self})
+        card_view({"": self}).show()
 
     def _rows(self, requirements: Requirements | None) -> list[Row]:
-        return rows_of({name: getattr(self, name) for name in MEASURES}, requirements, self._gaps)
+        rows = rows_of({name: getattr(self, name) for name in MEASURES}, requirements, self._gaps)
+        if not self.availability:  # without a result, none can be wrong
+            rows = [
+                row._replace(text="n/a", is_met=None) if row.counts and row.value == 0 else row
+                for row in rows
+            ]
+        return [*rows, *map(_rule_row, self._rules)]
 
     def _failed_rows(self) -> list[Row]:
         rows = self._rows(self.requirements or NO_WRONG_RESULTS)
         applicable = (
             row
             for row in rows
-            if self.requirements or row.value is not None or row.counts in self._gaps
+            if self.requirements
+            or row.value is not None
+            or row.name not in MEASURES
+            or (row.counts in self._gaps and not self._rules)  # rules cover what only they know
         )
         return [row for row in applicable if row.is_met is False]
 
@@ -173,48 +199,28 @@ class Scorecard(Result):
         if self.requirements is None and (count := len(self.wrong_results)):
             return f"{count:,} wrong result{'s' * (count > 1)}"
         rows = self._failed_rows()
-        if labels := [_lower(row.label) for row in rows if row.text != NOT_CHECKED]:
+        if labels := [_in_sentence(row) for row in rows if row.text != NOT_CHECKED]:
             return f"Fails on {join_with_and(labels)}"
         if rows:
-            return f"Not checked for {join_with_and([_lower(row.label) for row in rows])}"
+            return f"Not checked for {join_with_and([*map(_in_sentence, rows)])}"
         passed = "No wrong results" if self.requirements is None else "Meets every requirement"
-        return f"{passed}, but most requests failed" if self.availability < 0.5 else passed
+        passed = "Every rule holds" if self.requirements is None and self._rules else passed
+        doubts = {
+            "most requests failed": self.availability < 0.5,
+            "every write was refused": 0 < self._refused == self._writes,
+            "a queue keeps growing": bool(self._growing),
+        }
+        return next((f"{passed}, but {doubt}" for doubt in doubts if doubts[doubt]), passed)
 
     def _conditions(self) -> str:
         faults = [f"At {ms / 1000:g} s, {describe_fault(fault)}." for ms, fault in self.faults]
         if (more := len(faults) - FAULTS_SHOWN) > 1:
             faults[FAULTS_SHOWN:] = [f"{more} more faults follow."]
-        return " ".join([f"{self.coverage[0]}.", *faults])
+        regions = describe_regions(self._script.design)
+        return " ".join([f"{self.coverage[0]}.", *faults, regions]).strip()
 
     def _remarks(self) -> list[str]:
-        jobs = {
-            "Jobs still queued when the run gave up waiting": self._unfinished_jobs,
-            "Jobs set aside as dead letters": self._abandoned_jobs,
-        }
-        remarks = [f"{text}: {count:,}." for text, count in jobs.items() if count]
-        if "availability" in self.unmet or (self.availability or 0) < ERRORS_SHOWN_BELOW:
-            remarks.append(self._common_error())
-        if 0 < (last_ms := max((ms for ms, _ in self.faults), default=0)) <= self.seconds:
-            remarks.append(
-                f"The last fault comes after only {last_ms:g} ms. Times of faults are in ms, so "
-                f"write {last_ms * 1000:.0f} if you meant seconds."
-            )
-        remarks += self._describe_gaps(self._rows(self.requirements))
-        has_handler = any(getattr(part, "handler", None) for part in self._script.design.parts)
-        if has_handler and self.invalid_results is None:
-            remarks.append("Your handler's own rules, such as a limit on sales, are not checked.")
-        bottleneck = describe_bottleneck(self._loads, "was")
-        return [*filter(None, [bottleneck, *remarks])]
-
-    def _common_error(self) -> str:
-        for error, count in self._errors.most_common(1):
-            text = f"The most common error was “{error}”, for {count:,} request{'s' * (count > 1)}."
-            design = self._script.design
-            for part in design.parts:
-                if error == f"{part.name} timed out" and design.targets(part):
-                    text += f" The cause may be {part.name} itself, or a part that it waits for."
-            return text
-        return ""
+        return [*filter(None, remarks_on(self))]
 
     def _describe_gaps(self, rows: Sequence[Row]) -> list[str]:
         return [
@@ -239,7 +245,7 @@ class Comparison:
         return card_text(_card_of(self.cards))
 
     def _ipython_display_(self) -> None:
-        _display(self.cards)
+        card_view(self.cards).show()
 
 
 def compare(*cards: Scorecard | Mapping[str, Scorecard], **named: Scorecard) -> Comparison:
@@ -263,6 +269,16 @@ def compare(*cards: Scorecard | Mapping[str, Scorecard], **named: Scorecard) -> 
     return Comparison(columns)
 
 
+def _rule_row(rule: RuleResult) -> Row:
+    text = {True: "holds", False: "broken", None: NOT_CHECKED}[rule.holds]
+    value = None if rule.holds is None else float(not rule.holds)
+    return Row(rule.name, rule.label, value, text, "your rule", bool(rule.holds), None)
+
+
+def _in_sentence(row: Row) -> str:
+    return _lower(row.label) if row.name in MEASURES else f"“{_lower(row.label)}”"
+
+
 def _lower(text: str) -> str:
     return text[:1].lower() + text[1:]
 
@@ -271,12 +287,12 @@ def _card_of(cards: Mapping[str, Scorecard]) -> Card:
     """Arrange one scorecard or several for display."""
     columns = [{row.name: row for row in c._rows(c.requirements)} for c in cards.values()]
     lines = []
-    for name, measure in MEASURES.items():
+    for name in dict.fromkeys((*MEASURES, *(name for column in columns for name in column))):
         if rows := [column[name] for column in columns if name in column]:
             limits = dict.fromkeys(row.requirement for row in rows if row.requirement)
             cells = [_cell(column.get(name), rows) for column in columns]
-            is_correctness = bool(measure.counts) or name == "staleness_ms"
-            lines.append(Line(measure.label, cells, " / ".join(limits), is_correctness))
+            is_correctness = bool(rows[0].counts) or name == "staleness_ms" or name not in MEASURES
+            lines.append(Line(rows[0].label, cells, " / ".join(limits), is_correctness))
     parts = dict.fromkeys(part for card in cards.values() for part in card._loads)
     return Card(
         names=[*cards],
@@ -287,12 +303,26 @@ def _card_of(cards: Mapping[str, Scorecard]) -> Card:
         remarks=[card._remarks() for card in cards.values()],
         examples=[example for example, _ in _examples(cards)],
         advice=[item for card in cards.values() for item in card._advice() if len(cards) == 1],
+        groups=[group for name, card in cards.items() for group in _groups(name, card)],
     )
+
+
+def _groups(run: str, card: Scorecard) -> list[Group]:
+    """Format the score of each group of users, if there are several."""
+    groups = []
+    for name, score in card.groups.items() if len(card.groups) > 1 else ():
+        texts = {row.name: row.text for row in rows_of(score._asdict(), None)}
+        title = f"{run}{': ' * bool(run)}{name}{' (not counted)' * (name in card._ignored_users)}"
+        numbers = (texts[row] for row in ("availability", "p50_ms", "p99_ms"))
+        groups.append(Group(title, f"{score.requests:,}", *numbers))
+    return groups
 
 
 def _cell(row: Row | None, rivals: Sequence[Row]) -> Cell:
     if row is None:
         return Cell("n/a", None, is_wrong=False, is_best=False)
+    if row.name not in MEASURES:
+        return Cell(row.text, row.is_met, is_wrong=False, is_best=False)
     choose = max if MEASURES[row.name].is_minimum else min
     measured = [rival for rival in rivals if rival.value is not None]
     best = choose(measured, key=lambda rival: rival.value or 0, default=row)
@@ -306,7 +336,8 @@ def _cell(row: Row | None, rivals: Sequence[Row]) -> Cell:
 def _load(card: Scorecard, part: str) -> Load | None:
     if (utilization := card.utilization.get(part)) is None:
         return None
-    return Load(utilization, part == card.bottleneck and utilization >= BOTTLENECK_UTILIZATION)
+    peak = max(utilization, card._peaks[part].utilization) if part in card._peaks else utilization
+    return Load(utilization, part == saturated_part(card), peak)
 
 
 def _examples(cards: Mapping[str, Scorecard]) -> list[tuple[Example, WrongResult]]:
@@ -322,7 +353,8 @@ def _examples(cards: Mapping[str, Scorecard]) -> list[tuple[Example, WrongResult
     return examples
 
 
-def _display(cards: Mapping[str, Scorecard]) -> None:
+def card_view(cards: Mapping[str, Scorecard]) -> CardView:
+    """Return the widget for these scorecards. A single one has the name ""."""
     from clusterlab.views.scorecard.widget import CardView  # noqa: PLC0415 - widgets load slowly
 
-    CardView(_card_of(cards), [wrong.replay for _, wrong in _examples(cards)]).show()
+    return CardView(_card_of(cards), [wrong.replay for _, wrong in _examples(cards)])

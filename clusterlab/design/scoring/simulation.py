@@ -9,6 +9,7 @@ from clusterlab.core.faults import (
     Fault,
     Heal,
     Kill,
+    Link,
     LinkFault,
     Restart,
     Resume,
@@ -125,7 +126,17 @@ class DesignSimulation(EndlessSimulation):
             if is_replacement:
                 self._restore_network()
                 return True
-        effects = [self.apply(part) for part in expand(fault, self.design)]
+        return self._apply_to_nodes(fault)
+
+    def _apply_to_nodes(self, fault: Fault) -> bool:
+        """Apply a fault to the nodes that it names, and return whether it had an effect."""
+        parts = expand(fault, self.design)
+        if isinstance(fault, Link):
+            # Isolations and partitions consist of blocked links, which this fault must not replace.
+            others = (other for other in self.network_faults if not isinstance(other, Link))
+            cut = {link._replacement_key for other in others for link in expand(other, self.design)}
+            parts = [part for part in parts if part._replacement_key not in cut]
+        effects = [self.apply(part) for part in parts]
         return any(effects)
 
     def heal_some(self, faults: Sequence[Fault]) -> None:
@@ -148,8 +159,7 @@ class DesignSimulation(EndlessSimulation):
         names = names_in(self.design)
         self.network_faults = [f for f in self.network_faults if names.issuperset(ends_of(f))]
         for fault in self.network_faults:
-            for part in expand(fault, self.design):
-                self.apply(part)
+            self._apply_to_nodes(fault)
 
     # --- Changing the design ---
 

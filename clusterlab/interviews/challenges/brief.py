@@ -7,17 +7,53 @@ from textwrap import fill
 from typing import NamedTuple, TypedDict
 
 from clusterlab.core.files.content import Code
+from clusterlab.interviews.challenges.rules import MS_PER_KB
 
 WIDTH = 88
 WHO_DECIDES = (
     "The challenge decides the load, the faults and the speed of the machines. You choose the "
     "parts, their sizes and policies, and how `Users` time out and retry."
 )
+SIZES = f"Each kilobyte of a value adds {MS_PER_KB} ms on every machine that handles it."
+RECOVERY = (
+    "Each of these is a short run of its own. Wrong results count throughout. Latency and "
+    "availability count after a pause of 1.5 to 3 seconds, when 98% of the requests must succeed."
+)
 WITH_HANDLER = (
     " You also write the handler, which can yield `Get`, `Put`, `CompareAndSet`, `Increment` and "
     "`Append`. See `help(AppServers)`."
 )
 CODE_STYLE = "margin:0;padding:8px 12px;overflow-x:auto;line-height:1.35;user-select:all"
+
+
+class Fact(TypedDict):
+    """Something that the interviewer says only if the candidate asks for it."""
+
+    question: str
+    answer: str
+    keywords: list[str]
+    """The beginnings of the words, or the phrases, by which such a question is recognized."""
+
+
+class Estimate(TypedDict):
+    """A number to estimate. `calculation` is the label of one in the interview question."""
+
+    question: str
+    calculation: str
+    unit: str
+    lesson: str
+    """What the number means for the design."""
+
+
+class InterviewText(TypedDict):
+    """What a whole interview needs, besides the interview question and its walkthrough."""
+
+    opening: str
+    facts: list[Fact]
+    estimates: list[Estimate]
+    api: list[str]
+    """The points by which the candidate marks their own outline."""
+    data_model: list[str]
 
 
 class ChallengeText(TypedDict):
@@ -32,6 +68,8 @@ class ChallengeText(TypedDict):
     scale: str
     """How the load is scaled down from the numbers in the interview question."""
     faults: str
+    follow_ups: str
+    """The follow-ups that a design must survive."""
     imports: Code
     starting_design: Code
     """Code that defines `design`. It may use the variable `challenge`."""
@@ -41,6 +79,7 @@ class ChallengeText(TypedDict):
     """What to look at if a requirement isn't met, by the requirement's name."""
     trade_offs: dict[str, str]
     """The discussion after a pass. Each paragraph is listed under its first few words."""
+    interview: InterviewText
 
 
 class Brief(NamedTuple):
@@ -65,7 +104,7 @@ class Brief(NamedTuple):
         paragraphs = [
             self._title(),
             self.text["brief"],
-            *(f"{label}: {text}" for label, text in self._facts()),
+            *(f"{label}: {text}" for label, text in self.facts()),
             "Change the design until it passes. If you're stuck, print challenge.hint(1).",
         ]
         comments = (fill(p, WIDTH, initial_indent="# ", subsequent_indent="# ") for p in paragraphs)
@@ -76,18 +115,18 @@ class Brief(NamedTuple):
         cell = "padding:3px 12px 3px 0;text-align:left;vertical-align:top"
         rows = "".join(
             f"<tr style='background:none'><th scope='row' style='{cell}'>{label}</th>"
-            f"<td style='{cell}'>{_prose(text)}</td></tr>"
-            for label, text in self._facts()
+            f"<td style='{cell}'>{prose_html(text)}</td></tr>"
+            for label, text in self.facts()
         )
         code = escape(f"{self.code()}verdict = challenge.check(design)\nverdict")
         listing = f"<pre tabindex='0' style='{CODE_STYLE}'>{code}</pre>"
         hints = ""
         for number, hint in reversed([*enumerate(self.text["hints"], 1)]):
             title = f"Hint {number} of {len(self.text['hints'])}"
-            hints = _details(title, f"<p style='margin:0.3em 0'>{_prose(hint)}</p>{hints}")
+            hints = _details(title, f"<p style='margin:0.3em 0'>{prose_html(hint)}</p>{hints}")
         return (
             "<div style='max-width:72em;line-height:1.45'>"
-            f"<p><b>{escape(self._title())}</b></p><p>“{_prose(self.text['brief'])}”</p>"
+            f"<p><b>{escape(self._title())}</b></p><p>“{prose_html(self.text['brief'])}”</p>"
             f"<table style='margin:0 0 0.5em;font-size:inherit;table-layout:auto'>{rows}</table>"
             f"{_details('The starting design: click its code, and copy it into a cell', listing)}"
             f"{hints}</div>"
@@ -96,13 +135,15 @@ class Brief(NamedTuple):
     def _title(self) -> str:
         return f"Design challenge: {self.text['title']}{' (solved)' * self.is_solved}"
 
-    def _facts(self) -> list[tuple[str, str]]:
+    def facts(self) -> list[tuple[str, str]]:
+        """Return the paragraphs after the task, each with its label."""
         return [
             ("Rules", " ".join(self.text["rules"])),
             ("Requirements", " ".join(f"{limit}." for limit in self.limits)),
-            ("Load", self.text["load"]),
+            ("Load", f"{self.text['load']} {SIZES}"),
             ("Scale", self.text["scale"]),
             ("Faults", self.text["faults"]),
+            ("Follow-ups", f"{self.text['follow_ups']} {RECOVERY}"),
             ("Your part", WHO_DECIDES + WITH_HANDLER * self.has_handler),
         ]
 
@@ -112,5 +153,6 @@ def _details(summary: str, content: str) -> str:
     return f"<details style='margin:0.3em 0'>{title}{content}</details>"
 
 
-def _prose(text: str) -> str:
+def prose_html(text: str) -> str:
+    """Escape text, and show what is between backticks as code."""
     return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))

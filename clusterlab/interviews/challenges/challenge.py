@@ -1,6 +1,7 @@
 """The base class for design challenges, and the list of them."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
 from functools import cache
 from html import escape
 from importlib import import_module
@@ -11,6 +12,8 @@ from clusterlab.core.faults import Fault, Kill, Restart
 from clusterlab.core.files.content import load
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.design import Design, Part, Requirements
+from clusterlab.design.follow_ups.catalog import FollowUp
+from clusterlab.design.follow_ups.review import Review, Steps, Terms, with_progress_line
 from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.rows import rows_of
 from clusterlab.design.scoring.run import run_design
@@ -39,6 +42,8 @@ class DesignChallenge:
     requirements: ClassVar[Requirements]
     seconds: ClassVar[float]
     warm_up_seconds: ClassVar[float] = 0
+    required: ClassVar[Collection[str]] = ("crash", "zone")
+    """The kinds or names of the follow-ups that a design must survive."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -53,16 +58,46 @@ class DesignChallenge:
         """Return the results that break the challenge's rules, whatever the handler has done."""
         raise NotImplementedError
 
-    def check(self, design: Design) -> Verdict:
-        """Run a design under the challenge's load and faults, and return its scorecard.
+    def follow_ups(self, design: Design) -> Iterable[FollowUp]:  # noqa: ARG002
+        """Return the challenge's own follow-ups, for a design that has its load."""
+        return ()
 
-        A pass is saved in your progress. To watch the run, pass the result to `watch_traffic`.
+    def is_required(self, follow_up: FollowUp) -> bool:
+        """Whether a design must survive this follow-up."""
+        return follow_up.kind in self.required or follow_up.name in self.required
+
+    def check(self, design: Design) -> Verdict:
+        """Run a design under the challenge's load and faults, and then under its follow-ups.
+
+        The result is the scorecard of the first run that fails, or else of the last one. A pass is
+        saved in your progress. To watch the run, pass the result to `watch_traffic`, and to face
+        all follow-ups, pass it to `interview.review`.
 
         Raises:
             ScenarioError: The design changes something that the challenge decides.
         """
-        for seed in range(RUNS):
-            if not (verdict := self._run(design, seed)).ok:
+        review = self._review(design)
+        return with_progress_line(self._checking(review))
+
+    def _checking(self, review: Review) -> Steps[Verdict]:
+        """Do the work of `check`, one run at a time. Follow-ups that have run aren't repeated."""
+        yield "Running your design under the challenge's faults"
+        if not (verdict := self._run(review, 0)).ok:
+            return verdict
+        failed = []
+        for follow_up in filter(self.is_required, review.follow_ups):
+            yield f"Trying the follow-up “{follow_up.name}”"
+            if (answer := review.answer(follow_up)) is None:
+                raise ScenarioError(
+                    f"The follow-up “{follow_up.name}” takes too long to simulate. Look for a "
+                    "request or a job that makes hundreds of calls."
+                )
+            failed += [answer] * review.breaks_brief(answer)
+        if failed:
+            return Verdict.of(failed[0].card, self.text, RUNS, review, failed)
+        for seed in range(1, RUNS):
+            yield f"Running your design with seed {seed}"
+            if not (verdict := self._run(review, seed)).ok:
                 return verdict
         progress.add_record("passed", DESIGN_CHALLENGES[self.name])
         return verdict
@@ -96,8 +131,14 @@ class DesignChallenge:
     def _is_audited(self) -> bool:
         return isinstance(self.requirements, AuditedRequirements)
 
-    def _run(self, design: Design, seed: int) -> Verdict:
+    def _review(self, design: Design) -> Review:
         design = with_conditions(design, self.conditions, has_handler=self._is_audited)
+        audit, own = self.audit if self._is_audited else None, [*self.follow_ups(design)]
+        terms = Terms(audit, self.conditions.abusive_users, own, self.is_required)
+        return Review(design, self.requirements, terms=terms)
+
+    def _run(self, review: Review, seed: int, *, is_draft: bool = False) -> Verdict:
+        design = review.design
         shared = SharedState(type("Code", (), dict(_functions_in(design))))
         card = run_design(
             design,
@@ -114,7 +155,7 @@ class DesignChallenge:
                 f"Your code changes the variable `{variable}`, which all machines would share and "
                 "no crash would reset. Real machines can't do that. Keep the data in the database."
             )
-        return Verdict.of(card, self.text, RUNS)
+        return replace(Verdict.of(card, self.text, RUNS, review), _is_draft=is_draft)
 
 
 def _functions_in(design: Design) -> Iterator[tuple[str, Any]]:
@@ -154,7 +195,8 @@ def offer_html(question: str) -> str:
     return (
         f"<p><b>Now build it.</b> The challenge “{escape(challenge.text['title'])}” tests your "
         "design under load and faults. To start, run "
-        f"<code>interview.challenge({escape(repr(challenge.name))})</code> in a new cell.</p>"
+        f"<code>interview.challenge({escape(repr(challenge.name))})</code> in a new cell, or "
+        f"<code>interview.design({escape(repr(challenge.name))})</code> for a whole interview.</p>"
     )
 
 

@@ -40,6 +40,7 @@ HARDWARE: dict[type[Part], tuple[str, ...]] = {
     Workers: ("service_ms", "poison_fraction"),
 }
 """The parts that a design may use, each with the arguments that the challenge decides."""
+MS_PER_KB = 1
 ATTEMPTS_MAX = 5
 """More attempts than this would hide any outage, and a retry storm takes minutes to simulate."""
 
@@ -51,6 +52,9 @@ class Conditions(NamedTuple):
     """The load. These take the place of the design's `Users`, and get its client settings."""
     database_ms: Delay = Database.service_ms
     """The service time of a database machine."""
+    database_slots: int = Database.slots
+    job_ms: Delay = Workers.service_ms
+    """The time that a worker needs for a job, apart from its writes."""
     zones: Sequence[str] = DEFAULT_ZONES
     region_delay_ms: float = REGION_DELAY_MS
     abusive_users: Collection[str] = ()
@@ -83,11 +87,17 @@ def with_conditions(design: Design, conditions: Conditions, *, has_handler: bool
                 is_abusive = users.name in conditions.abusive_users
                 parts.append(replace(users, **({"to": part.to} if is_abusive else client)))
         elif isinstance(part, Database):
-            parts.append(replace(part, service_ms=conditions.database_ms))
+            speed = {"service_ms": conditions.database_ms, "slots": conditions.database_slots}
+            parts.append(replace(part, **speed))
+        elif isinstance(part, Workers):
+            parts.append(replace(part, service_ms=conditions.job_ms))
         else:
             parts.append(part)
     _check_places(design, conditions)
-    return Design(*parts, zones=design.zones, region_delay_ms=conditions.region_delay_ms)
+    if design.ms_per_kb not in (0, MS_PER_KB):
+        raise ScenarioError("Remove `ms_per_kb`, because the challenge decides what a value costs.")
+    delay_ms = conditions.region_delay_ms
+    return Design(*parts, zones=design.zones, region_delay_ms=delay_ms, ms_per_kb=MS_PER_KB)
 
 
 def _check_settings(part: Part) -> None:

@@ -1,11 +1,16 @@
 """The scorecard of an attempt at a challenge."""
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field, fields
 from typing import Self
 
 from clusterlab.design import Requirements, Scorecard
+from clusterlab.design.follow_ups.answer import Answer
+from clusterlab.design.follow_ups.diagnosis import causes_of
+from clusterlab.design.follow_ups.review import Review, Steps, is_news, with_progress_line
 from clusterlab.design.scoring.rows import Row
+from clusterlab.histories.verdict import pluralize
 from clusterlab.interviews.challenges.brief import ChallengeText
 
 ADVICE = {
@@ -13,6 +18,7 @@ ADVICE = {
     "p99_ms": "Look for a part near 100% utilization, and for requests that wait for a timeout.",
     "availability": "Read the most common error, and compare it with the faults.",
     "machines": "Every machine counts, including balancers, replicas, limiters and a log's relay.",
+    "lag": "See which workers are left, and whether they can reach the log and the database.",
     "stale_reads": "Replay a stale read, and see which machine supplied the old value.",
     "staleness_ms": "Replay a stale read, and see which machine supplied the old value.",
     "lost_writes": "Replay a lost write, and see which machines had it when it was acknowledged.",
@@ -20,6 +26,8 @@ ADVICE = {
     "invalid_results": "Replay an invalid result, and follow its requests step by step.",
 }
 """What to look at if a requirement isn't met, unless the challenge has better advice."""
+BEYOND_MAX = 2
+"""How many other weaknesses the card of a solved challenge names."""
 NO_DATABASE = "Nothing could be measured, because the app servers keep no data. Add a Database."
 
 
@@ -32,45 +40,108 @@ class AuditedRequirements(Requirements):
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Verdict(Scorecard):
-    """A scorecard that ends with what to look at, or after a pass with the trade-offs."""
+    """A scorecard that ends with what to look at, or after a pass with what would break next."""
 
     _text: ChallengeText = field(compare=False)
     _runs: int
     """The number of seeds on which a design must pass."""
+    _review: Review = field(compare=False)
+    _failed: Sequence[Answer] = field(compare=False)
+    """The follow-ups that the design has failed. If there are any, this is the first one's run."""
+    _is_draft: bool = False
+    """Whether this is only the first run, in an interview whose follow-ups are yet to come."""
 
     @classmethod
-    def of(cls, card: Scorecard, text: ChallengeText, runs: int) -> Self:
+    def of(
+        cls,
+        card: Scorecard,
+        text: ChallengeText,
+        runs: int,
+        review: Review,
+        failed: Sequence[Answer] = (),
+    ) -> Self:
         """Turn a scorecard into a verdict, which lists only the wrong results that fail it."""
-        failed = {row.counts for row in card._failed_rows()}
+        kinds = {row.counts for row in card._failed_rows()}
         allowed_ms = getattr(card.requirements, "staleness_ms", None) or math.inf
         wrong = [
-            w
-            for w in card.wrong_results
-            if w.kind in failed or w._finding.staleness_ms > allowed_ms
+            w for w in card.wrong_results if w.kind in kinds or w._finding.staleness_ms > allowed_ms
         ]
         numbers = {item.name: getattr(card, item.name) for item in fields(card)}
-        return cls(**numbers | {"wrong_results": tuple(wrong)}, _text=text, _runs=runs)
+        own = {"_text": text, "_runs": runs, "_review": review, "_failed": failed}
+        return cls(**numbers | own | {"wrong_results": tuple(wrong)})
 
     def _rows(self, requirements: Requirements | None) -> list[Row]:
         """Leave out the counts of wrong results that the challenge allows or doesn't check."""
-        return [row for row in super()._rows(requirements) if row.requirement or not row.counts]
+        rows = [row for row in super()._rows(requirements) if row.requirement or not row.counts]
+        if not (self._failed and self._stalled_jobs):
+            return rows
+        stalled = {"requirement": "the workers must keep going", "is_met": False}
+        return [row._replace(**stalled) if row.name == "lag" else row for row in rows]
 
     def _headline(self) -> str:
-        return "Challenge solved" if self.ok else super()._headline()
+        if self._failed:
+            return super()._headline().replace("Fails on", "Fails a follow-up on")
+        return "Challenge solved" if self.ok and not self._is_draft else super()._headline()
 
     def _conditions(self) -> str:
         seed = self._script.seed
-        if self.ok:
-            return f"It passed {self._runs} runs. The last one had {self.coverage[0]}."
+        if self._failed:
+            return (
+                f"{self._failed[0].follow_up.situation} Latency and availability count from "
+                f"{self._warm_up_seconds:g} s to {self.seconds:.3g} s."
+            )
+        if self.ok and not self._is_draft:
+            count = pluralize(
+                sum(map(self._review.is_required, self._review.follow_ups)), "follow-up"
+            )
+            return f"It passed {self._runs} runs and {count}. The last run had {self.coverage[0]}."
         luck = f"It passed {seed} of {self._runs} runs by luck, and then failed this one. "
         return f"{luck * bool(seed)}{self.coverage[0]}."
 
     def _advice(self) -> list[tuple[str, str]]:
+        if self.ok and self._is_draft:
+            return []
         if self.ok:
-            return [(f"{lead}.", text) for lead, text in self._text["trade_offs"].items()]
+            trade_offs = [(f"{lead}.", text) for lead, text in self._text["trade_offs"].items()]
+            return [*self._beyond_the_brief(), *trade_offs]
+        hint = ("Stuck?", "Open the hints in the brief, or print challenge.hint(1).")
+        if self._failed:
+            first, *others = self._failed
+            news = [a for at, a in enumerate(others, 1) if is_news(a, self._failed[:at])]
+            also = [("It also fails this.", _describe(answer)) for answer in news]
+            return [*(_likely(first.causes) or self._look_at()), *also, hint]
+        # The cause of a wrong result is the challenge's puzzle, so only the hints give that away.
+        symptoms = {*self.unmet} & {"availability", "p50_ms", "p99_ms"}
+        return [
+            *self._look_at(),
+            *_likely(causes_of(self, symptoms)),
+            *[hint] * (not self._is_draft),
+        ]
+
+    def _look_at(self) -> list[tuple[str, str]]:
         advice: dict[str, str] = {}
         for row in self._failed_rows():
             text = self._text["advice"].get(row.name, ADVICE[row.name])
             advice.setdefault(NO_DATABASE if row.counts and row.value is None else text, row.label)
-        hint = "Open the hints in the brief, or print challenge.hint(1)."
-        return [*((f"{label}.", text) for text, label in advice.items()), ("Stuck?", hint)]
+        return [(f"{label}.", text) for text, label in advice.items()]
+
+    def _search_beyond(self) -> Steps[None]:
+        return self._review.searching(BEYOND_MAX)
+
+    def _beyond_the_brief(self) -> list[tuple[str, str]]:
+        """Run the other follow-ups, now that somebody wants to read about them."""
+        with_progress_line(self._search_beyond())
+        weaknesses = self._review.weaknesses()[:BEYOND_MAX]
+        if not weaknesses:
+            count = len(self._review.answers()) - 1
+            return [("Beyond the brief.", f"None of {count} follow-ups broke this design.")]
+        return [("Beyond the brief.", _describe(answer)) for answer in weaknesses]
+
+
+def _likely(causes: Sequence[str]) -> list[tuple[str, str]]:
+    return [("Likely cause.", " ".join(causes))] if causes else []
+
+
+def _describe(answer: Answer) -> str:
+    detail = answer.causes[0] if answer.causes else getattr(answer.example(), "explanation", "")
+    return f"{answer.follow_up.situation} {answer.headline} {detail}".strip()

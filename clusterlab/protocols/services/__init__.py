@@ -12,5 +12,6 @@ nodes and connects them.
 | `app_server` | A stateless app server, and handlers written as straight-line code |
 | `database` | A database server with a single copy of its data |
 | `replicas` | Database servers that replicate asynchronously, synchronously or with Raft |
+| `sizes` | Servers for which a large value takes longer |
 | `rate_limiting` | Token buckets, fixed windows and sliding windows |
 """

@@ -123,11 +123,13 @@ class Limiter(Requester, QuotaServer):
         per: What has its own quota: "key", "users" (each group of users) or "total".
         store: The name of the route to a shared `QuotaServer`. If None, this limiter counts alone.
         fail_open: Whether to let requests pass while the shared store is unavailable.
+        local_fallback: Whether this limiter counts alone during that time instead.
     """
 
     per: str = "total"
     store: str | None = None
     fail_open: bool = True
+    local_fallback: bool = False
 
     in_flight: dict[Hashable, int] = volatile({})
 
@@ -158,6 +160,8 @@ class Limiter(Requester, QuotaServer):
     def after_store(self, caller: tuple[NodeId, Query], response: Response) -> None:
         """Forward or reject a request, as the shared store has decided."""
         src, m = caller
+        if self.local_fallback and not isinstance(response, Done):
+            response = Done(m, self.take_permit(self.quota_key(m)))
         if response.value if isinstance(response, Done) else self.fail_open:
             self.forward(src, m)
         else:

@@ -4,13 +4,13 @@ App servers publish their writes, a relay publishes a database's changes instead
 each record into writes to a database. The value of each record is the write's operation.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Generator, Iterable
 from typing import Any
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Message, NodeId, Timer, durable, volatile
-from clusterlab.core.spec import CompareAndSet, Put
+from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.protocols.load_balancing.messages import Done
 from clusterlab.protocols.services.app_server import AppServer
 from clusterlab.protocols.services.messages import Query, Response, Uncertain
@@ -125,7 +125,7 @@ class FanOutWorker(Requester, Worker):
     Args:
         database: The name of the database.
         fan_out: The number of writes per record, or a function from the record's operation to a
-            list of operations.
+            list of operations. A generator function may also yield a `Get`, and gets its value.
         idempotent: Whether the writes carry idempotency keys, so that repeating one has no effect.
     """
 
@@ -136,12 +136,15 @@ class FanOutWorker(Requester, Worker):
     writes_left: int = volatile(0)
     has_failed: bool = volatile(False)
 
-    def writes_for(self, record: Record) -> list[Message]:
+    def writes_for(self, record: Record) -> Iterable[Message]:
         """Return the writes for a record. By default, they copy its value to numbered keys."""
         if isinstance(self.fan_out, int):
             value = getattr(record.value, "value", record.origin)
             return [Put(f"{record.key}/{n}", value) for n in range(1, self.fan_out + 1)]
-        writes: Any = self.fan_out(record.value)
+        return self.fan_out(record.value)
+
+    def checked(self, writes: Any) -> list[Message]:
+        """Return the result of the `fan_out` function as a list of operations."""
         listed: list[Any] = list(writes) if isinstance(writes, Iterable) else [None]
         if not all(isinstance(write, Message) for write in listed):
             raise BadValue(
@@ -151,8 +154,40 @@ class FanOutWorker(Requester, Worker):
         return listed
 
     def apply(self, record: Record) -> None:
-        """Start the record's writes."""
-        writes = self.writes_for(record)
+        """Start the record's reads or writes."""
+        self.run_fan_out(record, ())
+
+    def run_fan_out(self, record: Record, values: tuple[Any, ...]) -> None:
+        """Run `fan_out` from the top with the values read so far, until it needs another."""
+        steps = self.writes_for(record)
+        if not isinstance(steps, Generator):
+            self.start_writes(record, self.checked(steps))
+            return
+        writes, unused, result = [], [*values], None
+        try:
+            while True:
+                wanted, result = steps.send(result), None
+                if not isinstance(wanted, Get):
+                    writes.append(wanted)
+                elif unused:
+                    result = unused.pop(0)
+                else:
+                    query = self.new_query(wanted, None)
+                    self.request(self.database, query, "after_read", (record, values))
+                    return
+        except StopIteration as stop:
+            self.start_writes(record, self.checked(writes) + self.checked(stop.value or ()))
+
+    def after_read(self, context: tuple[Record, tuple[Any, ...]], response: Response) -> None:
+        """Continue the generator with a value. If the read has failed, so has the attempt."""
+        record, values = context
+        if isinstance(response, Done):
+            self.run_fan_out(record, (*values, response.value))
+        else:
+            self.handle_failure(record)
+
+    def start_writes(self, record: Record, writes: list[Message]) -> None:
+        """Send all of a record's writes at once."""
         self.writes_left, self.has_failed = len(writes), False
         for number, write in enumerate(writes):
             key = (self.group_id, record.id, number) if self.idempotent else None

@@ -33,6 +33,21 @@ class Load(NamedTuple):
 
     utilization: float
     is_bottleneck: bool
+    peak: float = 0.0
+    """The utilization in the part's worst second."""
+
+
+class Group(NamedTuple):
+    """The numbers of one group of users."""
+
+    name: str
+    requests: str
+    availability: str
+    p50: str
+    p99: str
+
+
+GROUP_TITLES = Group("Users", "Requests", "Availability", "p50", "p99")
 
 
 class Example(NamedTuple):
@@ -58,6 +73,7 @@ class Card(NamedTuple):
     examples: list[Example]
     advice: Sequence[tuple[str, str]] = ()
     """The closing paragraphs, each with a few words to lead it."""
+    groups: Sequence[Group] = ()
 
     @property
     def is_comparison(self) -> bool:
@@ -88,7 +104,8 @@ def card_text(card: Card) -> str:
     notes = [] if card.is_comparison else [*card.remarks[0]]
     notes += [f"{example.title}: {example.text}" for example in card.examples if example.is_first]
     advice = [_wrapped(f"{lead} {text}") for lead, text in card.advice]
-    blocks = ([*map(_wrapped, heads)], _aligned(table), [*map(_wrapped, notes)], advice)
+    groups = _aligned([GROUP_TITLES, *card.groups]) if card.groups else []
+    blocks = ([*map(_wrapped, heads)], _aligned(table), groups, [*map(_wrapped, notes)], advice)
     return "\n\n".join("\n".join(block) for block in blocks if block)
 
 
@@ -96,7 +113,8 @@ def _bar(load: Load | None) -> str:
     if load is None:
         return ""
     filled = round(load.utilization * BAR_WIDTH)
-    return "█" * filled + "·" * (BAR_WIDTH - filled) + " bottleneck" * load.is_bottleneck
+    bar = ("█" * filled).ljust(round(load.peak * BAR_WIDTH), "░").ljust(BAR_WIDTH, "·")
+    return f"{bar} worst second {load.peak:.0%}{', bottleneck' * load.is_bottleneck}"
 
 
 def _aligned(table: Sequence[Sequence[str]]) -> list[str]:

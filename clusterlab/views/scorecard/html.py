@@ -2,7 +2,7 @@
 
 from html import escape
 
-from clusterlab.views.scorecard.card import Card, Cell, Line, Load
+from clusterlab.views.scorecard.card import GROUP_TITLES, Card, Cell, Line, Load
 
 MARKS = {
     None: "",
@@ -14,6 +14,7 @@ MARKS = {
 def card_html(card: Card, *, has_buttons: bool) -> str:
     """Return the card. With `has_buttons`, each example has a button with its index."""
     body = _comparison(card) if card.is_comparison else _single(card)
+    body += _groups(card) if card.groups else ""
     items = []
     for index, (title, text, is_first) in enumerate(card.examples):
         if is_first or has_buttons:
@@ -23,6 +24,14 @@ def card_html(card: Card, *, has_buttons: bool) -> str:
     body += f'<ul class="cl-examples">{"".join(items)}</ul>' if items else ""
     advice = "".join(f"<p><b>{escape(lead)}</b> {escape(text)}</p>" for lead, text in card.advice)
     return body + (f'<div class="cl-advice">{advice}</div>' if advice else "")
+
+
+def _groups(card: Card) -> str:
+    rows = ["".join(f'<th scope="col">{title}</th>' for title in GROUP_TITLES)]
+    for name, *numbers in card.groups:
+        cells = "".join(f"<td>{escape(number)}</td>" for number in numbers)
+        rows.append(f'<th scope="row">{escape(name)}</th>{cells}')
+    return f'<table class="cl-comparison cl-groups"><tr>{"</tr><tr>".join(rows)}</tr></table>'
 
 
 def _buttons(card: Card, index: int) -> str:
@@ -49,12 +58,14 @@ def _single(card: Card) -> str:
         f"<b>{escape(part)}</b>{_bar(load)}" for part, (load,) in card.loads.items() if load
     )
     remarks = "".join(f"<p>{escape(remark)}</p>" for remark in card.remarks[0])
-    loads = f'<div class="cl-loads"><small>Utilization of the busiest machine</small>{bars}</div>'
+    title = "Utilization of the busiest machine: the mean, and the worst second"
+    loads = f'<div class="cl-loads"><small>{title}</small>{bars}</div>'
     return (
         f'<div class="cl-cardhead">{_headline(*card.headlines[0])}'
         f"<span>{escape(card.conditions[0])}</span></div>"
         + tiles
-        + (f'<div class="cl-cardloads">{loads}<div>{remarks}</div></div>' if bars else "")
+        + f'<div class="cl-cardloads">{loads * bool(bars)}<div>{remarks}</div></div>'
+        * bool(bars or remarks)
     )
 
 
@@ -102,6 +113,8 @@ def _headline(text: str, is_good: bool) -> str:
 def _bar(load: Load) -> str:
     percent, flag = f"{load.utilization:.0%}", " data-bottleneck" * load.is_bottleneck
     return (
-        f'<span class="cl-usage"{flag}><span style="width:{percent}"></span></span>'
-        f"<span>{percent}{' <b>bottleneck</b>' * load.is_bottleneck}</span>"
+        f'<span class="cl-usage"{flag}><span style="width:{percent}"></span>'
+        f'<span style="width:{max(0, load.peak - load.utilization):.0%}"></span></span>'
+        f"<span>{percent} <small>peak {load.peak:.0%}</small>"
+        f"{' <b>bottleneck</b>' * load.is_bottleneck}</span>"
     )

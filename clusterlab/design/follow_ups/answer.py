@@ -1,0 +1,127 @@
+"""What happened in one follow-up, and the request that shows it."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property, partial
+from typing import Any, Literal, TypeAlias
+
+from clusterlab.core.display.sentences import join_with_and
+from clusterlab.design.follow_ups.catalog import FollowUp
+from clusterlab.design.follow_ups.diagnosis import causes_of
+from clusterlab.design.scoring.keys import seconds
+from clusterlab.design.scoring.outcomes import STEP_MS
+from clusterlab.design.scoring.remarks import describe_growth, describe_load, saturated_part
+from clusterlab.design.scoring.replays import record
+from clusterlab.design.scoring.rows import MEASURES, Row, format_fraction, format_ms
+from clusterlab.design.scoring.scorecard import Scorecard
+from clusterlab.design.scoring.wrong_results import Finding, WrongResult
+from clusterlab.histories.verdict import pluralize
+from clusterlab.views.records import format_call
+
+Outcome: TypeAlias = Literal["wrong", "failing", "stale", "slow"]
+OUTCOMES: dict[Outcome, str] = {
+    "wrong": "Data is lost, duplicated or invalid.",
+    "failing": "Requests keep failing.",
+    "stale": "Reads return values that are too old.",
+    "slow": "Requests stay slow, or work piles up.",
+}
+"""The ways in which a design can break, starting with the worst."""
+SURVIVES = "It keeps working, with at most a short pause."
+_ROWS: dict[str, Outcome] = {
+    "availability": "failing",
+    "p50_ms": "slow",
+    "p99_ms": "slow",
+    "stale_reads": "stale",
+    "staleness_ms": "stale",
+}
+
+
+@dataclass(frozen=True, eq=False)
+class Answer:
+    """The run of a follow-up. Its card counts latency and availability only after the recovery."""
+
+    follow_up: FollowUp
+    card: Scorecard
+    start_ms: float
+    """When the trouble started."""
+
+    @cached_property
+    def broken_rows(self) -> list[Row]:
+        """The rows that were measured, and failed."""
+        return [row for row in self.card._failed_rows() if row.value is not None]
+
+    @cached_property
+    def outcomes(self) -> tuple[Outcome, ...]:
+        """The ways in which the design broke, starting with the worst."""
+        found = {_ROWS.get(row.name, "wrong") for row in self.broken_rows}
+        if (self.card._growing or self.card._stalled_jobs) and not self.follow_up.is_about_results:
+            found.add("slow")
+        return tuple(outcome for outcome in OUTCOMES if outcome in found)
+
+    @property
+    def headline(self) -> str:
+        """The outcomes in words."""
+        return " ".join(OUTCOMES[outcome] for outcome in self.outcomes) or SURVIVES
+
+    @cached_property
+    def causes(self) -> list[str]:
+        """The choices that probably explain the outcomes, each with its fix."""
+        names = [row.name for row in self.broken_rows] + ["lag"] * ("slow" in self.outcomes)
+        return causes_of(self.card, names, self.follow_up.kind)
+
+    def measurements(self) -> str:
+        """Say what the users saw."""
+        return " ".join(filter(None, self._sentences()))
+
+    def _sentences(self) -> Iterator[str]:
+        card, judged_ms = self.card, self.card._warm_up_seconds * 1000
+        if card.faults:
+            steps = card._timeline[int(self.start_ms // STEP_MS) : int(judged_ms // STEP_MS)]
+            failed, requests = sum(s.failed for s in steps), sum(s.requests for s in steps)
+            slowest = format_ms(max(step.slowest_ms for step in steps))
+            yield (
+                f"In the first {len(steps) * STEP_MS / 1000:g} s, {failed or 'none'} of "
+                f"{pluralize(requests, 'request')} failed"
+                + f", and the slowest success took {slowest}" * (failed < requests)
+                + "."
+            )
+        if card.availability is not None:
+            latency = "" if card.p99_ms is None else f", with a p99 of {format_ms(card.p99_ms)}"
+            yield (
+                f"{'After that, ' * bool(card.faults)}{format_fraction(card.availability)} of "
+                f"{pluralize(card.requests, 'request')} succeeded{latency}."
+            )
+        counts = [pluralize(int(r.value or 0), r.counts) for r in self.broken_rows if r.counts]
+        if counts:
+            yield f"The run had {join_with_and(counts)}."
+        elif card.staleness_ms:
+            yield f"Reads were up to {format_ms(card.staleness_ms)} stale."
+        for rule in card._rules:
+            if rule.holds is False:
+                yield f"Your rule “{rule.label}” was broken. {rule.explanation}".strip()
+        if card._stalled_jobs:
+            yield f"The workers stopped, and {pluralize(card._stalled_jobs, 'job')} had to wait."
+        if {"slow", "failing"} & {*self.outcomes}:
+            yield describe_load(card) if saturated_part(card) else ""
+            yield describe_growth(card)
+
+    def example(self) -> WrongResult | None:
+        """Return a wrong result that failed the run, or else the request that suffered most."""
+        card = self.card
+        kinds = {MEASURES[r.name].counts or r.name for r in self.broken_rows if r.name in MEASURES}
+        kinds |= {"stale read"} if "staleness_ms" in kinds else set()
+        if wrong := [result for result in card.wrong_results if result.kind in kinds]:
+            return min(wrong, key=lambda w: (w.kind == "stale read", -w._finding.staleness_ms))
+        is_lasting = bool(self.outcomes) or not card.faults
+        request = card._worst_requests.get(is_lasting) or card._worst_requests.get(not is_lasting)
+        if request is None or (op := request.operation).returned_ms is None:
+            return None
+        kind: Any = "slowest request" if op.outcome == "ok" else "failed request"
+        ending = "succeeded" if op.outcome == "ok" else f"failed with “{op.value}”"
+        text = (
+            f"{format_call(op.call)} began at {seconds(op.invoked_ms)}, and {ending} after "
+            f"{format_ms(op.latency_ms or 0)}."
+        )
+        named = (request._replace(name="the request"),)
+        finding = Finding(kind, text, named, op.invoked_ms, op.returned_ms)
+        return WrongResult(finding, partial(record, card._script))

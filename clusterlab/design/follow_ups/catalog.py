@@ -1,0 +1,244 @@
+"""The follow-up questions that apply to a design, each with its faults or its load."""
+
+import math
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import replace
+from typing import Literal, NamedTuple, TypeAlias, get_args
+
+from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Restart
+from clusterlab.core.node import NodeId
+from clusterlab.design.cache import Cache
+from clusterlab.design.database import Database
+from clusterlab.design.design import Design
+from clusterlab.design.part import Part
+from clusterlab.design.rate_limiter import RateLimiter
+from clusterlab.design.streams import Log, Workers
+from clusterlab.design.tiers import KEYS_MAX, Users
+from clusterlab.protocols.services.users import Spike
+
+Kind: TypeAlias = Literal[
+    "healthy", "crash", "duplicate", "race", "zone", "partition", "cut", "hot key", "data", "load"
+]
+KINDS: tuple[Kind, ...] = get_args(Kind)
+"""In the order of their importance."""
+GROWTH: tuple[Kind, ...] = ("hot key", "data", "load")
+START_MS = 1_000
+"""When the trouble starts. The caches have had some time to fill by then."""
+OUTAGE_MS = 800
+"""How long a link stays cut, and how long a machine that can't have a standby stays down."""
+PARTITION_MS = 1_500
+HOT_FRACTION = 0.8
+RACE_PER_S = 100
+
+
+class FollowUp(NamedTuple):
+    """A question of the form "what if...?", and the run that answers it."""
+
+    name: str
+    """Stays the same when the design changes, such as "crash db"."""
+    kind: Kind
+    question: str
+    design: Design
+    """The design, with the load that the question asks about."""
+    faults: tuple[tuple[float, Fault], ...] = ()
+    """Their times count from the start of the trouble."""
+    is_suspect: bool = False
+    """Whether the design's settings suggest a weakness, so that this should be asked early."""
+    is_about_results: bool = False
+    """Whether only wrong results count, because no design could serve every request."""
+    victim: NodeId | None = None
+    """The database machine that fails. It does so just after it has acknowledged some writes."""
+
+    @property
+    def situation(self) -> str:
+        """The question without its last sentence, which asks what happens."""
+        return f"{self.question.rpartition('. ')[0]}."
+
+
+def healthy(design: Design) -> FollowUp:
+    """Return the run without any trouble, with which the others are compared."""
+    question = "Let's start with an ordinary day, on which nothing fails. What happens?"
+    return FollowUp("healthy", "healthy", question, design)
+
+
+def follow_ups_for(
+    design: Design, ignored_users: Collection[str] = (), *, may_add_keys: bool = True
+) -> list[FollowUp]:
+    """Return every follow-up that applies to a design, apart from `healthy`.
+
+    Args:
+        design: The design.
+        ignored_users: The users whose load and client settings stay as they are.
+        may_add_keys: Whether the design's handlers can cope with keys that they haven't seen.
+    """
+    users = [p for p in design.parts if isinstance(p, Users) and p.name not in ignored_users]
+    return [
+        *_crashes(design),
+        *_retries_and_races(design, [group for group in users if group.writes]),
+        *_places(design),
+        *_cuts(design),
+        *_growth(design, users, may_add_keys=may_add_keys),
+    ]
+
+
+def with_users(design: Design, groups: Iterable[Users], change: Callable[[Users], Users]) -> Design:
+    """Return a design in which some groups of users are different."""
+    changed = {group.name: change(group) for group in groups}
+    return design._with_parts(changed.get(part.name, part) for part in design.parts)
+
+
+def singletons(part: Part) -> tuple[NodeId, ...]:
+    """Return the machines of a part that no design can give a standby."""
+    if isinstance(part, Log):
+        return part.machine_ids()
+    return part.machine_ids()[-1:] if isinstance(part, RateLimiter) and part.shared else ()
+
+
+def _crashes(design: Design) -> Iterator[FollowUp]:
+    buffers = any(isinstance(p, Cache) and p.on_write == "write-behind" for p in design.parts)
+    for part in design.parts:
+        for machine in singletons(part):
+            question = f"{machine} crashes, and takes {OUTAGE_MS} ms to come back. What happens?"
+            faults = ((0, Kill(machine)), (OUTAGE_MS, Restart(machine)))
+            is_suspect = not getattr(part, "outbox", False)
+            yield FollowUp(f"crash {machine}", "crash", question, design, faults, is_suspect)
+        if not (machines := [m for m in part.machine_ids() if m not in singletons(part)]):
+            continue
+        machine, is_database = machines[0], isinstance(part, Database)
+        role = "a primary of your database" if is_database else f"one of your {_plural(part)}"
+        is_alone = len(part.shard_ids()[0] if is_database else machines) == 1
+        yield FollowUp(
+            f"crash {part.name}",
+            "crash",
+            f"{machine}{f', {role},' * (not is_alone)} crashes and stays down. What happens?",
+            design,
+            ((0, Kill(machine)),),
+            is_suspect=is_alone
+            or getattr(part, "replication", "") == "async"
+            or (buffers and any(isinstance(to, Cache) for to in design.targets(part))),
+            victim=machine if is_database else None,
+        )
+
+
+def _plural(part: Part) -> str:
+    kind = part.kind.removeprefix("group of ")
+    return "cache servers" if isinstance(part, Cache) else kind + "s" * (kind == part.kind)
+
+
+def _retries_and_races(design: Design, writers: list[Users]) -> Iterator[FollowUp]:
+    if not writers:
+        return
+    lost = [(0, Link(design.targets(group)[0].name, group.name, block=True)) for group in writers]
+    yield FollowUp(
+        "duplicate",
+        "duplicate",
+        "For half a second, your responses are lost on the way, so the users send their requests "
+        "again. What happens?",
+        with_users(design, writers, lambda u: replace(u, attempts=max(2, u.attempts))),
+        (*lost, (500, Heal())),
+        is_about_results=True,
+    )
+    rate = RACE_PER_S / len(writers)
+
+    def racing(users: Users) -> Users:
+        writes = max(0.5, users.writes)
+        return replace(users, requests_per_s=rate, spikes=(), hot_key_fraction=1, writes=writes)
+
+    yield FollowUp(
+        "race",
+        "race",
+        "Many users change the same key at the same moment. What happens?",
+        with_users(design, writers, racing),
+        is_about_results=True,
+    )
+
+
+def _places(design: Design) -> Iterator[FollowUp]:
+    """Lose the zone of the first primary, and cut off its region if there are others."""
+    parts = sorted(design.parts, key=lambda part: not isinstance(part, Database))
+    machines = [machine for part in parts for machine in part.machine_ids()]
+    zone, region = design.zone_of(machines[0]) or "", design.region_of(machines[0]) or ""
+    victim = machines[0] if isinstance(parts[0], Database) else None
+    returning = [m for part in parts for m in singletons(part) if design.zone_of(m) == zone]
+    down = ", ".join(
+        m for part in design.parts for m in part.machine_ids() if design.zone_of(m) == zone
+    )
+    restarts = f" Only {' and '.join(returning)} can be restarted elsewhere." * bool(returning)
+    yield FollowUp(
+        "zone",
+        "zone",
+        f"The zone {zone} loses power, and with it {down}.{restarts} What happens?",
+        design,
+        ((0, Kill(zone)), *((OUTAGE_MS, Restart(machine)) for machine in returning)),
+        victim=victim,
+    )
+    if len({design.region_of(machine) for machine in machines}) > 1:
+        yield FollowUp(
+            "partition",
+            "partition",
+            f"The region {region} keeps running, but a partition cuts it off for two seconds, "
+            "along with its users. Some requests have to fail. Are the other results correct?",
+            design,
+            ((0, Isolate(region)), (2_000, Heal())),
+            is_suspect=getattr(parts[0], "replication", "raft") != "raft",
+            is_about_results=True,
+            victim=victim,
+        )
+
+
+def _cuts(design: Design) -> Iterator[FollowUp]:
+    """Cut the first machine of each caller off from its target, and a primary from its replicas."""
+    for src, dst in design.links():
+        if isinstance(design[src], Users):
+            continue  # "duplicate" cuts these links
+        if isinstance(design[dst], Workers | Log) and design[dst].sources(design.parts) == [
+            design[src]
+        ]:
+            src, dst = dst, src  # noqa: PLW2901 - workers and relays fetch their work
+        machines = design[src].machine_ids()
+        machine = machines[-1 if isinstance(design[src], Log) else 0]
+        cut = (Link(machine, dst, block=True), Link(dst, machine, block=True))
+        yield FollowUp(
+            f"cut {src} {dst}",
+            "cut",
+            f"{machine} can't reach {dst} for {OUTAGE_MS} ms, and then the link heals. What "
+            "happens?",
+            design,
+            (*((0, link) for link in cut), (OUTAGE_MS, Heal())),
+            is_suspect=isinstance(cache := design[dst], Cache)
+            and (cache.ttl_ms or math.inf) > 2_000,
+        )
+    for part in design.parts:
+        if isinstance(part, Database) and part.replicas > 1:
+            primary, *others = part.node_ids()
+            yield FollowUp(
+                f"cut {part.name}",
+                "cut",
+                f"The primary {primary} is cut off from the rest of the database for "
+                f"{PARTITION_MS / 1000:g} s, but your other machines still reach it. What happens?",
+                design,
+                ((0, Partition(((primary,), tuple(others)))), (PARTITION_MS, Heal())),
+                victim=primary,
+            )
+
+
+def _growth(design: Design, users: list[Users], *, may_add_keys: bool) -> Iterator[FollowUp]:
+    def with_spike(times: float = 1, hot: float = 0) -> Design:
+        spike = Spike(START_MS, math.inf, times=times, hot_key_fraction=hot)
+        return with_users(design, users, lambda u: replace(u, spikes=(*u.spikes, spike)))
+
+    question = f"One key goes viral, and gets {HOT_FRACTION:.0%} of the requests. What happens?"
+    yield FollowUp("hot key", "hot key", question, with_spike(hot=HOT_FRACTION))
+    keys = 100 if may_add_keys else 1
+    grown = with_users(design, users, lambda u: replace(u, keys=min(KEYS_MAX, keys * u.keys)))
+    more = f"there are {keys} times as many keys, and " * may_add_keys
+    yield FollowUp(
+        "data",
+        "data",
+        f"A year has passed: {more}every value is ten times as large. What happens?",
+        grown._with_parts(grown.parts, ms_per_kb=10 * (design.ms_per_kb or 1)),
+    )
+    everyone = [part for part in design.parts if isinstance(part, Users)]
+    is_light = users == everyone and sum(group.requests_per_s for group in users) <= 150
+    times, word = (10, "tenfold") if is_light else (3, "threefold")
+    yield FollowUp("load", "load", f"The load grows {word}. What happens?", with_spike(times))

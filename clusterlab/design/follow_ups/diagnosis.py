@@ -1,0 +1,256 @@
+"""Names the choices in a design that explain why a run failed, and says how to fix them.
+
+A cause is named only if the design has the setting and the run has the matching symptom. It is an
+inference all the same, so it is presented as the likely cause.
+"""
+
+from collections.abc import Collection, Iterator
+from typing import TypeVar
+
+from clusterlab.core.faults import Kill, LinkFault, Restart
+from clusterlab.core.node import NodeId
+from clusterlab.design.cache import Cache
+from clusterlab.design.database import Database
+from clusterlab.design.part import Part
+from clusterlab.design.rate_limiter import RateLimiter
+from clusterlab.design.scoring.remarks import saturated_part
+from clusterlab.design.scoring.scorecard import Scorecard
+from clusterlab.design.streams import Log, Workers
+from clusterlab.design.tiers import LoadBalancer, Users
+from clusterlab.protocols.services.rate_limiting import TOO_MANY_REQUESTS
+
+SomePart = TypeVar("SomePart", bound=Part)
+
+
+def causes_of(card: Scorecard, unmet: Collection[str], kind: str = "") -> list[str]:
+    """Explain these failed rows. `kind` is that of the follow-up, if the run answers one."""
+    run, causes = _Run(card, kind), list[str]()
+    if "lost_writes" in unmet:
+        causes += run.lost_writes()
+    if "duplicated_effects" in unmet:
+        causes += run.duplicates()
+    if {"availability", "lag", "p50_ms", "p99_ms"} & {*unmet}:
+        causes += [*run.outages()] or [*run.overload()] or [*run.backlog()]
+    if "availability" in unmet and not causes:
+        causes += run.errors()
+    if {"stale_reads", "staleness_ms"} & {*unmet} and "lost_writes" not in unmet:
+        causes += run.stale_reads()
+    return [*dict.fromkeys(causes)]
+
+
+class _Run:
+    def __init__(self, card: Scorecard, kind: str) -> None:
+        self.card, self.kind, self.design = card, kind, card._script.design
+        self.crashed: set[NodeId] = set()
+        self.down: set[NodeId] = set()
+        """The machines that were still down at the end."""
+        for _, fault in card.faults:
+            if isinstance(fault, Kill):
+                self.crashed.update(self.design.machines_in(fault.node))
+                self.down.update(self.design.machines_in(fault.node))
+            elif isinstance(fault, Restart):
+                self.down.difference_update(self.design.machines_in(fault.node))
+        self.has_cuts = any(isinstance(fault, LinkFault) for _, fault in card.faults)
+
+    def parts(self, cls: type[SomePart]) -> list[SomePart]:
+        parts = (part for part in self.design.parts if isinstance(part, cls))
+        return [part for part in parts if part.name not in self.card._ignored_users]
+
+    def says(self, words: str) -> bool:
+        return any(words in wrong.explanation for wrong in self.card.wrong_results)
+
+    def lost_writes(self) -> Iterator[str]:
+        is_failover = self.says("wasn't replicated in time")
+        for part in self.parts(Database):
+            if is_failover and part.replicas > 1 and part.replication == "async":
+                yield (
+                    f"{part.name} replicates asynchronously, so a failover loses the latest "
+                    "writes. "
+                    'With replication="sync" or "raft", each write waits for a replica instead.'
+                )
+        for cache in self.parts(Cache):
+            if cache.on_write == "write-behind" and not is_failover:
+                yield (
+                    "With write-behind, an app server acknowledges a write that is only in its "
+                    'memory. Use on_write="delete", so that the database commits it first.'
+                )
+        if self.says("This is a lost update"):
+            yield (
+                "The handler reads a value and then overwrites it, and another request can come in "
+                "between. Let the database decide, with CompareAndSet, Increment or Append."
+            )
+        if self.says("is in no queue"):
+            if any(group.commit == "before" for group in self.parts(Workers)):
+                yield 'Workers commit a batch before doing it, so use commit="after".'
+            if not all(log.outbox for log in self.parts(Log)):
+                yield (
+                    "Writing to the database and then to the log is a dual write, whose second "
+                    "half can fail. With Log(outbox=True), the record comes from the database's "
+                    "own log."
+                )
+
+    def duplicates(self) -> Iterator[str]:
+        if any(users.attempts > 1 and not users.idempotency_keys for users in self.parts(Users)):
+            yield (
+                "A retry looks like a new request, so its write is applied again. With "
+                "Users(idempotency_keys=True), the database recognizes it."
+            )
+        if self.says("The job") and not all(group.idempotent for group in self.parts(Workers)):
+            yield "A log delivers each record at least once, so use Workers(idempotent=True)."
+
+    def outages(self) -> Iterator[str]:
+        for part in self.design.parts:
+            shard = part.shard_ids()[0]
+            alive = [machine for machine in shard if machine not in self.down]
+            if isinstance(part, Cache):
+                if part.confirm_writes and self.down.intersection(part.machine_ids()):
+                    yield (
+                        "With confirm_writes=True, a write fails while its cache server is down. A "
+                        "short TTL bounds the staleness without making the cache essential."
+                    )
+            elif not alive and len(shard) == 1:
+                fix = "replicas=2" if isinstance(part, Database) else "a second machine"
+                yield f"{shard[0]} is a single point of failure. Give {part.name} {fix}."
+            elif not alive:
+                yield f"All machines of {part.name} are in one place. Spread them with `zones=`."
+            elif getattr(part, "replication", "") == "raft" and 2 * len(alive) <= len(shard):
+                yield (
+                    f"Raft needs a majority, and {len(alive)} of {len(shard)} replicas aren't one. "
+                    "Use three replicas in three zones."
+                )
+            elif isinstance(part, LoadBalancer):
+                yield from self._balancing(part, alive)
+
+    def _balancing(self, part: LoadBalancer, alive: list[NodeId]) -> Iterator[str]:
+        for balancer in alive:
+            (route,) = self.design.routes(part, balancer)
+            if self.down.issuperset(route.nodes) or self.down.isdisjoint(
+                route.nearby or route.nodes
+            ):
+                continue
+            if part.health_check_ms is None:
+                yield f"Without health checks, {part.name} keeps using a machine that is down."
+            elif self.down.issuperset(route.nearby or route.nodes):
+                yield (
+                    f"{balancer} uses only the machines in its own region, and none is left. Put "
+                    f"two machines of {route.name} in each region that has users."
+                )
+
+    def overload(self) -> Iterator[str]:
+        if (name := saturated_part(self.card)) is None:
+            return
+        part, is_explained = self.design[name], False
+        for limiter in self.parts(RateLimiter) if self.kind not in ("load", "hot key") else ():
+            is_open = limiter.shared and limiter.fail_open and not limiter.local_fallback
+            if is_open and limiter.machine_ids()[-1] in self.crashed:
+                is_explained = True
+                yield (
+                    "While their store was down, the limiters failed open and admitted "
+                    f"everything, which swamped {name}. With local_fallback=True, each keeps "
+                    "counting by itself."
+                )
+            elif limiter.per == "key":
+                is_explained = True
+                yield "A quota for each key doesn't limit requests that are spread over many keys."
+            elif self.card._ignored_users and not self.down and limiter.algorithm != "concurrency":
+                is_explained = True
+                yield (
+                    f"The limiters admit more than {name} can serve. Each one that counts alone "
+                    "allows the whole `limit`, and a full bucket admits `burst` requests at once."
+                )
+        if not is_explained:
+            yield self._capacity(part)
+        timeouts = any(error.endswith("timed out") for error in self.card._errors)
+        if self.card.faults and timeouts and getattr(part, "queue_max", 0) is None:
+            yield (
+                f"The queue of {name} has no limit, so requests time out in it, and their retries "
+                "keep it full. A `queue_max` sheds the excess instead."
+            )
+
+    def _capacity(self, part: Part) -> str:
+        name, caches = part.name, self.parts(Cache)
+        if isinstance(part, Workers):
+            return next(self.backlog(), f"{name} needs more machines.")
+        if self.kind == "hot key" and part.is_backend:
+            return (
+                f"One key lives on one machine of {name}, however many there are. Serve its reads "
+                "from a cache, from replicas or with `local_ttl_ms`, and split a key that is "
+                "written."
+            )
+        if self.kind == "data":
+            return (
+                f"{name} has to do more as the data grows. Look for a value that grows without "
+                "limit and is read whole, and for a cache that holds too few of the keys."
+            )
+        if not isinstance(part, Database):
+            return f"The machines of {name} can't carry this load. Add machines to it."
+        if any(self.down.intersection(cache.machine_ids()) for cache in caches):
+            return (
+                f"Without its cache server, a key is read from {name}, which can't take that load. "
+                "With more cache servers, each takes fewer keys down. Shards or read replicas help "
+                "too."
+            )
+        return (
+            f"{name} can't serve this load. More shards spread the reads and the writes, and a "
+            "cache or read replicas take only reads."
+        )
+
+    def backlog(self) -> Iterator[str]:
+        if "The consumer lag" in self.card._growing:
+            yield (
+                "The workers are slower than the writes arrive. Add workers and partitions, but "
+                "remember that the jobs of one key run one at a time."
+            )
+
+    def errors(self) -> Iterator[str]:
+        error, _ = next(iter(self.card._errors.most_common(1)), ("", 0))
+        if error == TOO_MANY_REQUESTS:
+            is_shared = any(limiter.per == "total" for limiter in self.parts(RateLimiter))
+            if is_shared and len(self.card.groups) > 1:
+                yield "All users share one quota, so one group can use it up for the others."
+            else:
+                yield "The quota is too small for these users. Raise `limit` or `burst`."
+        elif self.card.faults and error.endswith(("timed out", "has no leader")):
+            if any(users.attempts == 1 for users in self.parts(Users)):
+                yield "The users don't retry, so each request that meets a fault fails."
+            else:
+                yield (
+                    "The users' retries end before the fault does. Raise `attempts` or "
+                    "`backoff_ms`."
+                )
+
+    def stale_reads(self) -> Iterator[str]:
+        for cache in self.parts(Cache):
+            if cache.local_ttl_ms:
+                yield (
+                    "No write invalidates the other app servers' copies, so `local_ttl_ms` adds to "
+                    "the TTL."
+                )
+            if cache.on_write == "nothing":
+                yield "Writes don't invalidate the cache, so only `ttl_ms` limits the staleness."
+            elif self.has_cuts or self.crashed:
+                yield (
+                    "If an invalidation is lost, the old entry stays in the cache until it "
+                    "expires. Only `ttl_ms` limits that, unless you set confirm_writes=True."
+                )
+            elif cache.on_write != "delete":
+                yield 'Two writes can reach the cache in the wrong order. Use on_write="delete".'
+            elif not (cache.leases and cache.confirm_writes):
+                yield (
+                    "A read can reach the cache before a write's delete, or put an old value back "
+                    "after it. That is prevented by leases=True with confirm_writes=True."
+                )
+        for part in self.parts(Database):
+            if part.read_from == "replicas":
+                yield f"A replica of {part.name} answers reads even while it is behind its primary."
+            elif (
+                self.has_cuts
+                and part.replicas > 1
+                and part.replication != "raft"
+                and not self.parts(Cache)
+            ):
+                yield (
+                    "A primary that is cut off doesn't know that it was replaced, and keeps "
+                    "answering "
+                    'reads. With replication="raft", it first confirms that it still leads.'
+                )

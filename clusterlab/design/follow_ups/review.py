@@ -1,0 +1,274 @@
+"""Runs a design's follow-ups one at a time, and ranks the weaknesses that they reveal."""
+
+import math
+import time
+from bisect import bisect
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple, TypeAlias, TypeVar
+
+from clusterlab._runtime.waiting import ProgressLine
+from clusterlab.core.errors import ScenarioError
+from clusterlab.design.design import EXAMPLE, Design
+from clusterlab.design.follow_ups.answer import OUTCOMES, Answer
+from clusterlab.design.follow_ups.catalog import (
+    GROWTH,
+    KINDS,
+    START_MS,
+    FollowUp,
+    follow_ups_for,
+    healthy,
+)
+from clusterlab.design.follow_ups.scaling import excess_load, scaled_down
+from clusterlab.design.scoring.judge import Audit, Evidence
+from clusterlab.design.scoring.keys import is_acknowledged
+from clusterlab.design.scoring.outcomes import STEP_MS
+from clusterlab.design.scoring.own_rules import Rule, named_rules
+from clusterlab.design.scoring.rows import Requirements
+from clusterlab.design.scoring.run import OutOfTime, run_design
+from clusterlab.design.scoring.scorecard import Scorecard
+from clusterlab.design.tiers import Users
+from clusterlab.protocols.services.rate_limiting import TOO_MANY_REQUESTS
+
+TIME_LIMIT_S = 27
+"""The real time for all follow-ups together, apart from those that a challenge requires."""
+REQUIRED_LIMIT_S = 300
+RECOVERY_MS = 1_500
+"""How long a design may take to notice a crash and work around it."""
+JUDGED_MS = 1_250
+JUDGED_REQUESTS = 50
+"""Under a light load, a run is extended until about this many requests are judged."""
+AVAILABILITY = 0.98
+"""A judged period is so short that one or two failures must not count as an outage."""
+SLOW_MS = 250
+Value = TypeVar("Value")
+Steps: TypeAlias = Generator[str, None, Value]
+"""Work that yields a description before each run, so that its caller can show the progress."""
+
+
+class Terms(NamedTuple):
+    """What a challenge adds to a review. Its load and its requirements are used as they are."""
+
+    audit: Audit | None
+    ignored_users: Collection[str]
+    follow_ups: Sequence[FollowUp]
+    """The challenge's own. Each replaces any standard follow-up of the same name."""
+    is_required: Callable[[FollowUp], bool]
+
+
+class Review:
+    """The follow-ups of one design. Each is run when its answer is first needed.
+
+    Raises:
+        ScenarioError: This isn't a design, or it has no load.
+    """
+
+    def __init__(
+        self,
+        design: Design | Scorecard,
+        requirements: Requirements | None = None,
+        rules: Sequence[Rule] = (),
+        terms: Terms | None = None,
+    ) -> None:
+        if not isinstance(design, Design):
+            given = "A scorecard" if isinstance(design, Scorecard) else f"{design!r:.60}"
+            raise ScenarioError(f"{given} is not a design. Pass one such as {EXAMPLE}.")
+        if not _requests_per_s(design):
+            raise ScenarioError("The users send no requests. Give them a rate, as in Users(100).")
+        if not isinstance(requirements, Requirements | None):
+            raise ScenarioError(
+                f"requirements={requirements!r} isn't valid. Pass Requirements(...)."
+            )
+        named_rules(rules, ())
+        self.scale = 1 if terms else excess_load(design)
+        self.design = scaled_down(design, self.scale)
+        self._requirements, self._rules, self._terms = requirements, rules, terms
+        self._answers: dict[str, Answer | None] = {}
+        self._spent_s = 0.0
+        self._acknowledged: list[tuple[float, Collection[str]]] = []
+        """When each write of the healthy run was acknowledged, and the machines that applied it."""
+
+    @cached_property
+    def follow_ups(self) -> list[FollowUp]:
+        """All follow-ups, starting with the healthy run and those most likely to matter."""
+        terms = self._terms
+        ignored, has_audit = (terms.ignored_users, terms.audit) if terms else ((), None)
+        standard = follow_ups_for(self.design, ignored, may_add_keys=not has_audit)
+        by_name = {each.name: each for each in (*standard, *(terms.follow_ups if terms else ()))}
+        ordered = sorted(
+            by_name.values(),
+            key=lambda f: (not self.is_required(f), not f.is_suspect, KINDS.index(f.kind)),
+        )
+        return [healthy(self.design), *ordered]
+
+    def is_required(self, follow_up: FollowUp) -> bool:
+        """Whether a follow-up belongs to the brief of a challenge."""
+        return self._terms is not None and self._terms.is_required(follow_up)
+
+    def has_run(self, follow_up: FollowUp) -> bool:
+        """Whether `answer` would return at once."""
+        return follow_up.name in self._answers
+
+    def answer(self, follow_up: FollowUp) -> Answer | None:
+        """Run a follow-up, unless it has run before. Return None if the review's time is up."""
+        if not self.has_run(follow_up):
+            baseline = None if follow_up.kind == "healthy" else self.answer(self.follow_ups[0])
+            is_needed = self.is_required(follow_up) or (self._terms and follow_up.kind == "healthy")
+            began_s = time.monotonic()
+            try:
+                left_s = REQUIRED_LIMIT_S if is_needed else TIME_LIMIT_S - self._spent_s
+                self._answers[follow_up.name] = self._run(follow_up, baseline, began_s + left_s)
+            except OutOfTime:
+                self._answers[follow_up.name] = None
+            self._spent_s += time.monotonic() - began_s
+        return self._answers[follow_up.name]
+
+    def searching(self, count: float = math.inf) -> Steps[None]:
+        """Run follow-ups until this many weaknesses are known, or none is left to run."""
+        for number, follow_up in enumerate(self.follow_ups, 1):
+            if len(self.weaknesses()) < count and not self.has_run(follow_up):
+                yield f"Trying follow-up {number} of {len(self.follow_ups)}"
+                self.answer(follow_up)
+
+    def breaks_brief(self, answer: Answer) -> bool:
+        """Whether an answer fails a challenge. In so short a run, a growing queue doesn't."""
+        has_failed = bool(answer.broken_rows or answer.card._stalled_jobs)
+        return has_failed and self.is_required(answer.follow_up)
+
+    def is_weakness(self, answer: Answer) -> bool:
+        """Whether a follow-up broke something that works in the healthy run."""
+        baseline = self._answers.get("healthy")
+        if baseline is None or baseline is answer:
+            return bool(answer.outcomes)
+        is_staler = answer.card.staleness_ms > max(500, 3 * baseline.card.staleness_ms)
+        known = {*baseline.outcomes} - ({"stale"} if is_staler else set())
+        return bool({*answer.outcomes} - known) or self.breaks_brief(answer)
+
+    def answers(self) -> list[Answer]:
+        """Return the answers so far."""
+        return [answer for answer in self._answers.values() if answer]
+
+    def weaknesses(self) -> list[Answer]:
+        """Return the weaknesses so far, worst first, and only one for each cause."""
+
+        def rank(answer: Answer) -> tuple[int, ...]:
+            kind, severity = answer.follow_up.kind, [*OUTCOMES].index(answer.outcomes[0])
+            return not self.breaks_brief(answer), kind in GROWTH, severity, KINDS.index(kind)
+
+        found = sorted(filter(self.is_weakness, self.answers()), key=rank)
+        # A zone or a cut often repeats what one crash shows more simply.
+        simplest = sorted(found, key=lambda answer: KINDS.index(answer.follow_up.kind))
+        return [a for a in found if is_news(a, simplest[: simplest.index(a)])]
+
+    def caveats(self) -> Iterator[str]:
+        """Say what the follow-ups so far couldn't show."""
+        if self.scale > 1:
+            yield (
+                f"To keep the runs short, the load and the machines' capacities were divided by "
+                f"{self.scale}, so latencies are higher than in your design."
+            )
+        if late := [name for name, answer in self._answers.items() if answer is None]:
+            yield (
+                f"These follow-ups didn't fit into {TIME_LIMIT_S} s: {', '.join(late)}. Try a "
+                "design with fewer machines, or less work for each request."
+            )
+        if baseline := self._answers.get("healthy"):
+            yield from baseline.card._describe_gaps(baseline.card._rows(baseline.card.requirements))
+
+    # --- One run ---
+
+    def _run(self, follow_up: FollowUp, baseline: Answer | None, deadline_s: float) -> Answer:
+        start_ms = self._worst_moment(follow_up) if follow_up.faults else START_MS
+        judged_ms = math.ceil((start_ms + _recovery_ms(follow_up)) / STEP_MS) * STEP_MS
+        length_ms = min(10_000, 1000 * JUDGED_REQUESTS / _requests_per_s(follow_up.design))
+        card = run_design(
+            follow_up.design,
+            (judged_ms + max(JUDGED_MS, round(length_ms))) / 1000,
+            [(start_ms + ms, fault) for ms, fault in follow_up.faults],
+            self._requirements,
+            judged_ms / 1000,
+            seed=0,
+            rules=self._rules,
+            audit=self._terms and self._terms.audit,
+            ignored_users=self._terms.ignored_users if self._terms else (),
+            on_evidence=self._note_writes if follow_up.kind == "healthy" else None,
+            deadline_s=deadline_s,
+        )
+        limits = self._limits(follow_up, card, baseline)
+        return Answer(follow_up, replace(card, requirements=limits), start_ms)
+
+    def _note_writes(self, evidence: Evidence) -> None:
+        self._acknowledged = [
+            (op.returned_ms or 0, {*evidence.saved.get(origin, {}).values()})
+            for origin, op, _ in evidence.requests
+            if is_acknowledged(op) and origin in evidence.saved
+        ]
+
+    def _worst_moment(self, follow_up: FollowUp) -> int:
+        """Return a time just after a burst of writes, so that no design keeps them by luck.
+
+        Runs are deterministic, so until its first fault, this one will be like the healthy run.
+        """
+        victim = follow_up.victim
+        times = sorted(ms for ms, nodes in self._acknowledged if victim is None or victim in nodes)
+        later = [ms for ms in times if ms >= START_MS]
+        candidates = [ms for ms in later if ms < START_MS + STEP_MS] or later[:1]
+        best = max(candidates, key=lambda ms: bisect(times, ms) - bisect(times, ms - 50), default=0)
+        return max(START_MS, math.ceil(best))
+
+    def _limits(
+        self, follow_up: FollowUp, card: Scorecard, baseline: Answer | None
+    ) -> Requirements:
+        """Adapt the requirements to a short run, and fill in those that the designer left out."""
+        given = self._requirements or Requirements()
+        availability: float | None = min(given.availability or 1, AVAILABILITY)
+        failures = card._errors.total() - card._errors[TOO_MANY_REQUESTS]
+        if given.availability is None and failures <= (1 - AVAILABILITY) * card.requests:
+            availability = None if card._errors[TOO_MANY_REQUESTS] else availability  # as intended
+        limits = replace(given, availability=availability, machines=None, hit_rate=None, lag=None)
+        if self._terms is None:
+            usual_ms = baseline and baseline.card.p99_ms
+            is_stale_allowed = given.stale_reads is None and given.staleness_ms is not None
+            limits = replace(
+                limits,
+                p99_ms=given.p99_ms or (max(SLOW_MS, round(5 * usual_ms)) if usual_ms else None),
+                stale_reads=None if is_stale_allowed else given.stale_reads or 0,
+                lost_writes=given.lost_writes or 0,
+                duplicated_effects=given.duplicated_effects or 0,
+            )
+        if follow_up.is_about_results:
+            return replace(limits, availability=None, p50_ms=None, p99_ms=None)
+        return limits
+
+
+def with_progress_line(steps: Steps[Value]) -> Value:
+    """Do all the steps, and show each one in a terminal or a notebook."""
+    line = ProgressLine()
+    try:
+        while True:
+            line.show(f"{next(steps)}...")
+    except StopIteration as stop:
+        result: Value = stop.value
+        return result
+    finally:
+        line.clear()
+
+
+def is_news(answer: Answer, earlier: Collection[Answer]) -> bool:
+    """Whether a weakness has a main cause that none of the earlier ones had."""
+    return not answer.causes or all(answer.causes[0] not in other.causes for other in earlier)
+
+
+def _requests_per_s(design: Design) -> float:
+    return sum(part.requests_per_s for part in design.parts if isinstance(part, Users))
+
+
+def _recovery_ms(follow_up: FollowUp) -> float:
+    """Return how long after the start of the trouble the design must be working again."""
+    if not follow_up.faults:
+        return 500 if follow_up.kind in ("healthy", "race") else 1_000
+    # Users avoid a machine only after one of their requests has timed out there.
+    timeout_ms = max(part.timeout_ms for part in follow_up.design.parts if isinstance(part, Users))
+    last_ms = max(ms for ms, _ in follow_up.faults)
+    return max(RECOVERY_MS, min(3_000, timeout_ms + 500), last_ms + 750)

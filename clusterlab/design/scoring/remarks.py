@@ -1,0 +1,156 @@
+"""The sentences below a scorecard's numbers, which say what those numbers could hide."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from clusterlab.core.display.sentences import join_with_and
+from clusterlab.design.scoring.blueprint import Blueprint
+from clusterlab.design.scoring.meters import BOTTLENECK_UTILIZATION, describe_bottleneck
+from clusterlab.design.scoring.outcomes import STEP_MS
+from clusterlab.design.scoring.pressure import LONG_QUEUE
+from clusterlab.design.scoring.rows import format_limit
+from clusterlab.histories.verdict import pluralize
+
+if TYPE_CHECKING:
+    from clusterlab.design.scoring.scorecard import Scorecard
+
+QUEUE_IS_FULL = "the queue is full"
+ERRORS_SHOWN_BELOW = 0.99
+"""Below this availability, the card names the most common error even if no requirement fails."""
+
+
+def remarks_on(card: Scorecard) -> Iterator[str]:
+    """Yield the remarks, some of which may be empty."""
+    yield describe_load(card)
+    yield describe_growth(card)
+    if card._unfinished_jobs:
+        yield f"Jobs still queued when the run gave up waiting: {card._unfinished_jobs:,}."
+    if card._abandoned_jobs:
+        yield f"Jobs set aside as dead letters: {card._abandoned_jobs:,}."
+    if "availability" in card.unmet or (card.availability or 0) < ERRORS_SHOWN_BELOW:
+        yield common_error(card)
+    yield _worst_second(card)
+    yield _small_sample(card)
+    if card._refused and card.invalid_results is None:
+        yield (
+            f"{card._refused:,} of {pluralize(card._writes, 'write')} got a refusal as the answer, "
+            "which counts as a success."
+        )
+    if 0 < (last_ms := max((ms for ms, _ in card.faults), default=0)) <= card.seconds:
+        yield (
+            f"The last fault comes after only {last_ms:g} ms. Times of faults are in ms, so "
+            f"write {last_ms * 1000:.0f} if you meant seconds."
+        )
+    yield from card._describe_gaps(card._rows(card.requirements))
+    yield from (
+        f"{rule.label}: {rule.explanation.rstrip('.')}." for rule in card._rules if rule.explanation
+    )
+    has_handler = any(getattr(part, "handler", None) for part in card._script.design.parts)
+    if has_handler and card.invalid_results is None and not card._rules:
+        yield "To check your handler's own rules, such as a limit on sales, pass `rules=`."
+
+
+def saturated_part(card: Scorecard) -> str | None:
+    """Return the part that was the bottleneck of the whole run, or else of its worst second."""
+    if card.bottleneck and card.utilization[card.bottleneck] >= BOTTLENECK_UTILIZATION:
+        return card.bottleneck
+    part = _peak_part(card)
+    return part if part and card._peaks[part].utilization >= BOTTLENECK_UTILIZATION else None
+
+
+def _peak_part(card: Scorecard) -> str | None:
+    peaks = card._peaks
+    return max(
+        peaks, key=lambda p: (min(peaks[p].utilization, 0.98), peaks[p].waiting), default=None
+    )
+
+
+def describe_load(card: Scorecard) -> str:
+    """Say which part limited the design, if only for a moment."""
+    if card.bottleneck is None or (part := _peak_part(card)) is None:
+        return ""
+    (machine, utilization, _, from_ms), mean = card._peaks[part], card.utilization[card.bottleneck]
+    length, queue_machine, at_ms = card._longest_queue
+    sentences = [describe_bottleneck(card._loads, "was")] * (mean >= BOTTLENECK_UTILIZATION)
+    if utilization >= BOTTLENECK_UTILIZATION and not (sentences and part == card.bottleneck):
+        sentences.append(
+            f"In its worst second, from {from_ms / 1000:.1f} s, {machine} was {utilization:.0%} "
+            "busy."
+        )
+    if length >= LONG_QUEUE or (length and card._errors[QUEUE_IS_FULL]):
+        sentences.append(
+            f"The longest queue was {pluralize(length, 'request')}, at {queue_machine} at "
+            f"{at_ms / 1000:.1f} s."
+        )
+    if sentences or card._errors[QUEUE_IS_FULL]:
+        return " ".join(sentences) or "Some requests were rejected because every slot was busy."
+    return f"No part was near its capacity. The busiest was {card.bottleneck}, at {mean:.0%}."
+
+
+def describe_growth(card: Scorecard) -> str:
+    """Name the queue that was growing fastest at the end, if there is one."""
+    if not card._growing:
+        return ""
+    queue, rate = max(card._growing.items(), key=lambda item: item[1])
+    return (
+        f"{queue} was still growing at the end, by about {rate:,.0f} per second, so a longer run "
+        "would be worse."
+    )
+
+
+def common_error(card: Scorecard) -> str:
+    """Name the most common error, if there was any."""
+    for error, count in card._errors.most_common(1):
+        text = f"The most common error was “{error}”, for {pluralize(count, 'request')}."
+        design = card._script.design
+        for part in design.parts:
+            if error == f"{part.name} timed out" and design.targets(part):
+                text += f" The cause may be {part.name} itself, or a part that it waits for."
+        return text
+    return ""
+
+
+def _worst_second(card: Scorecard) -> str:
+    """Describe the second in which most requests failed, if it was much worse than the mean."""
+    width, steps = 1000 // STEP_MS, card._timeline
+    windows = []
+    for at in range(math.ceil(card._warm_up_seconds * width), len(steps) - width + 1):
+        second = steps[at : at + width]
+        windows.append((sum(s.failed for s in second), -at, sum(s.requests for s in second)))
+    failed, at, requests = max(windows, default=(0, 0, 0))
+    if failed < 3 or failed / requests < 2 * (1 - (card.availability or 0)):
+        return ""
+    return (
+        f"In the worst second, from {-at / width:g} s, {failed / requests:.0%} of the requests "
+        "failed."
+    )
+
+
+def _small_sample(card: Scorecard) -> str:
+    limit = getattr(card.requirements, "availability", None)
+    if not limit or limit == 1 or card.availability != 1:
+        return ""
+    if card.requests >= (needed := round(1 / (1 - limit))):
+        return ""
+    return (
+        f"The run is too short to show an availability of {format_limit(limit)}, which allows one "
+        f"failure in {needed:,} requests."
+    )
+
+
+def describe_regions(design: Blueprint) -> str:
+    """Name the regions if there are several, because a zone's name can create one by accident."""
+    nodes = {design.region_of(node): node for part in design.parts for node in part.node_ids()}
+    nodes.pop(None, None)
+    if len(nodes) < 2:
+        return ""
+    trips = {design.round_trip_ms((a, b)) for a in nodes.values() for b in nodes.values() if a != b}
+    trip = f"{min(trips)}" if len(trips) == 1 else f"{min(trips)} to {max(trips)}"
+    text = f"The design spans the regions {join_with_and(nodes)}, with round trips of {trip} ms."
+    zones = {design.zone_of(node) for part in design.parts for node in part.machine_ids()}
+    if len(zones & nodes.keys()) > 1:
+        text += " A zone without a slash is a region of its own, unlike 'us/a' and 'us/b'."
+    return text

@@ -1,0 +1,16 @@
+"""One design question as a whole interview, and the follow-ups for a design of your own.
+
+An interview is a generator that yields screens and receives replies. It needs no thread and no
+process, and knows nothing about the place where its screens are shown.
+
+| Module | Contents |
+|---|---|
+| `screens` | What a screen can show and ask, as data, text and HTML |
+| `session` | Steps through an interview, and keeps its clock and its marks |
+| `whole` | The stages of a whole interview, and its summary |
+| `clarifying`, `estimating` | Understand a typed question, and a typed number |
+| `workbench` | The candidate's program, and the design that it defines |
+| `files` | The file in which that program is kept |
+| `pushback` | The follow-up stage, which also runs by itself |
+| `terminal`, `widgets` | Show the screens in a terminal and in a notebook |
+"""

@@ -1,0 +1,273 @@
+"""The stage in which the interviewer tries to break a design, and the candidate predicts how."""
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from random import Random
+from textwrap import fill
+
+from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.design import Design, Requirements, Scorecard
+from clusterlab.design.follow_ups.answer import OUTCOMES, SURVIVES, Answer
+from clusterlab.design.follow_ups.catalog import FollowUp
+from clusterlab.design.follow_ups.review import Review, is_news, with_progress_line
+from clusterlab.design.scoring.own_rules import Rule
+from clusterlab.histories.verdict import pluralize
+from clusterlab.interviews.challenges.verdict import Verdict
+from clusterlab.interviews.design_round.screens import (
+    Aside,
+    Block,
+    Choice,
+    Editor,
+    Folded,
+    Screen,
+    Speech,
+    Timeline,
+    as_text,
+)
+from clusterlab.interviews.design_round.session import Dialog, Session, wait, waiting
+from clusterlab.interviews.design_round.workbench import Workbench, problem
+from clusterlab.interviews.walkthrough import Listing
+from clusterlab.views.scorecard.card import TEXT_WIDTH
+
+QUESTIONS_MIN, QUESTIONS_MAX = 3, 5
+WEAKNESSES_SHOWN = 4
+PREDICTIONS = (None, *reversed(OUTCOMES))
+
+
+class Pushback:
+    """Asks a few follow-ups. Most reveal a weakness, but the candidate can't count on that."""
+
+    def __init__(self, session: Session, bench: Workbench, random: Random | None = None) -> None:
+        self._session, self._bench = session, bench
+        self._harmless_turn = (random or Random()).randint(2, 4)
+        self._answers: list[Answer] = []
+        self._asked: set[str] = set()
+        self._correct = self._broken = self._fixed = 0
+
+    @property
+    def _review(self) -> Review:
+        assert self._bench.review is not None
+        return self._bench.review
+
+    def dialog(self) -> Dialog[None]:
+        """Ask the questions. Each one is about the design as it is by then."""
+        while len(self._answers) < QUESTIONS_MAX:
+            try:
+                if (follow_up := (yield from self._choose())) is None:
+                    return
+                yield from self._ask(follow_up)
+            except ClusterlabError as error:  # the handler has a bug that only this run reveals
+                if self._bench.code is None:
+                    yield Screen(problem(error), Choice(("Continue",)), is_timed=False)
+                    return
+                screen = partial(Screen, problem(error), title="Change your design")
+                if not (yield from self._bench.edit(screen, "End the follow-ups", _runs)):
+                    return
+
+    def _choose(self) -> Dialog[FollowUp | None]:
+        review, number = self._review, len(self._answers) + 1
+        harmless = None
+        for follow_up in (each for each in review.follow_ups if each.name not in self._asked):
+            if number == 1 and follow_up.kind != "healthy":
+                return follow_up  # the likeliest weakness, without keeping the candidate waiting
+            if not review.has_run(follow_up):
+                yield wait("The interviewer is studying your design")
+            if (answer := review.answer(follow_up)) is None:
+                continue
+            if review.is_weakness(answer) and is_news(answer, self._answers):
+                return follow_up
+            if not answer.outcomes and follow_up.kind != "healthy":
+                harmless = harmless or follow_up
+                if number == self._harmless_turn:
+                    return harmless
+        return harmless if number <= QUESTIONS_MIN else None
+
+    def _ask(self, follow_up: FollowUp) -> Dialog[None]:
+        title = f"Follow-up {len(self._answers) + 1}"
+        design = Folded("Your design, with its load", (Listing(repr(follow_up.design)),))
+        options = Choice(
+            tuple(OUTCOMES[p] if p else SURVIVES for p in PREDICTIONS), is_question=True
+        )
+        prediction = PREDICTIONS[
+            (yield Screen((Speech(follow_up.question), design), options, title))
+        ]
+        yield wait("Running your design")
+        answer = self._review.answer(follow_up)
+        self._asked.add(follow_up.name)
+        if answer is None:
+            yield Screen(
+                ("This run takes too long to simulate.",), Choice(("Continue",)), is_timed=False
+            )
+            return
+        is_correct = prediction in answer.outcomes or (prediction is None and not answer.outcomes)
+        self._answers.append(answer)
+        self._correct += is_correct
+        self._broken += bool(answer.outcomes)
+        self._note()
+        said = (
+            "" if is_correct else f" You said: “{OUTCOMES[prediction] if prediction else SURVIVES}”"
+        )
+        verdict = f"{'Correct' if is_correct else 'No'}. {answer.headline}"
+        yield from self._discuss(answer, f"{title}: the result", verdict, said)
+
+    def _discuss(self, answer: Answer, title: str, verdict: str, said: str) -> Dialog[None]:
+        """Show a result. While the design is broken, let the candidate change it and try again."""
+        while True:
+            blocks = (
+                Aside(answer.follow_up.question + said),
+                Speech(verdict),
+                *self._evidence(answer),
+            )
+            can_fix = bool(answer.outcomes) and self._bench.code is not None
+            actions = ("Change the design", "Accept this, and go on") if can_fix else ("Go on",)
+            if (yield Screen(blocks, Choice(actions), title, is_timed=False)) or not can_fix:
+                return
+            screen = partial(_editing, answer)
+            retry = partial(_again, answer.follow_up)
+            if (
+                result := (yield from self._bench.edit(screen, "Keep the old design", retry))
+            ) is None:
+                return
+            if isinstance(result, str):
+                self._fixed += result == GONE
+                self._note()
+                yield Screen((result,), Choice(("Go on",)), title, is_timed=False)
+                return
+            answer, said = result, ""
+            verdict = f"{'Still broken' if answer.outcomes else 'Fixed'}. {answer.headline}"
+            self._fixed += not answer.outcomes
+            self._note()
+
+    def _evidence(self, answer: Answer) -> Iterator[Block]:
+        yield answer.measurements()
+        is_steady = answer.follow_up.kind in ("healthy", "race", "data")
+        yield Timeline(answer.card._timeline, None if is_steady else answer.start_ms)
+        if answer.causes:
+            yield f"Likely cause: {' '.join(answer.causes)}"
+        if answer.outcomes and self._review._terms and answer.follow_up.kind != "healthy":
+            is_needed = self._review.breaks_brief(answer)
+            yield Aside(
+                "Your design must survive this to solve the challenge."
+                if is_needed
+                else "This goes beyond the brief, so you may accept it as a trade-off."
+            )
+        if example := answer.example():
+            yield example
+
+    def _note(self) -> None:
+        asked, measured = len(self._answers), self._session.measured
+        measured["Follow-ups"] = f"you predicted {self._correct} of {asked} correctly"
+        if self._broken and self._bench.code is not None:
+            measured["Weaknesses"] = f"you fixed {self._fixed} of the {self._broken} that came up"
+
+
+GONE = "Your new design no longer has the part that this question was about."
+
+
+def _runs(review: Review) -> Dialog[bool]:
+    yield wait("Running your design")
+    review.answer(review.follow_ups[0])
+    return True
+
+
+def _again(old: FollowUp, review: Review) -> Dialog[Answer | str]:
+    """Ask the same question about a new design, or say why that isn't possible."""
+    yield from _runs(review)
+    if (new := next((each for each in review.follow_ups if each.name == old.name), None)) is None:
+        return GONE
+    return review.answer(new) or "Your new design takes too long to simulate."
+
+
+def _editing(answer: Answer, editor: Editor) -> Screen:
+    blocks = (f"{answer.follow_up.situation} {answer.headline}", *map(Aside, answer.causes[:1]))
+    return Screen(blocks, editor, "Change your design")
+
+
+def findings(review: Review) -> Iterator[Block]:
+    """Describe the worst weaknesses that the follow-ups so far have found, and what held up."""
+    weaknesses, answers = review.weaknesses(), review.answers()
+    counted = f"{len(weaknesses) or 'No'} weakness{'es' * (len(weaknesses) != 1)}"
+    yield Speech(
+        f"{counted} in {pluralize(len(answers), 'run')}." if answers else "No run has finished."
+    )
+    for number, answer in enumerate(weaknesses[:WEAKNESSES_SHOWN], 1):
+        example = getattr(answer.example(), "explanation", "")
+        yield Speech(f"{number}. {answer.follow_up.question}")
+        yield f"{answer.headline} {answer.measurements()} {' '.join(answer.causes[:1]) or example}"
+    lists = {
+        "Less important": weaknesses[WEAKNESSES_SHOWN:],
+        "The same problems appear in": [a for a in answers if a.outcomes and a not in weaknesses],
+        "It survived": [answer for answer in answers if not answer.outcomes],
+    }
+    for title, listed in lists.items():
+        if listed:
+            yield f"{title}: {', '.join(answer.follow_up.name for answer in listed)}."
+    yield from map(Aside, review.caveats())
+
+
+class ReviewSession(Session):
+    """Only the follow-ups, for a design that already exists."""
+
+    def __init__(
+        self,
+        bench: Workbench,
+        *,
+        random: Random | None = None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self.bench, self._random = bench, random
+        super().__init__(clock)
+
+    def dialog(self) -> Dialog[None]:
+        """Ask the questions, and then run the follow-ups that haven't come up."""
+        yield from Pushback(self, self.bench, self._random).dialog()
+        assert self.bench.review is not None
+        try:
+            yield from waiting(self.bench.review.searching())
+        except ClusterlabError as error:
+            self.measured["The review stopped"] = str(error).rstrip(".")
+
+    def summary(self) -> Screen:
+        """List the weaknesses of the latest design."""
+        assert self.bench.review is not None
+        marks = (f"{subject}: {mark}." for subject, mark in self.measured.items())
+        return Screen((*marks, *findings(self.bench.review)), None, "The review of your design")
+
+
+class DesignReview:
+    """The follow-ups for one design. A notebook asks them, and `print` reports the weaknesses."""
+
+    def __init__(self, review: Review) -> None:
+        self._review = review
+
+    @property
+    def weaknesses(self) -> dict[str, Scorecard]:
+        """The scorecard of each follow-up that revealed a weakness, worst first, by its name."""
+        with_progress_line(self._review.searching())
+        return {answer.follow_up.name: answer.card for answer in self._review.weaknesses()}
+
+    def __repr__(self) -> str:
+        with_progress_line(self._review.searching())
+        return "\n".join(
+            "\n" * isinstance(block, Speech) + fill(as_text(block), TEXT_WIDTH)
+            for block in findings(self._review)
+        ).strip()
+
+    def _ipython_display_(self) -> None:
+        from IPython.display import display  # noqa: PLC0415 - widgets load slowly
+
+        from clusterlab.interviews.design_round.widgets import Panel  # noqa: PLC0415
+
+        display(Panel(ReviewSession(Workbench(None, review=self._review))).box)
+
+
+def review_of(
+    design: Design | Scorecard, requirements: Requirements | None, rules: Sequence[Rule]
+) -> DesignReview:
+    """See `interview.review`."""
+    if not isinstance(design, Verdict):
+        return DesignReview(Review(design, requirements, rules))
+    if requirements or rules:
+        raise ScenarioError("A challenge has its own requirements and rules, so pass no others.")
+    return DesignReview(design._review)

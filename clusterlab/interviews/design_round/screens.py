@@ -1,0 +1,161 @@
+"""What a screen of an interview can show and ask. A front end only has to draw these."""
+
+from html import escape
+from typing import NamedTuple, TypeAlias
+
+from clusterlab.design import Scorecard, WrongResult
+from clusterlab.design.scoring.outcomes import STEP_MS, Step
+from clusterlab.interviews import walkthrough
+from clusterlab.interviews.challenges.brief import prose_html
+
+SLOW_MS = 250
+
+
+class Speech(NamedTuple):
+    """Words of the interviewer, or a verdict, which stand out."""
+
+    text: str
+
+
+class Aside(NamedTuple):
+    """Instructions, or other text that is less important."""
+
+    text: str
+
+
+class Timeline(NamedTuple):
+    """How the users' requests fared during a run."""
+
+    steps: tuple[Step, ...]
+    trouble_ms: float | None
+
+
+class Folded(NamedTuple):
+    """Blocks that the candidate has seen before. A terminal leaves them out."""
+
+    title: str
+    blocks: tuple["Block", ...]
+
+
+Block: TypeAlias = walkthrough.Block | Speech | Aside | Timeline | Folded | Scorecard | WrongResult
+"""A `Scorecard` and a `WrongResult` offer replays, so each front end draws them in its own way."""
+
+
+class Line(NamedTuple):
+    """Asks for one line of text. An empty reply does what `skip` says."""
+
+    label: str
+    skip: str
+
+
+class Notes(NamedTuple):
+    """Asks for any number of lines."""
+
+    label: str
+
+
+class Choice(NamedTuple):
+    """Asks for the index of one option."""
+
+    options: tuple[str, ...]
+    is_question: bool = False
+    """Whether the options are answers. Otherwise they are actions, with the usual one first."""
+
+
+class Checklist(NamedTuple):
+    """Asks for the indices of the points that the candidate has covered."""
+
+    points: tuple[str, ...]
+
+
+class Editor(NamedTuple):
+    """Asks for the text of a program, or for None, which does what `skip` says."""
+
+    code: str
+    skip: str
+
+
+class Wait(NamedTuple):
+    """Asks for nothing. Show the text and reply None, which takes about a second."""
+
+    text: str
+
+
+Prompt: TypeAlias = Line | Notes | Choice | Checklist | Editor | Wait
+Reply: TypeAlias = str | int | list[int] | None
+
+
+class Screen(NamedTuple):
+    """One step of an interview. The last one has no prompt."""
+
+    blocks: tuple[Block, ...]
+    prompt: Prompt | None
+    title: str = ""
+    """Starts a new page. Without a title, the blocks are added to the current page."""
+    is_timed: bool = True
+
+
+def _state(step: Step) -> int:
+    """Return 0 if all is well, 1 if requests are slow, 2 if some fail, and 3 if most do."""
+    if step.failed:
+        return 3 if 2 * step.failed > step.requests else 2
+    return int(step.slowest_ms > SLOW_MS)
+
+
+_LEGEND = ("fine", f"some over {SLOW_MS} ms", "some failed", "most failed")
+_MARKS = "·~xX"
+
+
+def as_text(block: Block) -> str:
+    """Format a block as plain text, in which a paragraph is one line."""
+    if isinstance(block, Speech | Aside):
+        return block.text
+    if isinstance(block, Timeline):
+        width = 2 if len(block.steps) <= 32 else 1
+        marks = "".join(_MARKS[_state(step)] * width for step in block.steps)
+        lines = [f"  0 s {marks} {len(block.steps) * STEP_MS / 1000:g} s"]
+        if block.trouble_ms is not None:
+            lines.append(f"{'':{6 + int(width * block.trouble_ms / STEP_MS)}}^ the trouble starts")
+        legend = "   ".join(map(" ".join, zip(_MARKS, _LEGEND, strict=True)))
+        return "\n".join([*lines, f"      {legend}"])
+    if isinstance(block, Folded):
+        return ""
+    if isinstance(block, Scorecard | WrongResult):
+        return repr(block)
+    return walkthrough.block_text(block)
+
+
+def as_html(block: Block) -> str:
+    """Format a block as HTML, which studio.css styles."""
+    if isinstance(block, Speech):
+        return f"<p><b>{prose_html(block.text)}</b></p>"
+    if isinstance(block, Aside):
+        return f"<p class='aside'>{prose_html(block.text)}</p>"
+    if isinstance(block, Timeline):
+        return _timeline_html(block)
+    if isinstance(block, Folded):
+        inside = "".join(map(as_html, block.blocks))
+        return f"<details><summary>{escape(block.title)}</summary>{inside}</details>"
+    if isinstance(block, Scorecard | WrongResult):
+        return f"<pre>{escape(repr(block))}</pre>"
+    return (
+        f"<p>{prose_html(block)}</p>" if isinstance(block, str) else walkthrough.block_html(block)
+    )
+
+
+def _timeline_html(timeline: Timeline) -> str:
+    def cell(state: int, attributes: str = "") -> str:
+        return f"<i data-state='{state}'{attributes}>{_MARKS[state]}</i>"
+
+    first = -1 if timeline.trouble_ms is None else int(timeline.trouble_ms // STEP_MS)
+    cells = "".join(
+        cell(
+            _state(step),
+            f" title='{step.failed} of {step.requests} failed'" + " data-first" * (at == first),
+        )
+        for at, step in enumerate(timeline.steps)
+    )
+    legend = " ".join(f"{cell(state)} {words}" for state, words in enumerate(_LEGEND))
+    legend += " <i data-first></i>the trouble starts" * (first >= 0)
+    end = f"{len(timeline.steps) * STEP_MS / 1000:g} s"
+    return f"<div class='timeline'><span>0 s {cells} {end}</span><small>{legend}</small></div>"

@@ -1,0 +1,310 @@
+"""The stages of a whole design interview, from a vague question to the summary."""
+
+import math
+import time
+from collections.abc import Callable, Iterator
+from random import Random
+
+from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.design.follow_ups.review import Review
+from clusterlab.interviews.challenges.brief import Fact
+from clusterlab.interviews.challenges.challenge import design_challenges, find_challenge
+from clusterlab.interviews.challenges.verdict import Verdict
+from clusterlab.interviews.design_round.clarifying import facts_for
+from clusterlab.interviews.design_round.estimating import TOLERANCE, compare_estimate, read_number
+from clusterlab.interviews.design_round.pushback import Pushback
+from clusterlab.interviews.design_round.screens import (
+    Aside,
+    Block,
+    Checklist,
+    Choice,
+    Editor,
+    Folded,
+    Line,
+    Notes,
+    Screen,
+    Speech,
+)
+from clusterlab.interviews.design_round.session import Dialog, Session, Stage, wait, waiting
+from clusterlab.interviews.design_round.workbench import Workbench
+from clusterlab.interviews.mock import format_duration
+from clusterlab.interviews.questions import format_expression, questions, walkthrough_entry
+from clusterlab.interviews.walkthrough import Listing
+
+MINUTES = {
+    "Requirements": 5,
+    "Estimates": 4,
+    "API and data model": 6,
+    "Design": 15,
+    "Follow-ups": 12,
+    "Trade-offs": 3,
+}
+"""The stages of an interview of 45 minutes."""
+PARTS = (
+    "The parts are RateLimiter, LoadBalancer, AppServers, Cache, Database, Log and Workers, listed "
+    "in the order in which requests pass through them. Most take a number of machines, as in "
+    "`AppServers(2)`, and a database looks like `Database(shards=2, replicas=3, "
+    'replication="raft")`.'
+)
+
+
+class DesignInterview(Session):
+    """A whole interview about one design challenge.
+
+    Args:
+        name: The challenge. The default is the easiest one that you haven't solved.
+        minutes: The time for all stages. A stage that overruns is reported, but isn't cut short.
+        random: Decides which follow-up is a harmless one.
+        clock: Returns the current time in seconds.
+    """
+
+    def __init__(
+        self,
+        name: str | None = None,
+        minutes: float = 45,
+        *,
+        random: Random | None = None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        if not (isinstance(minutes, int | float) and 0 < minutes < math.inf):
+            raise ScenarioError(f"An interview must last more than 0 minutes, not {minutes!r}.")
+        by_status = sorted(design_challenges().values(), key=lambda each: each.is_solved)
+        self.challenge = by_status[0] if name is None else find_challenge(name)
+        self.bench = Workbench(self.challenge.brief.code(), self.challenge)
+        self.verdict: Verdict | None = None
+        """The result of the challenge's whole check, which comes at the end."""
+        self._text = self.challenge.text["interview"]
+        self._question = questions()[self.challenge.text["interview_question"]]
+        self._model = walkthrough_entry(self._question.name)
+        self._facts: list[Fact] = [*self._text["facts"]]
+        for item in self._model["clarifying_questions"]:
+            self._facts.append({**item, "keywords": item.get("keywords", [])})
+        self._seconds_per_minute = 60 * minutes / sum(MINUTES.values())
+        self._random = random
+        self._to_practice: list[str] = []
+        super().__init__(clock)
+
+    def dialog(self) -> Dialog[None]:
+        """Go through the stages."""
+        yield from self._clarify()
+        yield from self._estimate()
+        yield from self._outline()
+        yield from self._build()
+        if self.bench.review is not None:
+            yield from self._push_back()
+        yield from self._discuss()
+
+    def _begin(self, name: str) -> str:
+        """Start the clock of a stage, and return its title."""
+        self.stage = Stage(name, MINUTES[name] * self._seconds_per_minute)
+        return f"Stage {[*MINUTES].index(name) + 1} of {len(MINUTES)}: {name}"
+
+    def _feedback(self, *blocks: Block) -> Dialog[None]:
+        assert self.stage is not None
+        took = Aside(f"This stage took {self._time_of(self.stage)}.")
+        yield Screen((*blocks, took), Choice(("Continue",)), f"{self.stage.name}: feedback", False)
+
+    def _time_of(self, stage: Stage) -> str:
+        spent_s, over = self.spent_s[stage], ", which is too long"
+        return (
+            f"{format_duration(spent_s)} of {format_duration(stage.target_s)}"
+            f"{over * (spent_s > 1.2 * stage.target_s)}"
+        )
+
+    def _known(self) -> tuple[str, ...]:
+        return tuple(f"{fact['question']} {fact['answer']}" for fact in self._facts)
+
+    # --- The stages ---
+
+    def _clarify(self) -> Dialog[None]:
+        prompt = Line("Your question", "No more questions")
+        how = (
+            "Ask for what you need to know, one question at a time and in your own words. The "
+            "interviewer recognizes keywords. If you're stuck, type ? for a hint."
+        )
+        screen = Screen(
+            (Speech(self._text["opening"]), Aside(how)), prompt, self._begin("Requirements")
+        )
+        asked: list[Fact] = []
+        hinted: list[Fact] = []
+        while reply := (yield screen).strip():
+            left = [fact for fact in self._facts if fact not in (*asked, *hinted)]
+            if reply == "?":
+                hinted += left[:1]
+                answers = [f"You could ask: {f['question']} {f['answer']}" for f in left[:1]]
+                screen = Screen((*(answers or ["You know everything that you need."]),), prompt)
+                continue
+            found = facts_for(reply, self._facts)
+            asked += [fact for fact in found if fact in left]
+            self.measured["Requirements"] = self._count_of(asked)
+            blocks = [b for f in found for b in (Aside(f["question"]), Speech(f["answer"]))]
+            unknown = f"I have no answer to “{reply[:200]}” Try other words, or make an assumption."
+            screen = Screen((*(blocks or [unknown]),), prompt)
+        self.measured["Requirements"] = self._count_of(asked)
+        missed = [fact for fact in self._facts if fact not in asked]
+        if missed:
+            self._to_practice.append(f"Ask early: {' '.join(f['question'] for f in missed[:3])}")
+        listed = tuple(f"{fact['question']} {fact['answer']}" for fact in missed)
+        yield from self._feedback(
+            Speech(f"{self.measured['Requirements'].capitalize()}."),
+            *(("Here is the rest:", listed) if missed else ()),
+            "You could sum up the requirements like this:",
+            tuple(self._model["requirements"]),
+        )
+
+    def _count_of(self, asked: list[Fact]) -> str:
+        return f"you asked about {len(asked)} of the {len(self._facts)} things that matter here"
+
+    def _estimate(self) -> Dialog[None]:
+        calculations = {label: rest for label, *rest in self._question.calculations}
+        how = (
+            "Round generously. You can type a number, such as 40k, or a calculation, such as 2M / "
+            "60."
+        )
+        blocks: tuple[Block, ...] = (self._known(), Aside(how))
+        title, good, results = self._begin("Estimates"), 0, []
+        for number, item in enumerate(self._text["estimates"], 1):
+            prompt = Line(f"Your estimate ({item['unit']})", "Skip")
+            reply = yield Screen((*blocks, Speech(item["question"])), prompt, title)
+            while (value := read_number(reply, item["unit"])) is None and reply.strip():
+                reply = yield Screen(
+                    ("Type one number above 0, such as 4,000, 4k or 2M / 60.",), prompt
+                )
+            expression, result = calculations[item["calculation"]]
+            correct = read_number(expression)
+            assert correct is not None
+            is_good, verdict = compare_estimate(value, correct) if value else (False, "Skipped.")
+            good += is_good
+            self.measured["Estimates"] = f"{good} of {number} were within a factor of {TOLERANCE}"
+            working = f"{format_expression(expression)} = {result}"
+            results.append(f"{item['question']} {verdict} {working}. {item['lesson']}")
+            if not is_good:
+                self._to_practice.append(f"Estimate again: {item['question']}")
+            blocks, title = (f"{verdict} It is {result}.",), ""
+        yield from self._feedback(Speech(f"{self.measured['Estimates']}."), tuple(results))
+
+    def _outline(self) -> Dialog[None]:
+        title, known = (
+            self._begin("API and data model"),
+            Folded("The requirements", (self._known(),)),
+        )
+        ask = Speech(
+            "What does the API look like? List its calls, with their arguments and results."
+        )
+        api = yield Screen((ask, known), Notes("Your API"), title)
+        ask = Speech(
+            "And what do you store? List the tables or keys, and say how each is looked up."
+        )
+        model = yield Screen((ask, known), Notes("Your data model"), title)
+        for subject, own, answer, points in (
+            ("API", api, self._model["api"], self._text["api"]),
+            ("Data model", model, self._model["data_model"], self._text["data_model"]),
+        ):
+            yours = ("Yours:", Listing(own.strip())) if own.strip() else ()
+            yield from self._mark(subject, points, *yours, "A model answer:", Listing(answer))
+        marks = (f"{subject}: {self.self_marked[subject]}." for subject in ("API", "Data model"))
+        yield from self._feedback(*marks)
+
+    def _mark(self, subject: str, points: list[str], *blocks: Block) -> Dialog[None]:
+        """Let the candidate compare their answer with the model answer."""
+        ask = Speech("Which of these points did you cover?")
+        title = f"{subject}: mark your own answer"
+        covered = {*(yield Screen((*blocks, ask), Checklist(tuple(points)), title, is_timed=False))}
+        self.self_marked[subject] = f"you covered {len(covered)} of {len(points)} points"
+        missed = [point for at, point in enumerate(points) if at not in covered]
+        self._to_practice += [f"{subject}: {point}" for point in missed[:1]]
+
+    def _build(self) -> Dialog[None]:
+        title, brief = self._begin("Design"), self.challenge.brief
+        facts = [f"{label}: {text}" for label, text in brief.facts() if label != "Follow-ups"]
+        task = (
+            Speech("Now build it. We'll simulate a small and simplified version."),
+            brief.text["brief"],
+            *facts,
+            Aside(f"Start from this sketch, which has flaws. {PARTS}"),
+        )
+        yield Screen(task, Choice(("Edit the design",)), title)
+        notes: tuple[Block, ...] = ()
+        hints, runs, verdict = 0, 0, None
+
+        def editing(editor: Editor) -> Screen:
+            return Screen((Folded("The brief", task), *notes), editor, title)
+
+        while result := (yield from self.bench.edit(editing, "Go on", self._try)):
+            verdict, runs = result, runs + 1
+            state = "met the brief" if verdict.ok else "didn't meet the brief"
+            self.measured["Design"] = (
+                f"it {state} in run {runs}, with {hints or 'no'} hint{'s' * (hints != 1)}"
+            )
+            actions = ["Change the design", "Get a hint", "Go on to the follow-ups"]
+            actions = actions[::-2] if verdict.ok else actions
+            action = actions[(yield Screen((verdict,), Choice(tuple(actions)), title))]
+            if action.startswith("Go on"):
+                break
+            hints = min(hints + (action == "Get a hint"), len(brief.text["hints"]))
+            notes = (self.challenge.hint(hints),) if action == "Get a hint" else ()
+        if verdict is None:
+            self.measured["Design"] = "you ran none, so there were no follow-ups"
+        yield from self._feedback(Speech(f"Your design: {self.measured['Design']}."))
+
+    def _try(self, review: Review) -> Dialog[Verdict]:
+        yield wait("Running your design under the challenge's faults")
+        return self.challenge._run(review, 0, is_draft=True)
+
+    def _push_back(self) -> Dialog[None]:
+        self._begin("Follow-ups")
+        yield from Pushback(self, self.bench, self._random).dialog()
+        assert self.bench.review is not None
+        marks = [
+            f"{s}: {self.measured[s]}." for s in ("Follow-ups", "Weaknesses") if s in self.measured
+        ]
+        try:
+            self.verdict = yield from waiting(self.challenge._checking(self.bench.review))
+        except ClusterlabError as error:
+            self.measured["Final design"] = "it doesn't run"
+            yield from self._feedback(*marks, str(error))
+            return
+        if self.verdict.ok:  # its card names other weaknesses, which take some runs to find
+            yield from waiting(self.verdict._search_beyond())
+        headline = self.verdict._headline()
+        self.measured["Final design"] = headline[0].lower() + headline[1:]
+        yield from self._feedback(
+            *marks, "Here is the whole check of your final design.", self.verdict
+        )
+
+    def _discuss(self) -> Dialog[None]:
+        question, title = self._question, self._begin("Trade-offs")
+        ask = (
+            "Back to the full scale. Sum up your design and its main trade-off. And one more "
+            f"thing: {question.probe}"
+        )
+        own = yield Screen((Speech(ask),), Notes("Answer aloud, or type"), title)
+        assert question.walkthrough is not None
+        yours = ("Yours:", Listing(own.strip())) if own.strip() else ()
+        yield from self._mark("Trade-offs", [*question.points], *yours)
+        yield from self._feedback(
+            "A model architecture:",
+            question.walkthrough.diagram,
+            self._model["architecture"],
+            tuple(self._model["trade_offs"]),
+            f"A common mistake: {question.mistake}",
+        )
+
+    def summary(self) -> Screen:
+        """Keep what was measured apart from what the candidate has marked."""
+        return Screen((*self._summary(),), None, f"Your interview: {self.challenge.text['title']}")
+
+    def _summary(self) -> Iterator[Block]:
+        times = [f"{stage.name} {self._time_of(stage)}" for stage in self.spent_s]
+        measured = self.measured | ({"Time": "; ".join(times)} if times else {})
+        for title, marks in (("Measured", measured), ("Marked by you", self.self_marked)):
+            yield Speech(title)
+            yield tuple(f"{subject}: {mark}." for subject, mark in marks.items()) or "Nothing yet."
+        if self._to_practice:
+            yield Speech("Next time")
+            yield tuple(self._to_practice)
+        yield Aside(
+            f"For the full answer, run `clusterlab interview --walkthrough {self._question.name}`, "
+            "or "
+            f'`interview.questions("{self._question.name}")` in a notebook.'
+        )

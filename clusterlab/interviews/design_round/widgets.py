@@ -1,0 +1,177 @@
+"""A design interview in a notebook."""
+
+from collections.abc import Callable, Iterator
+from html import escape
+from itertools import groupby
+from pathlib import Path
+
+import ipywidgets as widgets
+
+from clusterlab.core.errors import ScenarioError
+from clusterlab.design import Scorecard, WrongResult
+from clusterlab.design.scoring.scorecard import card_view
+from clusterlab.interviews.design_round.files import create_program, save_program
+from clusterlab.interviews.design_round.screens import (
+    Aside,
+    Block,
+    Checklist,
+    Choice,
+    Editor,
+    Line,
+    Notes,
+    Prompt,
+    Reply,
+    Wait,
+    as_html,
+)
+from clusterlab.interviews.design_round.session import Session
+from clusterlab.interviews.design_round.whole import DesignInterview
+from clusterlab.interviews.studio import Stopwatch
+from clusterlab.views.replay_slot import ReplaySlot
+from clusterlab.workspace.progress import save_pending
+
+EDITOR_ROWS_MAX = 22
+
+
+class Panel:
+    """Shows a session's screens. Display `box` in a notebook.
+
+    The controls are created once, so that they can be given the keyboard focus at any time.
+    """
+
+    def __init__(self, session: Session) -> None:
+        self.session = session
+        self._path: Path | None = None
+        self._actions: list[Callable[[], Reply]] = []
+        self.title, self.clock, self.status = widgets.HTML(), Stopwatch(), widgets.HTML()
+        self.page, self.replay = widgets.VBox(), widgets.VBox()
+        self.line = widgets.Text(layout=_wide(), continuous_update=False)
+        self.line.on_msg(lambda _, content, __: content.get("event") == "submit" and self._press(0))
+        self.notes = widgets.Textarea(layout=_wide()).add_class("code")
+        self.points = [widgets.Checkbox(indent=False, layout=_wide()) for _ in range(6)]
+        self.buttons = [widgets.Button(layout=_wide()) for _ in range(5)]
+        for at, button in enumerate(self.buttons):
+            button.on_click(lambda _, at=at: self._press(at))
+        self.choices = widgets.Box(self.buttons).add_class("choices")
+        self.end = widgets.Button(description="End the interview", layout=_wide())
+        self.end.on_click(lambda _: self._step(session.end))
+        head = widgets.HBox([self.title, self.clock, self.end]).add_class("head")
+        self.controls = widgets.VBox([self.line, self.notes, *self.points, self.choices])
+        self.box = widgets.VBox([head, self.page, self.controls, self.status, self.replay])
+        self.box.add_class("clusterlab-studio").add_class("clusterlab-round")
+        self._step(lambda: None, takes_focus=False)
+
+    def _press(self, at: int) -> None:
+        if at < len(self._actions):
+            reply = self._actions[at]()
+            self._step(lambda: self.session.submit(reply))
+
+    def _step(self, act: Callable[[], None], *, takes_focus: bool = True) -> None:
+        self._actions = []
+        act()
+        while isinstance(prompt := self.session.screen.prompt, Wait):
+            self.controls.add_class("waiting")
+            self.status.value = f"<p role='status'>{escape(prompt.text)}</p>"
+            self.session.submit(None)
+        self.controls.remove_class("waiting")
+        self.status.value = ""
+        self._show_page()
+        first = self._show_prompt(prompt)
+        if takes_focus and prompt is not None:
+            first.focus()
+
+    def _show_page(self) -> None:
+        screen, left_s = self.session.screen, self.session.left_s
+        blocks = [*screen.blocks]
+        if self.session.is_over:
+            kept = f"Your design is in {self._path}." if self._path else ""
+            blocks += map(Aside, filter(None, (kept, save_pending())))
+        old = self.page.children
+        if screen.title:
+            self.title.value = f"<h3>{escape(screen.title)}</h3>"
+            for widget in (*old, *self.replay.children):
+                widget.close()
+            old = self.replay.children = ()
+        self.page.children = (*old, *self._widgets(blocks))
+        _show_if(self.end, needed=not self.session.is_over)
+        _show_if(self.clock, needed=left_s is not None)
+        with self.clock.hold_sync():
+            self.clock.turn += 1
+            self.clock.left_s = left_s or 0.0
+
+    def _widgets(self, blocks: list[Block]) -> Iterator[widgets.Widget]:
+        for is_live, group in groupby(blocks, lambda b: isinstance(b, Scorecard | WrongResult)):
+            if not is_live:
+                yield widgets.HTML("".join(map(as_html, group)), layout=_wide())
+                continue
+            for block in group:
+                if isinstance(block, Scorecard):
+                    yield card_view({"": block})._slot.box
+                elif isinstance(block, WrongResult):
+                    yield self._example(block)
+
+    def _example(self, example: WrongResult) -> widgets.Widget:
+        """Offer a replay, which opens below the buttons so that they stay where they are."""
+        button = widgets.Button(
+            description="▶ Replay", layout=widgets.Layout(flex="none", width="auto")
+        )
+        slot = ReplaySlot(message := widgets.HTML())
+        self.replay.children = (slot.box,)
+        button.on_click(lambda _: setattr(message, "value", escape(slot.open(example.replay))))
+        return widgets.HBox([button, widgets.HTML(escape(repr(example)))]).add_class("example")
+
+    def _show_prompt(self, prompt: Prompt | None) -> widgets.DOMWidget:
+        """Set up the controls for a prompt, and return the one that should have the focus."""
+        actions: dict[str, Callable[[], Reply]] = {}
+        first: widgets.DOMWidget = self.buttons[0]
+        points = prompt.points if isinstance(prompt, Checklist) else ()
+        if isinstance(prompt, Line):
+            first, self.line.value, self.line.placeholder = self.line, "", prompt.label
+            actions = {"Send": lambda: self.line.value, prompt.skip: lambda: ""}
+        elif isinstance(prompt, Notes):
+            first, self.notes.value, self.notes.placeholder = self.notes, "", prompt.label
+            self.notes.rows, actions = 8, {"Done": lambda: self.notes.value}
+        elif isinstance(prompt, Editor):
+            first, self.notes.value, self.notes.placeholder = self.notes, prompt.code, "Your design"
+            self.notes.rows = min(EDITOR_ROWS_MAX, prompt.code.count("\n") + 3)
+            actions = {"Run": self._saved_code, prompt.skip: lambda: None}
+        elif isinstance(prompt, Checklist):
+            first = self.points[0]
+            actions = {
+                "Continue": lambda: [at for at in range(len(points)) if self.points[at].value]
+            }
+        elif isinstance(prompt, Choice):
+            actions = {option: at.__int__ for at, option in enumerate(prompt.options)}
+        is_question = isinstance(prompt, Choice) and prompt.is_question
+        self.choices.layout.flex_flow = "column" if is_question else "row wrap"
+        for at, button in enumerate(self.buttons):
+            button.description = [*actions][at] if at < len(actions) else ""
+            button.button_style = "primary" if at == 0 and not is_question else ""
+            _show_if(button, needed=at < len(actions))
+        for at, box in enumerate(self.points):
+            box.value, box.description = False, points[at] if at < len(points) else ""
+            _show_if(box, needed=at < len(points))
+        _show_if(self.line, needed=isinstance(prompt, Line))
+        _show_if(self.notes, needed=isinstance(prompt, Notes | Editor))
+        self._actions = [*actions.values()]
+        return first
+
+    def _saved_code(self) -> str:
+        """Return the program, and keep it in a file, in case the kernel is restarted."""
+        code: str = self.notes.value
+        try:
+            if self._path is not None:
+                save_program(self._path, code)
+            elif isinstance(self.session, DesignInterview):
+                self._path = create_program(self.session.challenge.name, code)
+        except ScenarioError as error:
+            self.page.children += (widgets.HTML(as_html(Aside(str(error)))),)
+        return code
+
+
+def _wide() -> widgets.Layout:
+    return widgets.Layout(width="auto")
+
+
+def _show_if(widget: widgets.DOMWidget, *, needed: bool) -> None:
+    widget.layout.display = None if needed else "none"

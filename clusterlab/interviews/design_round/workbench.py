@@ -1,0 +1,95 @@
+"""The candidate's program, and the design that it defines."""
+
+import ast
+import linecache
+import traceback
+from collections.abc import Callable
+from itertools import count
+from typing import Any
+
+from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.design.follow_ups.review import Review
+from clusterlab.interviews.challenges.challenge import DesignChallenge
+from clusterlab.interviews.design_round.screens import Block, Editor, Screen, Speech
+from clusterlab.interviews.design_round.session import Dialog, Value
+
+_VERSIONS = count(1)
+
+
+class Workbench:
+    """Holds the latest program that has loaded.
+
+    Args:
+        code: A program that defines `design`, or None if the candidate edits it elsewhere.
+        challenge: The challenge that supplies the load. Without one, the program may define
+            `challenge`, or else `requirements` and `rules`.
+        review: The review of the design, if it is known.
+    """
+
+    def __init__(
+        self,
+        code: str | None,
+        challenge: DesignChallenge | None = None,
+        review: Review | None = None,
+    ) -> None:
+        self.code, self.challenge, self.review = code, challenge, review
+
+    def load(self, code: str) -> Review:
+        """Run a program, and return the review of its design.
+
+        Raises:
+            ClusterlabError: The program fails, or its design isn't valid.
+        """
+        variables = _run(code)
+        if "design" not in variables:
+            raise ScenarioError("Your program must define `design`, as in design = Design(...).")
+        challenge = self.challenge or variables.get("challenge")
+        if isinstance(challenge, DesignChallenge):
+            return challenge._review(variables["design"])
+        return Review(
+            variables["design"], variables.get("requirements"), variables.get("rules", ())
+        )
+
+    def edit(
+        self,
+        screen: Callable[[Editor], Screen],
+        skip: str,
+        attempt: Callable[[Review], Dialog[Value]],
+    ) -> Dialog[Value | None]:
+        """Ask for a program until `attempt` runs without an error. Return None after `skip`."""
+        assert self.code is not None
+        shown = screen(Editor(self.code, skip))
+        while (code := (yield shown)) is not None:
+            self.code = code
+            try:
+                review = self.load(code)
+                result = yield from attempt(review)
+            except ClusterlabError as error:
+                shown = Screen(problem(error), Editor(code, skip))
+            else:
+                self.review = review
+                return result
+        return None
+
+
+def problem(error: Exception) -> tuple[Block, ...]:
+    """Report a mistake in the candidate's program."""
+    return Speech("Your design doesn't run."), str(error)
+
+
+def _run(code: str) -> dict[str, Any]:
+    """Run a program without its top-level `print` calls, which would check or run the design."""
+    name = f"<your design, version {next(_VERSIONS)}>"
+    linecache.cache[name] = (len(code), None, code.splitlines(keepends=True), name)
+    variables: dict[str, Any] = {"__name__": "design"}
+    try:
+        tree = ast.parse(code, name)
+        tree.body = [s for s in tree.body if not ast.unparse(s).startswith("print(")]
+        exec(compile(tree, name, "exec", dont_inherit=True), variables)  # noqa: S102 - the user's own
+    except SyntaxError as error:
+        raise ScenarioError(f"Line {error.lineno} isn't valid Python: {error.msg}.") from error
+    except (Exception, SystemExit) as error:
+        lines = [f.lineno for f in traceback.extract_tb(error.__traceback__) if f.filename == name]
+        kind = "" if isinstance(error, ClusterlabError) else f"{type(error).__name__}: "
+        raise ScenarioError(f"{f'Line {lines[-1]}: ' if lines else ''}{kind}{error}") from error
+    return variables

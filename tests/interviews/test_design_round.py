@@ -1,0 +1,250 @@
+"""A whole design interview: its content, its rules, and its two front ends."""
+
+import re
+import subprocess
+import sys
+from random import Random
+
+import pytest
+
+from clusterlab import ScenarioError
+from clusterlab.interviews.challenges.challenge import design_challenges
+from clusterlab.interviews.design_round.clarifying import facts_for
+from clusterlab.interviews.design_round.estimating import read_number
+from clusterlab.interviews.design_round.pushback import ReviewSession
+from clusterlab.interviews.design_round.screens import (
+    Checklist,
+    Choice,
+    Editor,
+    Wait,
+    as_html,
+    as_text,
+)
+from clusterlab.interviews.design_round.whole import DesignInterview
+from clusterlab.interviews.design_round.widgets import Panel
+from clusterlab.interviews.design_round.workbench import Workbench
+from clusterlab.interviews.questions import questions
+from tests.interviews.test_design_questions import UNIT_CONVERSIONS, digits
+
+CHALLENGES = design_challenges()
+SMALL = """
+from clusterlab.design import AppServers, Database, Design, Users
+design = Design(Users(20, writes=0.3), AppServers(1), Database(replicas=2, replication="sync"))
+print(design.run(1000))
+"""
+
+
+@pytest.fixture(autouse=True)
+def own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CLUSTERLAB_PROGRESS", str(tmp_path / "progress.jsonl"))
+
+
+def text_of(session):
+    return " ".join(" ".join(map(as_text, session.screen.blocks)).split())
+
+
+def reply(session, *replies):
+    """Submit replies, wait for the runs after each, and return the text of the last screen."""
+    for each in (*replies, ...):
+        while isinstance(session.screen.prompt, Wait):
+            session.submit(None)
+        if each is not ...:
+            session.submit(each)
+    return text_of(session)
+
+
+def skip_to_the_editor(session):
+    while not isinstance(prompt := session.screen.prompt, Editor):
+        reply(
+            session,
+            0 if isinstance(prompt, Choice) else [] if isinstance(prompt, Checklist) else "",
+        )
+    return prompt.code
+
+
+# --- The content ---
+
+
+@pytest.mark.parametrize("name", CHALLENGES)
+def test_an_interview_starts_vague_and_reveals_the_numbers_of_its_question(name):
+    session = DesignInterview(name)
+    assert not re.search(r"\d", text_of(session))
+    question = questions()[session.challenge.text["interview_question"]]
+    known = digits(" ".join(fact["answer"] for fact in session._facts))
+    assert digits(question.text) <= known
+    for fact in session._facts:
+        assert fact in facts_for(fact["question"], session._facts), fact["question"]
+    known |= digits(UNIT_CONVERSIONS)
+    estimates = {item["calculation"]: item for item in session._text["estimates"]}
+    for label, expression, result in question.calculations:
+        if item := estimates.pop(label, None):
+            assert digits(expression) <= known | digits(item["question"]), label
+            stated = re.findall(r"\d[\d,.]*", result)[-1]
+            assert read_number(expression) == pytest.approx(read_number(stated), rel=0.05)
+        known |= digits(result)
+    assert not estimates
+
+
+@pytest.mark.parametrize("name", CHALLENGES)
+def test_a_candidate_who_skips_everything_gets_no_credit(name):
+    session = DesignInterview(name)
+    skip_to_the_editor(session)
+    summary = reply(session, None, 0, "", [], 0)
+    assert session.is_over
+    assert re.search(r"asked about 0 of .* 0 of \d were within .* you ran none", summary)
+    assert not session.challenge.is_solved
+
+
+def test_a_list_of_keywords_reveals_at_most_two_facts():
+    facts = DesignInterview("short-links")._facts
+    assert len(facts_for(" and ".join(word for f in facts for word in f["keywords"]), facts)) == 2
+    assert facts_for("Do you like my hat?", facts) == []
+
+
+@pytest.mark.parametrize(
+    ("typed", "unit", "value"),
+    [
+        ("3,900", "", 3_900),
+        ("~4K QPS", "per second", 4_000),
+        ("100 million * 100 / (30 * 86400)", "per second", 3_858),
+        ("1e10 / 2.6e6 = 3.8k", "per second", 3_800),
+        ("240k per minute", "per second", 4_000),
+        ("6tb", "TB", 6),
+        ("6 000 GB", "TB", 6),
+        ("12B x 500 bytes", "TB", 6),
+        ("about 4 minutes.", "seconds", 240),
+        ("33x", "times", 33),
+        *(
+            (bad, "", None)
+            for bad in ("", "lots", "0", "-5", "1/0", "3,9", "9**9**9", "().x", "1e999")
+        ),
+    ],
+)
+def test_an_estimate_can_be_typed_in_many_ways(typed, unit, value):
+    assert read_number(typed, unit) == (value and pytest.approx(value, rel=0.01))
+
+
+# --- The rules ---
+
+
+def test_only_the_time_for_answering_counts_and_the_marks_stay_apart():
+    now = [0.0]
+    session = DesignInterview("short-links", minutes=9, clock=lambda: now[0])
+    for seconds, answer in [
+        *(
+            (30, "How much traffic do we get?"),
+            (20, "what's the QPS"),
+            (10, "?"),
+            (30, ""),
+            (999, 0),
+        ),
+        *((5, "many"), (5, "5k"), (5, "60 TB"), (999, 0)),
+        *((1, "POST /links"), (1, ""), (999, [0, 2])),
+    ]:
+        now[0] += seconds
+        session.submit(answer)
+    session.end()
+    measured, marked = text_of(session).split("Marked by you")
+    assert "you asked about 1 of the 8" in measured
+    assert "1 of 2 were within" in measured
+    assert "Requirements 1:30 of 1:00, which is too long; Estimates 0:15 of 0:48" in measured
+    assert "API: you covered 2 of 3" in marked
+    assert "covered" not in measured
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        ("design = (", "Line 1 isn't valid Python"),
+        ("\n\nDesign()", "Line 3: NameError"),
+        ("x = 1", "must define `design`"),
+        ("raise SystemExit", "SystemExit"),
+        (SMALL, "Remove `requests_per_s`"),
+    ],
+)
+def test_a_mistake_in_the_program_returns_to_the_editor(code, message):
+    session = DesignInterview("short-links")
+    skip_to_the_editor(session)
+    assert message in reply(session, code)
+    assert session.screen.prompt.code == code
+
+
+def test_a_weakness_is_predicted_shown_and_fixed():
+    bench = Workbench(SMALL)
+    bench.review = bench.load(SMALL)
+    session = ReviewSession(bench, random=Random(0))
+    assert reply(session) == "app1 crashes and stays down. What happens?"
+    assert len(bench.review.answers()) == 1  # only the healthy run comes before the first question
+    assert "No. Requests keep failing." in reply(session, 0)
+    assert "Still broken" in reply(session, 0, SMALL)
+    assert "Fixed" in reply(session, 0, SMALL.replace("AppServers(1)", "AppServers(2)"))
+    session.end()
+    assert "predicted 0 of 1 correctly. Weaknesses: you fixed 1 of the 1" in text_of(session)
+
+
+@pytest.mark.long
+def test_a_whole_interview_solves_its_challenge_without_threads_or_processes(monkeypatch):
+    for name in ("threading.Thread.start", "subprocess.Popen.__init__"):
+        monkeypatch.setattr(name, lambda *_, **__: pytest.fail("Pyodide can't do this"))
+    session = DesignInterview("region-loss", random=Random(0))
+    code = skip_to_the_editor(session).replace("replicas=2", 'replicas=2, replication="sync"')
+    assert reply(session, code).startswith("Meets every requirement.")
+    assert "a partition cuts it off" in reply(session, 0, 0)
+    assert "Correct. Reads return values that are too old." in reply(session, 2)
+    raft = code.replace('2, replication="sync"', '3, replication="raft"')
+    assert "Fixed" in reply(session, 0, raft.replace('"west"]', '"west", "north"]'))
+    while not session.is_over:
+        prompt = session.screen.prompt
+        last = len(prompt.options) - 1 if isinstance(prompt, Choice) else ""
+        reply(session, [0] if isinstance(prompt, Checklist) else last)
+    assert "Final design: challenge solved." in text_of(session)
+    assert DesignInterview("region-loss").challenge.is_solved
+
+
+def test_the_rules_import_no_front_end():
+    program = (
+        "import sys, clusterlab.interviews.design_round.whole\n"
+        "assert not {'rich', 'ipywidgets', 'IPython', 'ray'} & sys.modules.keys()"
+    )
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+def test_a_wrong_length_is_refused():
+    with pytest.raises(ScenarioError, match="more than 0 minutes"):
+        DesignInterview(minutes=0)
+
+
+# --- The front ends ---
+
+
+def test_the_terminal_keeps_an_existing_file_and_ends_with_a_summary(typed, tmp_path):
+    (tmp_path / "my_short_links.py").write_text("mine", encoding="utf-8")
+    output = typed("interview --design", "[bold]How much traffic?", "", "", "4k")
+    for expected in ("100 million links", "Good. It is 3,900", "Measured", "my_short_links_2.py"):
+        assert expected in output
+    assert (tmp_path / "my_short_links.py").read_text("utf-8") == "mine"
+
+
+def test_the_terminal_reviews_a_file_and_prints_a_replay(typed, tmp_path):
+    (tmp_path / "mine.py").write_text(SMALL.replace("\n", "\r\n"), encoding="utf-8-sig")
+    output = typed("interview --review mine.py", "9", "4", "r")
+    for expected in ("from 1 to 5", "Correct. Requests keep failing.", "but app1 is down"):
+        assert expected in output
+
+
+def test_the_notebook_goes_through_the_stages_and_keeps_text_as_text(tmp_path):
+    panel = Panel(session := DesignInterview("tickets"))
+    panel.line.value = "<img src=x>"
+    panel.buttons[0].click()
+    assert "&lt;img" in panel.page.children[-1].value
+    while not isinstance(session.screen.prompt, Editor):
+        panel.points[0].value = True
+        panel.buttons[0].click()
+    assert session.self_marked["API"] == "you covered 1 of 3 points"
+    panel.notes.value = "design = '<b>'"
+    panel.buttons[0].click()
+    assert "<b>&#x27;" not in "".join(map(as_html, session.screen.blocks))
+    assert "design = '<b>'" in (tmp_path / "my_tickets.py").read_text("utf-8")
+    panel.end.click()
+    assert "Marked by you" in panel.page.children[0].value
