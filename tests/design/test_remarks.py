@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusterlab import Get, Kill, Put, ScenarioError, UnknownName
+from clusterlab import Get, Kill, Link, Put, ScenarioError, UnknownName
 from clusterlab.design import (
     Append,
     AppServers,
@@ -27,7 +27,7 @@ def words(card):
 
 
 def test_a_spike_is_not_hidden_by_the_mean():
-    users = Users(20, spikes=[Spike(1_000, 1_600, times=8)], timeout_ms=300)
+    users = Users(20, spikes=[Spike(1_000, 1_400, times=8)], timeout_ms=300)
     card = Design(users, AppServers(service_ms=20, slots=1), Database()).run(6)
     assert card.utilization["app"] < 0.8
     assert card.availability < 0.9
@@ -144,7 +144,7 @@ def test_a_rule_decides_the_result():
     good = SHOP.run(0.2, rules=rules)
     assert good.ok
     assert words(good).startswith("Every rule holds.")
-    bad = SHOP.run(0.2, faults=[(150, Kill("app1"))], rules=rules[:1])
+    bad = SHOP.run(0.2, faults=[(150, Link("db", "app", block=True))], rules=rules[:1])
     assert bad.unmet == ("stock_taken_equals_orders",)
     assert "taken for" in bad.violation.explanation
     assert "Stock taken equals orders holds ✓ broken ✕" in words(compare(good, bad))

@@ -193,7 +193,7 @@ MISTAKES = {
         "one cache": Mistake(SHORT_TTL.replace("cache", machines=1), "p99_ms", "its cache server"),
         "one zone": Mistake(Design(*SHORT_TTL.parts, zones="us/a"), "availability", "one place"),
         "write-behind": Mistake(
-            SHORT_TTL.replace("cache", on_write="write-behind"), "lost_writes", "write-behind"
+            SHORT_TTL.replace("cache", on_write="write-behind"), "staleness_ms", "old URL"
         ),
         "an asynchronous standby": Mistake(
             SHORT_TTL.replace("db", replication="async"), "lost_writes", "asynchronously"
@@ -203,7 +203,7 @@ MISTAKES = {
     "noisy-neighbor": {
         "start": Mistake(NOISY, "availability", "All users share one quota"),
         "a generous limit for each": Mistake(
-            NOISY.replace("limiter", limit=150, per="users"), "availability", "admit more than db"
+            NOISY.replace("limiter", limit=250, per="users"), "availability", "admit more than db"
         ),
         "a limit per key": Mistake(
             NOISY.replace("limiter", per="key"), "availability", "timed out"

@@ -1,9 +1,11 @@
 """One customer floods an API, and a limit on the total makes the others pay for it."""
 
 import math
+from collections.abc import Iterator
 
 from clusterlab.core.delays import Exponential
 from clusterlab.design import Design, RateLimiter, Requirements, Spike, Users
+from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.interviews.challenges.challenge import DesignChallenge, Schedule, outage, parts_of
 from clusterlab.interviews.challenges.rules import Conditions
 
@@ -23,13 +25,21 @@ class NoisyNeighbor(DesignChallenge):
                 spikes=[Spike(1_000, math.inf, times=40)],
             ),
         ],
-        database_ms=Exponential(4 * 1000 / 300),
+        database_ms=Exponential(4 * 1000 / 400),
         abusive_users=["mallory"],
+        gives_idempotency_keys=True,
     )
     requirements = Requirements(
         p99_ms=600, availability=0.99, machines=10, stale_reads=0, lost_writes=0
     )
     seconds = 6
+    required = ("crash", "zone", "flood")
+
+    def follow_ups(self, design: Design) -> Iterator[FollowUp]:
+        """Double the flood, so that no design passes by serving all of it."""
+        spikes = [Spike(1_000, math.inf, times=80)]
+        question = "The flood doubles, to 2,000 requests per second. What happens to the others?"
+        yield FollowUp("flood", "load", question, design.replace("mallory", spikes=spikes))
 
     def faults(self, design: Design) -> Schedule:
         """Crash the first machine of each rate limiter, and later its shared store."""

@@ -14,6 +14,7 @@ class RegionLoss(DesignChallenge):
         [Users(55, name=f"{r}-users", region=r, keys=100, writes=0.5) for r in REGIONS[:2]],
         zones=REGIONS,
         region_delay_ms=7.5,
+        gives_idempotency_keys=True,
     )
     requirements = Requirements(
         p50_ms=80, p99_ms=2_000, availability=0.99, machines=12, stale_reads=0, lost_writes=0

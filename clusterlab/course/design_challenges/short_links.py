@@ -15,8 +15,9 @@ class ShortLinks(DesignChallenge):
     """The URL shortener."""
 
     conditions = Conditions(
-        [Users(390, keys=200, writes=0.1, spikes=[Spike(0, 1_000, times=0.5)])],
-        database_ms=Exponential(4 * 1000 / 330),
+        [Users(480, keys=200, writes=0.1, spikes=[Spike(0, 1_000, times=0.5)])],
+        database_ms=Exponential(4 * 1000 / 420),
+        gives_idempotency_keys=True,
     )
     requirements = Requirements(
         p99_ms=400, availability=0.99, machines=10, staleness_ms=2_000, lost_writes=0

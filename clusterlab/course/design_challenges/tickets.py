@@ -32,7 +32,7 @@ class Tickets(DesignChallenge):
 
     conditions = Conditions(
         [Users(500, keys=250, writes=1, write=Buy, spikes=[Spike(0, 1_000, times=0.3)])],
-        database_ms=Exponential(4 * 1000 / 400),
+        database_ms=Exponential(4 * 1000 / 480),
     )
     requirements = AuditedRequirements(p50_ms=100, availability=0.99, machines=12, lost_writes=0)
     seconds = 5

@@ -48,6 +48,8 @@ class FollowUp(NamedTuple):
     """Whether only wrong results count, because no design could serve every request."""
     victim: NodeId | None = None
     """The database machine that fails. It does so just after it has acknowledged some writes."""
+    extra_ms: float = 0
+    """How much longer than usual the run must be, because its symptom builds up slowly."""
 
     @property
     def situation(self) -> str:
@@ -104,7 +106,9 @@ def _crashes(design: Design) -> Iterator[FollowUp]:
             yield FollowUp(f"crash {machine}", "crash", question, design, faults, is_suspect)
         if not (machines := [m for m in part.machine_ids() if m not in singletons(part)]):
             continue
-        machine, is_database = machines[0], isinstance(part, Database)
+        # The first cache server is lost along with its zone, and holds other keys than the last.
+        is_cache, is_database = isinstance(part, Cache), isinstance(part, Database)
+        machine = machines[-1 if is_cache else 0]
         role = "a primary of your database" if is_database else f"one of your {_plural(part)}"
         is_alone = len(part.shard_ids()[0] if is_database else machines) == 1
         yield FollowUp(
@@ -117,6 +121,7 @@ def _crashes(design: Design) -> Iterator[FollowUp]:
             or getattr(part, "replication", "") == "async"
             or (buffers and any(isinstance(to, Cache) for to in design.targets(part))),
             victim=machine if is_database else None,
+            extra_ms=2_500 if is_cache else 0,
         )
 
 

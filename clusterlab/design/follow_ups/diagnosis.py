@@ -16,7 +16,7 @@ from clusterlab.design.rate_limiter import RateLimiter
 from clusterlab.design.scoring.remarks import saturated_part
 from clusterlab.design.scoring.scorecard import Scorecard
 from clusterlab.design.streams import Log, Workers
-from clusterlab.design.tiers import LoadBalancer, Users
+from clusterlab.design.tiers import AppServers, LoadBalancer, Users
 from clusterlab.protocols.services.rate_limiting import TOO_MANY_REQUESTS
 
 SomePart = TypeVar("SomePart", bound=Part)
@@ -26,7 +26,7 @@ def causes_of(card: Scorecard, unmet: Collection[str], kind: str = "") -> list[s
     """Explain these failed rows. `kind` is that of the follow-up, if the run answers one."""
     run, causes = _Run(card, kind), list[str]()
     if "lost_writes" in unmet:
-        causes += run.lost_writes()
+        causes += [*run.lost_writes()] or run.late_retries()
     if "duplicated_effects" in unmet:
         causes += run.duplicates()
     if {"availability", "lag", "p50_ms", "p99_ms"} & {*unmet}:
@@ -74,7 +74,9 @@ class _Run:
                     "With write-behind, an app server acknowledges a write that is only in its "
                     'memory. Use on_write="delete", so that the database commits it first.'
                 )
-        if self.says("This is a lost update"):
+        has_handler = any(app.handler for app in self.parts(AppServers))
+        is_overwritten = self.says("lacks that element") and has_handler and not self.card.faults
+        if is_overwritten or self.says("This is a lost update"):
             yield (
                 "The handler reads a value and then overwrites it, and another request can come in "
                 "between. Let the database decide, with CompareAndSet, Increment or Append."
@@ -220,13 +222,28 @@ class _Run:
                 )
 
     def stale_reads(self) -> Iterator[str]:
+        yield from [*self._old_copies()] or self.late_retries()
+
+    def late_retries(self) -> Iterator[str]:
+        if any(users.attempts > 1 and not users.idempotency_keys for users in self.parts(Users)):
+            yield (
+                "An attempt that has timed out can still arrive after its retry, and overwrite a "
+                "newer value. With Users(idempotency_keys=True), the database recognizes it."
+            )
+
+    def _old_copies(self) -> Iterator[str]:
         for cache in self.parts(Cache):
             if cache.local_ttl_ms:
                 yield (
                     "No write invalidates the other app servers' copies, so `local_ttl_ms` adds to "
                     "the TTL."
                 )
-            if cache.on_write == "nothing":
+            if cache.on_write == "write-behind":
+                yield (
+                    "With write-behind, two app servers can flush their writes in the wrong order, "
+                    'and the database keeps the older one. Use on_write="delete".'
+                )
+            elif cache.on_write == "nothing":
                 yield "Writes don't invalidate the cache, so only `ttl_ms` limits the staleness."
             elif self.has_cuts or self.crashed:
                 yield (

@@ -184,7 +184,7 @@ class Review:
         length_ms = min(10_000, 1000 * JUDGED_REQUESTS / _requests_per_s(follow_up.design))
         card = run_design(
             follow_up.design,
-            (judged_ms + max(JUDGED_MS, round(length_ms))) / 1000,
+            (judged_ms + max(JUDGED_MS, round(length_ms)) + follow_up.extra_ms) / 1000,
             [(start_ms + ms, fault) for ms, fault in follow_up.faults],
             self._requirements,
             judged_ms / 1000,
@@ -237,6 +237,8 @@ class Review:
                 lost_writes=given.lost_writes or 0,
                 duplicated_effects=given.duplicated_effects or 0,
             )
+        elif follow_up.kind == "zone":  # a challenge's budget doesn't pay for more than survival
+            limits = replace(limits, p50_ms=None, p99_ms=None)
         if follow_up.is_about_results:
             return replace(limits, availability=None, p50_ms=None, p99_ms=None)
         return limits

@@ -121,7 +121,7 @@ def _worst_second(card: Scorecard) -> str:
         second = steps[at : at + width]
         windows.append((sum(s.failed for s in second), -at, sum(s.requests for s in second)))
     failed, at, requests = max(windows, default=(0, 0, 0))
-    if failed < 3 or failed / requests < 2 * (1 - (card.availability or 0)):
+    if failed < 3 or failed / requests < 1.5 * (1 - (card.availability or 0)):
         return ""
     return (
         f"In the worst second, from {-at / width:g} s, {failed / requests:.0%} of the requests "

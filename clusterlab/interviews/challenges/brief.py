@@ -16,8 +16,9 @@ WHO_DECIDES = (
 )
 SIZES = f"Each kilobyte of a value adds {MS_PER_KB} ms on every machine that handles it."
 RECOVERY = (
-    "Each of these is a short run of its own. Wrong results count throughout. Latency and "
-    "availability count after a pause of 1.5 to 3 seconds, when 98% of the requests must succeed."
+    "Each follow-up is a short run of its own, in which wrong results always count. If latency and "
+    "availability count, it is after a pause of 1.5 to 3 seconds, when 98% of the requests must "
+    "succeed."
 )
 WITH_HANDLER = (
     " You also write the handler, which can yield `Get`, `Put`, `CompareAndSet`, `Increment` and "

@@ -59,6 +59,8 @@ class Conditions(NamedTuple):
     region_delay_ms: float = REGION_DELAY_MS
     abusive_users: Collection[str] = ()
     """The users who don't use the design's client settings, and whose requests aren't scored."""
+    gives_idempotency_keys: bool = False
+    """Whether the users have them anyway, so that no late retry decides a challenge by chance."""
 
 
 def with_conditions(design: Design, conditions: Conditions, *, has_handler: bool) -> Design:
@@ -83,6 +85,7 @@ def with_conditions(design: Design, conditions: Conditions, *, has_handler: bool
         _check_role(part, design, has_handler=has_handler)
         if isinstance(part, Users):
             client = {name: getattr(part, name) for name in CLIENT_SETTINGS}
+            client["idempotency_keys"] |= conditions.gives_idempotency_keys
             for users in conditions.users:
                 is_abusive = users.name in conditions.abusive_users
                 parts.append(replace(users, **({"to": part.to} if is_abusive else client)))

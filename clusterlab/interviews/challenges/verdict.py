@@ -85,6 +85,8 @@ class Verdict(Scorecard):
 
     def _conditions(self) -> str:
         seed = self._script.seed
+        if self._failed and self._failed[0].follow_up.is_about_results:
+            return f"{self._failed[0].follow_up.situation} Only wrong results count."
         if self._failed:
             return (
                 f"{self._failed[0].follow_up.situation} Latency and availability count from "

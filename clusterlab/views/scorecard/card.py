@@ -123,4 +123,4 @@ def _aligned(table: Sequence[Sequence[str]]) -> list[str]:
 
 
 def _wrapped(text: str) -> str:
-    return textwrap.fill(text, TEXT_WIDTH, subsequent_indent="  ")
+    return textwrap.fill(text, TEXT_WIDTH, subsequent_indent="  ", break_on_hyphens=False)
