@@ -8,7 +8,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, MISSING, dataclass, field, fields
-from typing import Any, ClassVar, Protocol, Self
+from typing import Any, ClassVar, Protocol, Self, cast
 
 from clusterlab.core.delays import Delay, Exponential, check_delay, mean_ms
 from clusterlab.core.errors import ScenarioError, UnknownName
@@ -192,7 +192,7 @@ class Part:
             check_name(name, sorted(cls._config - {"id"}), f"setting in {cls.__name__} named")
         nodes = (node for shard in self.shard_ids() for node in shard)
         settings = {node: {**self.settings(design, node), **self.options} for node in nodes}
-        if design.ms_per_kb and (sized := paying_for_size(cls)):
+        if design.ms_per_kb and (sized := paying_for_size(cast("Any", cls))):
             cls = sized
             settings = {
                 n: {"ms_per_kb": design.ms_per_kb, **given} for n, given in settings.items()

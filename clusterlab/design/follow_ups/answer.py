@@ -61,7 +61,8 @@ class Answer:
     @property
     def headline(self) -> str:
         """The outcomes in words."""
-        return " ".join(OUTCOMES[outcome] for outcome in self.outcomes) or SURVIVES
+        shown = (o for o in self.outcomes if o != "slow" or "failing" not in self.outcomes)
+        return " ".join(OUTCOMES[outcome] for outcome in shown) or SURVIVES
 
     @cached_property
     def causes(self) -> list[str]:
@@ -74,9 +75,9 @@ class Answer:
         return " ".join(filter(None, self._sentences()))
 
     def _sentences(self) -> Iterator[str]:
-        card, judged_ms = self.card, self.card._warm_up_seconds * 1000
+        card, scored_ms = self.card, self.card._warm_up_seconds * 1000
         if card.faults:
-            steps = card._timeline[int(self.start_ms // STEP_MS) : int(judged_ms // STEP_MS)]
+            steps = card._timeline[int(self.start_ms // STEP_MS) : int(scored_ms // STEP_MS)]
             failed, requests = sum(s.failed for s in steps), sum(s.requests for s in steps)
             slowest = format_ms(max(step.slowest_ms for step in steps))
             yield (
@@ -122,6 +123,6 @@ class Answer:
             f"{format_call(op.call)} began at {seconds(op.invoked_ms)}, and {ending} after "
             f"{format_ms(op.latency_ms or 0)}."
         )
-        named = (request._replace(name="the request"),)
+        named = (request._replace(name="the example"),)
         finding = Finding(kind, text, named, op.invoked_ms, op.returned_ms)
         return WrongResult(finding, partial(record, card._script))

@@ -36,11 +36,11 @@ TIME_LIMIT_S = 27
 REQUIRED_LIMIT_S = 300
 RECOVERY_MS = 1_500
 """How long a design may take to notice a crash and work around it."""
-JUDGED_MS = 1_250
-JUDGED_REQUESTS = 50
-"""Under a light load, a run is extended until about this many requests are judged."""
+SCORED_MS = 1_250
+SCORED_REQUESTS = 50
+"""Under a light load, a run is extended until about this many requests are scored."""
 AVAILABILITY = 0.98
-"""A judged period is so short that one or two failures must not count as an outage."""
+"""A scored period is so short that one or two failures must not count as an outage."""
 SLOW_MS = 250
 Value = TypeVar("Value")
 Steps: TypeAlias = Generator[str, None, Value]
@@ -72,7 +72,7 @@ class Review:
         terms: Terms | None = None,
     ) -> None:
         if not isinstance(design, Design):
-            given = "A scorecard" if isinstance(design, Scorecard) else f"{design!r:.60}"
+            given = "A scorecard" if type(design) is Scorecard else f"{design!r:.60}"
             raise ScenarioError(f"{given} is not a design. Pass one such as {EXAMPLE}.")
         if not _requests_per_s(design):
             raise ScenarioError("The users send no requests. Give them a rate, as in Users(100).")
@@ -180,14 +180,14 @@ class Review:
 
     def _run(self, follow_up: FollowUp, baseline: Answer | None, deadline_s: float) -> Answer:
         start_ms = self._worst_moment(follow_up) if follow_up.faults else START_MS
-        judged_ms = math.ceil((start_ms + _recovery_ms(follow_up)) / STEP_MS) * STEP_MS
-        length_ms = min(10_000, 1000 * JUDGED_REQUESTS / _requests_per_s(follow_up.design))
+        scored_ms = math.ceil((start_ms + _recovery_ms(follow_up)) / STEP_MS) * STEP_MS
+        length_ms = min(10_000, 1000 * SCORED_REQUESTS / _requests_per_s(follow_up.design))
         card = run_design(
             follow_up.design,
-            (judged_ms + max(JUDGED_MS, round(length_ms)) + follow_up.extra_ms) / 1000,
+            (scored_ms + max(SCORED_MS, round(length_ms)) + follow_up.extra_ms) / 1000,
             [(start_ms + ms, fault) for ms, fault in follow_up.faults],
             self._requirements,
-            judged_ms / 1000,
+            scored_ms / 1000,
             seed=0,
             rules=self._rules,
             audit=self._terms and self._terms.audit,

@@ -214,6 +214,7 @@ def run_design(
     wrong = [*run.judge.stale, *(findings or ()), *invalid]
     wrong.sort(key=lambda finding: KINDS.index(finding.kind))
     lost = {finding.requests[-1].origin for finding in wrong if finding.kind == "lost write"}
+    counts: dict[str, Any] = run.counts(findings)
     return Scorecard(
         seconds=seconds,
         faults=tuple(schedule),
@@ -243,7 +244,7 @@ def run_design(
         _stalled_jobs=sum(origin not in lost for _, origin in overdue),
         _unfinished_jobs=sum(origin not in lost for _, origin in run.judge.queued_jobs()),
         _abandoned_jobs=len(run.judge.abandoned),
-        **run.counts(findings),
+        **counts,
     )
 
 

@@ -90,8 +90,8 @@ def with_conditions(design: Design, conditions: Conditions, *, has_handler: bool
                 is_abusive = users.name in conditions.abusive_users
                 parts.append(replace(users, **({"to": part.to} if is_abusive else client)))
         elif isinstance(part, Database):
-            speed = {"service_ms": conditions.database_ms, "slots": conditions.database_slots}
-            parts.append(replace(part, **speed))
+            slots = conditions.database_slots
+            parts.append(replace(part, service_ms=conditions.database_ms, slots=slots))
         elif isinstance(part, Workers):
             parts.append(replace(part, service_ms=conditions.job_ms))
         else:

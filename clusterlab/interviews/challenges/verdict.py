@@ -75,8 +75,8 @@ class Verdict(Scorecard):
         rows = [row for row in super()._rows(requirements) if row.requirement or not row.counts]
         if not (self._failed and self._stalled_jobs):
             return rows
-        stalled = {"requirement": "the workers must keep going", "is_met": False}
-        return [row._replace(**stalled) if row.name == "lag" else row for row in rows]
+        limit = "the workers must keep going"
+        return [r._replace(requirement=limit, is_met=False) if r.name == "lag" else r for r in rows]
 
     def _headline(self) -> str:
         if self._failed:

@@ -67,21 +67,33 @@ class Pushback:
 
     def _choose(self) -> Dialog[FollowUp | None]:
         review, number = self._review, len(self._answers) + 1
-        harmless = None
-        for follow_up in (each for each in review.follow_ups if each.name not in self._asked):
-            if number == 1 and follow_up.kind != "healthy":
-                return follow_up  # the likeliest weakness, without keeping the candidate waiting
+        left = [each for each in review.follow_ups if each.name not in self._asked]
+        if number == 1:  # ask about the likeliest weakness, without keeping the candidate waiting
+            return (yield from self._find(left[:1], self._is_new_weakness)) or left[1]
+        safe = [each for each in left if not each.is_suspect and each.kind != "healthy"]
+        if number == self._harmless_turn and (
+            found := (yield from self._find(safe[:2], _survived))
+        ):
+            return found
+        found = yield from self._find(left, self._is_new_weakness)
+        if found is None and number <= QUESTIONS_MIN:
+            return (yield from self._find([f for f in left if f.kind != "healthy"], _survived))
+        return found
+
+    def _find(
+        self, follow_ups: Sequence[FollowUp], is_wanted: Callable[[Answer], bool]
+    ) -> Dialog[FollowUp | None]:
+        review = self._review
+        for follow_up in follow_ups:
             if not review.has_run(follow_up):
-                yield wait("The interviewer is studying your design")
-            if (answer := review.answer(follow_up)) is None:
-                continue
-            if review.is_weakness(answer) and is_news(answer, self._answers):
+                runs = f"{len(review.answers()) + 1} of at most {len(review.follow_ups)}"
+                yield wait(f"The interviewer is trying to break your design (run {runs})")
+            if (answer := review.answer(follow_up)) and is_wanted(answer):
                 return follow_up
-            if not answer.outcomes and follow_up.kind != "healthy":
-                harmless = harmless or follow_up
-                if number == self._harmless_turn:
-                    return harmless
-        return harmless if number <= QUESTIONS_MIN else None
+        return None
+
+    def _is_new_weakness(self, answer: Answer) -> bool:
+        return self._review.is_weakness(answer) and is_news(answer, self._answers)
 
     def _ask(self, follow_up: FollowUp) -> Dialog[None]:
         title = f"Follow-up {len(self._answers) + 1}"
@@ -105,17 +117,19 @@ class Pushback:
         self._correct += is_correct
         self._broken += bool(answer.outcomes)
         self._note()
-        said = (
-            "" if is_correct else f" You said: “{OUTCOMES[prediction] if prediction else SURVIVES}”"
+        predicted = (
+            ""
+            if is_correct
+            else f" You predicted: “{OUTCOMES[prediction] if prediction else SURVIVES}”"
         )
         verdict = f"{'Correct' if is_correct else 'No'}. {answer.headline}"
-        yield from self._discuss(answer, f"{title}: the result", verdict, said)
+        yield from self._discuss(answer, f"{title}: the result", verdict, predicted)
 
-    def _discuss(self, answer: Answer, title: str, verdict: str, said: str) -> Dialog[None]:
+    def _discuss(self, answer: Answer, title: str, verdict: str, predicted: str) -> Dialog[None]:
         """Show a result. While the design is broken, let the candidate change it and try again."""
         while True:
             blocks = (
-                Aside(answer.follow_up.question + said),
+                Aside(answer.follow_up.question + predicted),
                 Speech(verdict),
                 *self._evidence(answer),
             )
@@ -134,7 +148,7 @@ class Pushback:
                 self._note()
                 yield Screen((result,), Choice(("Go on",)), title, is_timed=False)
                 return
-            answer, said = result, ""
+            answer, predicted = result, ""
             verdict = f"{'Still broken' if answer.outcomes else 'Fixed'}. {answer.headline}"
             self._fixed += not answer.outcomes
             self._note()
@@ -165,6 +179,10 @@ class Pushback:
 GONE = "Your new design no longer has the part that this question was about."
 
 
+def _survived(answer: Answer) -> bool:
+    return not answer.outcomes
+
+
 def _runs(review: Review) -> Dialog[bool]:
     yield wait("Running your design")
     review.answer(review.follow_ups[0])
@@ -180,8 +198,10 @@ def _again(old: FollowUp, review: Review) -> Dialog[Answer | str]:
 
 
 def _editing(answer: Answer, editor: Editor) -> Screen:
-    blocks = (f"{answer.follow_up.situation} {answer.headline}", *map(Aside, answer.causes[:1]))
-    return Screen(blocks, editor, "Change your design")
+    causes: list[Block] = [Aside(cause) for cause in answer.causes[:1]]
+    return Screen(
+        (f"{answer.follow_up.situation} {answer.headline}", *causes), editor, "Change your design"
+    )
 
 
 def findings(review: Review) -> Iterator[Block]:
@@ -192,17 +212,17 @@ def findings(review: Review) -> Iterator[Block]:
         f"{counted} in {pluralize(len(answers), 'run')}." if answers else "No run has finished."
     )
     for number, answer in enumerate(weaknesses[:WEAKNESSES_SHOWN], 1):
-        example = getattr(answer.example(), "explanation", "")
         yield Speech(f"{number}. {answer.follow_up.question}")
-        yield f"{answer.headline} {answer.measurements()} {' '.join(answer.causes[:1]) or example}"
+        cause = f"Likely cause: {answer.causes[0]}" if answer.causes else answer.example()
+        yield answer.headline, answer.measurements(), *([str(cause)] if cause else [])
     lists = {
         "Less important": weaknesses[WEAKNESSES_SHOWN:],
         "The same problems appear in": [a for a in answers if a.outcomes and a not in weaknesses],
         "It survived": [answer for answer in answers if not answer.outcomes],
     }
-    for title, listed in lists.items():
-        if listed:
-            yield f"{title}: {', '.join(answer.follow_up.name for answer in listed)}."
+    names = {title: ", ".join(a.follow_up.name for a in listed) for title, listed in lists.items()}
+    if rest := tuple(f"{title}: {text}." for title, text in names.items() if text):
+        yield from (Speech("The other follow-ups"), rest)
     yield from map(Aside, review.caveats())
 
 
@@ -249,17 +269,19 @@ class DesignReview:
 
     def __repr__(self) -> str:
         with_progress_line(self._review.searching())
-        return "\n".join(
-            "\n" * isinstance(block, Speech) + fill(as_text(block), TEXT_WIDTH)
-            for block in findings(self._review)
-        ).strip()
+        lines = []
+        for block in findings(self._review):
+            lines += [""] * isinstance(block, Speech | Aside) + as_text(block).splitlines()
+        wrap = partial(fill, width=TEXT_WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+        return "\n".join(map(wrap, lines)).strip()
 
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 - widgets load slowly
 
         from clusterlab.interviews.design_round.widgets import Panel  # noqa: PLC0415
 
-        display(Panel(ReviewSession(Workbench(None, review=self._review))).box)
+        panel = Panel(ReviewSession(Workbench(None, review=self._review)))
+        display(panel.box)  # type: ignore[no-untyped-call]
 
 
 def review_of(

@@ -89,18 +89,20 @@ class Terminal:
         self._console.print()
 
     def _show(self, block: Block) -> None:
-        text, width = as_text(block), min(WIDTH_MAX, self._console.width - 1)
+        text = as_text(block)
         if isinstance(block, str | Speech | Aside | WrongResult):
-            text = fill(text, width)
+            text = self._wrapped(text)
         elif type(block) is tuple:
-            text = "\n".join(
-                fill(line, width, subsequent_indent="  ") for line in text.splitlines()
-            )
+            text = "\n".join(self._wrapped(line, "  ") for line in text.splitlines())
         if text:
             style = (
                 "bold" if isinstance(block, Speech) else "dim" if isinstance(block, Aside) else ""
             )
             self._console.print(text, style=style)
+
+    def _wrapped(self, text: str, indent: str = "", margin: int = 0) -> str:
+        width = max(20, min(WIDTH_MAX, self._console.width - 1) - margin)
+        return fill(text, width, subsequent_indent=indent, break_on_hyphens=False)
 
     def _input(self, label: str) -> str:
         left_s = self._session.left_s
@@ -116,7 +118,11 @@ class Terminal:
                 lines.append(input("> ").rstrip())
             return "\n".join(lines)
         if isinstance(prompt, Checklist):
-            return [at for at, point in enumerate(prompt.points) if ask_point(self._console, point)]
+            return [
+                at
+                for at, point in enumerate(prompt.points)
+                if ask_point(self._console, self._wrapped(point, "  ", 8))
+            ]
         return self._edit(prompt) if isinstance(prompt, Editor) else self._choose(prompt)
 
     def _choose(self, prompt: Prompt) -> int:

@@ -66,7 +66,7 @@ class DesignInterview(Session):
         random: Random | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        if not (isinstance(minutes, int | float) and 0 < minutes < math.inf):
+        if type(minutes) not in (int, float) or not 0 < minutes < math.inf:
             raise ScenarioError(f"An interview must last more than 0 minutes, not {minutes!r}.")
         by_status = sorted(design_challenges().values(), key=lambda each: each.is_solved)
         self.challenge = by_status[0] if name is None else find_challenge(name)
@@ -137,7 +137,9 @@ class DesignInterview(Session):
             found = facts_for(reply, self._facts)
             asked += [fact for fact in found if fact in left]
             self.measured["Requirements"] = self._count_of(asked)
-            blocks = [b for f in found for b in (Aside(f["question"]), Speech(f["answer"]))]
+            blocks: list[Block] = []
+            for fact in found:
+                blocks += [Aside(fact["question"]), Speech(fact["answer"])]
             unknown = f"I have no answer to “{reply[:200]}” Try other words, or make an assumption."
             screen = Screen((*(blocks or [unknown]),), prompt)
         self.measured["Requirements"] = self._count_of(asked)
@@ -212,12 +214,12 @@ class DesignInterview(Session):
         covered = {*(yield Screen((*blocks, ask), Checklist(tuple(points)), title, is_timed=False))}
         self.self_marked[subject] = f"you covered {len(covered)} of {len(points)} points"
         missed = [point for at, point in enumerate(points) if at not in covered]
-        self._to_practice += [f"{subject}: {point}" for point in missed[:1]]
+        self._to_practice += [f"{subject}: you missed “{point}”" for point in missed[:1]]
 
     def _build(self) -> Dialog[None]:
         title, brief = self._begin("Design"), self.challenge.brief
         facts = [f"{label}: {text}" for label, text in brief.facts() if label != "Follow-ups"]
-        task = (
+        task: tuple[Block, ...] = (
             Speech("Now build it. We'll simulate a small and simplified version."),
             brief.text["brief"],
             *facts,
@@ -281,7 +283,8 @@ class DesignInterview(Session):
         own = yield Screen((Speech(ask),), Notes("Answer aloud, or type"), title)
         assert question.walkthrough is not None
         yours = ("Yours:", Listing(own.strip())) if own.strip() else ()
-        yield from self._mark("Trade-offs", [*question.points], *yours)
+        *points, probe = question.points
+        yield from self._mark("Trade-offs", [*points, f"{question.probe} {probe}"], *yours)
         yield from self._feedback(
             "A model architecture:",
             question.walkthrough.diagram,

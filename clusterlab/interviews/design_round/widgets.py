@@ -46,7 +46,7 @@ class Panel:
         self.title, self.clock, self.status = widgets.HTML(), Stopwatch(), widgets.HTML()
         self.page, self.replay = widgets.VBox(), widgets.VBox()
         self.line = widgets.Text(layout=_wide(), continuous_update=False)
-        self.line.on_msg(lambda _, content, __: content.get("event") == "submit" and self._press(0))
+        self.line.on_msg(self._on_enter)
         self.notes = widgets.Textarea(layout=_wide()).add_class("code")
         self.points = [widgets.Checkbox(indent=False, layout=_wide()) for _ in range(6)]
         self.buttons = [widgets.Button(layout=_wide()) for _ in range(5)]
@@ -60,6 +60,11 @@ class Panel:
         self.box = widgets.VBox([head, self.page, self.controls, self.status, self.replay])
         self.box.add_class("clusterlab-studio").add_class("clusterlab-round")
         self._step(lambda: None, takes_focus=False)
+
+    def _on_enter(self, _: object, content: dict[str, str], __: object) -> None:
+        """Send a line. An empty one is ignored, so that a second Enter skips nothing."""
+        if content.get("event") == "submit" and self.line.value.strip():
+            self._press(0)
 
     def _press(self, at: int) -> None:
         if at < len(self._actions):
