@@ -235,8 +235,7 @@ def test_the_terminal_reviews_a_file_and_prints_a_replay(typed, tmp_path):
 
 def test_the_notebook_goes_through_the_stages_and_keeps_text_as_text(tmp_path):
     panel = Panel(session := DesignInterview("tickets"))
-    panel.line.value = "<img src=x>"
-    panel.buttons[0].click()
+    panel.send_line("<img src=x>")
     assert "&lt;img" in panel.page.children[-1].value
     while not isinstance(session.screen.prompt, Editor):
         panel.points[0].value = True

@@ -5,7 +5,9 @@ from html import escape
 from itertools import groupby
 from pathlib import Path
 
+import anywidget
 import ipywidgets as widgets
+import traitlets
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard, WrongResult
@@ -27,10 +29,18 @@ from clusterlab.interviews.design_round.screens import (
 from clusterlab.interviews.design_round.session import Session
 from clusterlab.interviews.design_round.whole import DesignInterview
 from clusterlab.interviews.studio import Stopwatch
+from clusterlab.views.page import script
 from clusterlab.views.replay_slot import ReplaySlot
 from clusterlab.workspace.progress import save_pending
 
 EDITOR_ROWS_MAX = 22
+
+
+class LineInput(anywidget.AnyWidget):
+    """One line of text, which is sent as a message and then cleared."""
+
+    _esm = script("line")
+    label = traitlets.Unicode().tag(sync=True)
 
 
 class Panel:
@@ -45,8 +55,8 @@ class Panel:
         self._actions: list[Callable[[], Reply]] = []
         self.title, self.clock, self.status = widgets.HTML(), Stopwatch(), widgets.HTML()
         self.page, self.replay = widgets.VBox(), widgets.VBox()
-        self.line = widgets.Text(layout=_wide(), continuous_update=False)
-        self.line.on_msg(self._on_enter)
+        self.line = LineInput()
+        self.line.on_msg(lambda _, content, __: self.send_line(content.get("text", "")))
         self.notes = widgets.Textarea(layout=_wide()).add_class("code")
         self.points = [widgets.Checkbox(indent=False, layout=_wide()) for _ in range(6)]
         self.buttons = [widgets.Button(layout=_wide()) for _ in range(5)]
@@ -61,10 +71,10 @@ class Panel:
         self.box.add_class("clusterlab-studio").add_class("clusterlab-round")
         self._step(lambda: None, takes_focus=False)
 
-    def _on_enter(self, _: object, content: dict[str, str], __: object) -> None:
-        """Send a line. An empty one is ignored, so that a second Enter skips nothing."""
-        if content.get("event") == "submit" and self.line.value.strip():
-            self._press(0)
+    def send_line(self, text: str) -> None:
+        """Submit a line, unless the interview has moved on since it was typed."""
+        if text and isinstance(self.session.screen.prompt, Line):
+            self._step(lambda: self.session.submit(text))
 
     def _press(self, at: int) -> None:
         if at < len(self._actions):
@@ -131,8 +141,7 @@ class Panel:
         first: widgets.DOMWidget = self.buttons[0]
         points = prompt.points if isinstance(prompt, Checklist) else ()
         if isinstance(prompt, Line):
-            first, self.line.value, self.line.placeholder = self.line, "", prompt.label
-            actions = {"Send": lambda: self.line.value, prompt.skip: lambda: ""}
+            first, self.line.label, actions = self.line, prompt.label, {prompt.skip: lambda: ""}
         elif isinstance(prompt, Notes):
             first, self.notes.value, self.notes.placeholder = self.notes, "", prompt.label
             self.notes.rows, actions = 8, {"Done": lambda: self.notes.value}
@@ -148,10 +157,11 @@ class Panel:
         elif isinstance(prompt, Choice):
             actions = {option: at.__int__ for at, option in enumerate(prompt.options)}
         is_question = isinstance(prompt, Choice) and prompt.is_question
+        has_default = not (is_question or isinstance(prompt, Line))
         self.choices.layout.flex_flow = "column" if is_question else "row wrap"
         for at, button in enumerate(self.buttons):
             button.description = [*actions][at] if at < len(actions) else ""
-            button.button_style = "primary" if at == 0 and not is_question else ""
+            button.button_style = "primary" if at == 0 and has_default else ""
             _show_if(button, needed=at < len(actions))
         for at, box in enumerate(self.points):
             box.value, box.description = False, points[at] if at < len(points) else ""

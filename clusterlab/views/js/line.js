@@ -1,0 +1,35 @@
+// One line of text with a Send button. The text travels in the same message as the request to send it. The Text widget
+// of ipywidgets reports Enter before its new value, so the kernel would read an older one.
+
+import { guardNotebook } from "./focus.js";
+
+function render({ model, el }) {
+  const form = document.createElement("form");
+  const input = Object.assign(document.createElement("input"), { type: "text", autocomplete: "off" });
+  const send = Object.assign(document.createElement("button"), { textContent: "Send" });
+  send.className = "jupyter-button mod-primary";
+  form.append(input, send);
+  el.append(form);
+  const submit = (event) => {
+    event.preventDefault();
+    if (input.value.trim()) model.send({ text: input.value });
+    input.value = "";
+  };
+  form.addEventListener("submit", submit);
+  input.addEventListener("keydown", (event) => event.key === "Enter" && !event.isComposing && submit(event));
+  const label = () => {
+    input.placeholder = model.get("label");
+    input.setAttribute("aria-label", model.get("label"));
+  };
+  const focus = (message) => message.do === "focus" && input.focus();
+  label();
+  model.on("change:label", label);
+  model.on("msg:custom", focus);
+  guardNotebook();
+  return () => {
+    model.off("change:label", label);
+    model.off("msg:custom", focus);
+  };
+}
+
+export default { render };
