@@ -51,3 +51,23 @@ def test_a_question_can_be_answered_and_scored_by_keyboard(tmp_path):
         expect(button("Start")).to_be_focused()
     (kept,) = map(json.loads, saved.read_text().splitlines())
     assert kept["value"] == [1, 3]
+
+
+@pytest.mark.long
+def test_each_typed_question_of_a_design_interview_gets_its_own_answer(tmp_path):
+    folder = write_lab(tmp_path, "from clusterlab import interview\ninterview.design('tickets')")
+    with lab_server(folder, CLUSTERLAB_ENGINE="sim") as (url, _), browser_page() as page:
+        open_notebook(page, url)
+        panel = page.locator(".clusterlab-round")
+        line = panel.get_by_label("Your question")
+        for question, answer in (("how big is the venue", "50,000"), ("peak load?", "1 million")):
+            line.press_sequentially(question)
+            line.press("Enter")
+            expect(panel.get_by_text(answer)).to_have_count(1)
+            expect(line).to_have_value("")
+        assert serious_violations(page, ".clusterlab-round") == []
+        panel.get_by_role("button", name="No more questions").press("Enter")
+        expect(panel).to_contain_text("You asked about 2 of the 7")
+        expect(panel.get_by_role("button", name="Continue")).to_be_focused()
+        page.keyboard.press("Enter")
+        expect(panel.get_by_label("Your estimate")).to_be_focused()
