@@ -79,6 +79,15 @@ def credit(entry):
     return [Append(recipient, (transfer, -amount))]
 
 
+def record_intent(request):
+    yield Put(f"transfer/{request.id}", request)
+
+
+def both_entries(intent):
+    t = intent.value
+    return [Append(t.key, (t.id, -t.amount)), Append(t.to, (t.id, t.amount))]
+
+
 def saga(*, outbox=True, idempotent=True, fan_out=credit) -> Design:
     workers = Workers(2, fan_out=fan_out, idempotent=idempotent)
     return web(SHARDS, Log(outbox=outbox), workers, handler=debit, **KEYS)
@@ -144,8 +153,9 @@ BULKHEAD = QUOTAS.replace("limiter", limit=7, burst=None, algorithm="concurrency
 SHARED = QUOTAS.replace("limiter", limit=50, burst=None, shared=True)
 SHORT_TTL = web(Cache(2, ttl_ms=1_500), SYNC)
 RETRIES = web(SHARDS, handler=PAYMENTS["app"].handler, **KEYS)
+INTENT = saga(fan_out=both_entries).replace("app", handler=record_intent).replace("db", shards=3)
 FAN_OUT = Workers(2, fan_out=push_unless_famous, idempotent=True)
-HYBRID = web(SYNC, Log(), FAN_OUT, handler=serve_hybrid, **KEYS)
+HYBRID = web(SYNC, Log(outbox=True), FAN_OUT, handler=serve_hybrid, **KEYS)
 
 SOLUTIONS = {
     "short-links": {
@@ -167,7 +177,7 @@ SOLUTIONS = {
         "a cache as a filter": web(Cache(2), SYNC, handler=buy_if_free, **KEYS),
         "shards": web(replace(SYNC, shards=3), handler=buy_by_counting, **KEYS),
     },
-    "payments": {"retries": RETRIES, "an outbox": saga()},
+    "payments": {"the debit first": saga(), "the intent first": INTENT},
     "news-feed": {
         "push and pull": HYBRID,
         "the latest 20 posts": HYBRID.replace("app", handler=serve_latest),
@@ -274,7 +284,8 @@ MISTAKES = {
             "debited once and",
         ),
         "only keys": Mistake(PAYMENTS.replace("users", **KEYS), "invalid_results", "never"),
-        "one shard": Mistake(RETRIES.replace("db", shards=1), "p50_ms", "twice as many transfers"),
+        "one shard": Mistake(saga().replace("db", shards=1), "p50_ms", "twice as many transfers"),
+        "only retries": Mistake(RETRIES, "invalid_results", "Only a retry would finish"),
         "one worker": Mistake(saga().replace("workers", machines=1), "lag", "workers1 is a single"),
         "a dual write": Mistake(saga(outbox=False), "lost_writes", "never credited"),
         "dropping the jobs": Mistake(
@@ -300,6 +311,7 @@ MISTAKES = {
             "invalid_results",
             "everybody's posts",
         ),
+        "a dual write": Mistake(HYBRID.replace("log", outbox=False), "lost_writes", "dual write"),
         "one index": Mistake(
             web(SYNC, handler=serve_from_one_index, **KEYS), "invalid_results", "everybody's posts"
         ),

@@ -118,14 +118,14 @@ def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challeng
     assert not challenge.is_solved
 
 
-@pytest.mark.long
+@pytest.mark.thorough
 def test_the_text_after_a_pass_depends_on_the_design():
-    retries, outbox = (
-        words_of(CHALLENGES["payments"].check(d)) for d in SOLUTIONS["payments"].values()
+    cached, replicas = (
+        dict(CHALLENGES["short-links"].check(design)._advice()[:1])["Beyond the brief."]
+        for design in SOLUTIONS["short-links"].values()
     )
-    assert "Beyond the brief." in retries
-    assert "those users never try again" in retries
-    assert "those users never try again" not in outbox
+    assert "The load grows" in cached
+    assert cached != replicas
 
 
 def test_a_challenge_that_was_solved_under_earlier_rules_stays_solved():

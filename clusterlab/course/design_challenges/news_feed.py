@@ -8,7 +8,7 @@ from functools import cache
 
 from clusterlab.core.delays import Exponential
 from clusterlab.core.node import Message
-from clusterlab.design import Design, Log, Spike, Users, Workers
+from clusterlab.design import Design, Spike, Users, Workers
 from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.keys import seconds
@@ -113,11 +113,6 @@ class NewsFeed(DesignChallenge):
             "posts per second. What happens?"
         )
         yield FollowUp("data", "data", question, design._with_parts(parts), is_suspect=True)
-
-    def is_required(self, follow_up: FollowUp) -> bool:
-        """Leave out the crash of the log, which a real service would replicate."""
-        logs = {f"crash {log.name}" for log in parts_of(follow_up.design, Log)}
-        return super().is_required(follow_up) and follow_up.name not in logs
 
     def faults(self, design: Design) -> Schedule:
         """Crash the first worker of each group for a moment."""

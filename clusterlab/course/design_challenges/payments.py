@@ -55,7 +55,7 @@ class Payments(DesignChallenge):
         p50_ms=100, availability=0.99, machines=16, lost_writes=0, duplicated_effects=0
     )
     seconds = 7
-    required = ("crash", "zone", "duplicate", "load")
+    required = ("crash", "zone", "duplicate", "load", "no retry")
 
     def follow_ups(self, design: Design) -> Iterator[FollowUp]:
         """Double the load, and ask who finishes a transfer whose user has given up."""
@@ -76,6 +76,8 @@ class Payments(DesignChallenge):
             (*((0, cut) for cut in cuts), *outage((a.name for a in apps), 200, 300), (300, Heal())),
             is_suspect=True,
             is_about_results=True,
+            cause="Only a retry would finish the transfer. Commit the duty to finish it along with "
+            "its first write, as Log(outbox=True) does, and let workers do the rest.",
         )
 
     def faults(self, design: Design) -> Schedule:

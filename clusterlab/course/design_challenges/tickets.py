@@ -7,6 +7,7 @@ from clusterlab.core.delays import Exponential
 from clusterlab.core.faults import Kill
 from clusterlab.core.node import Message
 from clusterlab.design import Database, Design, Spike, Users
+from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.wrong_results import Finding, Request
@@ -27,6 +28,10 @@ class Buy(Message, says="Sell the seat {key} to {buyer}"):
     buyer: str
 
 
+def _buy_in_threes(_seat: str, buyer: str) -> Buy:
+    return Buy(f"k{int(buyer.rpartition(':')[2]) // 3 + 1}", buyer)
+
+
 class Tickets(DesignChallenge):
     """The ticket sale."""
 
@@ -36,7 +41,14 @@ class Tickets(DesignChallenge):
     )
     requirements = AuditedRequirements(p50_ms=100, availability=0.99, machines=12, lost_writes=0)
     seconds = 5
-    required = ("crash", "zone", "duplicate")
+    required = ("crash", "zone", "duplicate", "race")
+
+    def follow_ups(self, design: Design) -> Iterator[FollowUp]:
+        """Have a race for every seat, so that no handler wins them all by luck."""
+        racing = design.replace("users", requests_per_s=200, spikes=(), write=_buy_in_threes)
+        question = "For every seat, three fans click at almost the same moment. What happens?"
+        cause = "Another buyer can come between two steps. Let one conditional write decide."
+        yield FollowUp("race", "race", question, racing, is_about_results=True, cause=cause)
 
     def faults(self, design: Design) -> Schedule:
         """Crash the first primary of each database for the rest of the sale."""

@@ -68,7 +68,8 @@ class Answer:
     def causes(self) -> list[str]:
         """The choices that probably explain the outcomes, each with its fix."""
         names = [row.name for row in self.broken_rows] + ["lag"] * ("slow" in self.outcomes)
-        return causes_of(self.card, names, self.follow_up.kind)
+        own = [self.follow_up.cause] if self.follow_up.cause and "wrong" in self.outcomes else []
+        return causes_of(self.card, names, self.follow_up.kind) or own
 
     def measurements(self) -> str:
         """Say what the users saw."""

@@ -50,6 +50,8 @@ class FollowUp(NamedTuple):
     """The database machine that fails. It does so just after it has acknowledged some writes."""
     extra_ms: float = 0
     """How much longer than usual the run must be, because its symptom builds up slowly."""
+    cause: str = ""
+    """What a wrong result means here, if no setting of the design explains it."""
 
     @property
     def situation(self) -> str:
@@ -89,24 +91,23 @@ def with_users(design: Design, groups: Iterable[Users], change: Callable[[Users]
     return design._with_parts(changed.get(part.name, part) for part in design.parts)
 
 
-def singletons(part: Part) -> tuple[NodeId, ...]:
-    """Return the machines of a part that no design can give a standby."""
-    if isinstance(part, Log):
-        return part.machine_ids()
-    return part.machine_ids()[-1:] if isinstance(part, RateLimiter) and part.shared else ()
-
-
 def _crashes(design: Design) -> Iterator[FollowUp]:
     buffers = any(isinstance(p, Cache) and p.on_write == "write-behind" for p in design.parts)
     for part in design.parts:
-        for machine in singletons(part):
+        machines = part.machine_ids()
+        for machine in machines if isinstance(part, Log) else ():  # which can't have a standby
             question = f"{machine} crashes, and takes {OUTAGE_MS} ms to come back. What happens?"
-            faults = ((0, Kill(machine)), (OUTAGE_MS, Restart(machine)))
+            outage = ((0, Kill(machine)), (OUTAGE_MS, Restart(machine)))
             is_suspect = not getattr(part, "outbox", False)
-            yield FollowUp(f"crash {machine}", "crash", question, design, faults, is_suspect)
-        if not (machines := [m for m in part.machine_ids() if m not in singletons(part)]):
+            yield FollowUp(f"crash {machine}", "crash", question, design, outage, is_suspect)
+        if isinstance(part, RateLimiter) and part.shared:
+            machines, store = machines[:-1], machines[-1]
+            question = f"{store}, where the limiters count, crashes and stays down. What happens?"
+            faults = ((0, Kill(store)),)
+            yield FollowUp(f"crash {store}", "crash", question, design, faults, is_suspect=True)
+        if isinstance(part, Log) or not machines:
             continue
-        # The first cache server is lost along with its zone, and holds other keys than the last.
+        # The zone's follow-up takes the first cache server, which holds other keys than the last.
         is_cache, is_database = isinstance(part, Cache), isinstance(part, Database)
         machine = machines[-1 if is_cache else 0]
         role = "a primary of your database" if is_database else f"one of your {_plural(part)}"
@@ -164,11 +165,15 @@ def _places(design: Design) -> Iterator[FollowUp]:
     machines = [machine for part in parts for machine in part.machine_ids()]
     zone, region = design.zone_of(machines[0]) or "", design.region_of(machines[0]) or ""
     victim = machines[0] if isinstance(parts[0], Database) else None
-    returning = [m for part in parts for m in singletons(part) if design.zone_of(m) == zone]
+    movable = (m for part in parts if isinstance(part, Log | Cache) for m in part.machine_ids())
+    returning = [machine for machine in movable if design.zone_of(machine) == zone]
     down = ", ".join(
         m for part in design.parts for m in part.machine_ids() if design.zone_of(m) == zone
     )
-    restarts = f" Only {' and '.join(returning)} can be restarted elsewhere." * bool(returning)
+    restarts = (
+        f" Only {' and '.join(returning)} can be replaced, which takes {OUTAGE_MS} ms."
+        * bool(returning)
+    )
     yield FollowUp(
         "zone",
         "zone",

@@ -4,6 +4,7 @@ A cause is named only if the design has the setting and the run has the matching
 inference all the same, so it is presented as the likely cause.
 """
 
+import math
 from collections.abc import Collection, Iterator
 from typing import TypeVar
 
@@ -19,6 +20,7 @@ from clusterlab.design.streams import Log, Workers
 from clusterlab.design.tiers import AppServers, LoadBalancer, Users
 from clusterlab.protocols.services.rate_limiting import TOO_MANY_REQUESTS
 
+LONG_OUTAGE_MS = 1_500
 SomePart = TypeVar("SomePart", bound=Part)
 
 
@@ -44,12 +46,17 @@ class _Run:
         self.crashed: set[NodeId] = set()
         self.down: set[NodeId] = set()
         """The machines that were still down at the end."""
-        for _, fault in card.faults:
+        self.long_outages: list[set[NodeId]] = []
+        """The machines that were down together, for longer than a failover takes."""
+        ends_ms = [*(ms for ms, _ in card.faults), math.inf][1:]
+        for (at_ms, fault), end_ms in zip(card.faults, ends_ms, strict=True):
             if isinstance(fault, Kill):
                 self.crashed.update(self.design.machines_in(fault.node))
                 self.down.update(self.design.machines_in(fault.node))
             elif isinstance(fault, Restart):
                 self.down.difference_update(self.design.machines_in(fault.node))
+            if self.down and end_ms - at_ms >= LONG_OUTAGE_MS:
+                self.long_outages.append({*self.down})
         self.has_cuts = any(isinstance(fault, LinkFault) for _, fault in card.faults)
 
     def parts(self, cls: type[SomePart]) -> list[SomePart]:
@@ -101,11 +108,15 @@ class _Run:
             yield "A log delivers each record at least once, so use Workers(idempotent=True)."
 
     def outages(self) -> Iterator[str]:
+        for down in self.long_outages:
+            yield from self._outage(down)
+
+    def _outage(self, down: set[NodeId]) -> Iterator[str]:
         for part in self.design.parts:
             shard = part.shard_ids()[0]
-            alive = [machine for machine in shard if machine not in self.down]
+            alive = [machine for machine in shard if machine not in down]
             if isinstance(part, Cache):
-                if part.confirm_writes and self.down.intersection(part.machine_ids()):
+                if part.confirm_writes and down.intersection(part.machine_ids()):
                     yield (
                         "With confirm_writes=True, a write fails while its cache server is down. A "
                         "short TTL bounds the staleness without making the cache essential."
@@ -121,18 +132,18 @@ class _Run:
                     "Use three replicas in three zones."
                 )
             elif isinstance(part, LoadBalancer):
-                yield from self._balancing(part, alive)
+                yield from self._balancing(part, alive, down)
 
-    def _balancing(self, part: LoadBalancer, alive: list[NodeId]) -> Iterator[str]:
+    def _balancing(
+        self, part: LoadBalancer, alive: list[NodeId], down: set[NodeId]
+    ) -> Iterator[str]:
         for balancer in alive:
             (route,) = self.design.routes(part, balancer)
-            if self.down.issuperset(route.nodes) or self.down.isdisjoint(
-                route.nearby or route.nodes
-            ):
+            if down.issuperset(route.nodes) or down.isdisjoint(route.nearby or route.nodes):
                 continue
             if part.health_check_ms is None:
                 yield f"Without health checks, {part.name} keeps using a machine that is down."
-            elif self.down.issuperset(route.nearby or route.nodes):
+            elif down.issuperset(route.nearby or route.nodes):
                 yield (
                     f"{balancer} uses only the machines in its own region, and none is left. Put "
                     f"two machines of {route.name} in each region that has users."
@@ -141,8 +152,10 @@ class _Run:
     def overload(self) -> Iterator[str]:
         if (name := saturated_part(self.card)) is None:
             return
-        part, is_explained = self.design[name], False
-        for limiter in self.parts(RateLimiter) if self.kind not in ("load", "hot key") else ():
+        part, is_explained, is_abuse = self.design[name], False, bool(self.card._ignored_users)
+        for limiter in (
+            self.parts(RateLimiter) if is_abuse or self.kind not in ("load", "hot key") else ()
+        ):
             is_open = limiter.shared and limiter.fail_open and not limiter.local_fallback
             if is_open and limiter.machine_ids()[-1] in self.crashed:
                 is_explained = True
@@ -154,7 +167,7 @@ class _Run:
             elif limiter.per == "key":
                 is_explained = True
                 yield "A quota for each key doesn't limit requests that are spread over many keys."
-            elif self.card._ignored_users and not self.down and limiter.algorithm != "concurrency":
+            elif is_abuse and not self.down and limiter.algorithm != "concurrency":
                 is_explained = True
                 yield (
                     f"The limiters admit more than {name} can serve. Each one that counts alone "
@@ -186,7 +199,7 @@ class _Run:
             )
         if not isinstance(part, Database):
             return f"The machines of {name} can't carry this load. Add machines to it."
-        if any(self.down.intersection(cache.machine_ids()) for cache in caches):
+        if any(self.crashed.intersection(cache.machine_ids()) for cache in caches):
             return (
                 f"Without its cache server, a key is read from {name}, which can't take that load. "
                 "With more cache servers, each takes fewer keys down. Shards or read replicas help "
@@ -206,7 +219,12 @@ class _Run:
 
     def errors(self) -> Iterator[str]:
         error, _ = next(iter(self.card._errors.most_common(1)), ("", 0))
-        if error == TOO_MANY_REQUESTS:
+        if error.endswith("-store timed out"):
+            yield (
+                "The limiters fail closed, so their store is a single point of failure. With "
+                "local_fallback=True, each keeps counting by itself."
+            )
+        elif error == TOO_MANY_REQUESTS:
             is_shared = any(limiter.per == "total" for limiter in self.parts(RateLimiter))
             if is_shared and len(self.card.groups) > 1:
                 yield "All users share one quota, so one group can use it up for the others."

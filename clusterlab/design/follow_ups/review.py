@@ -133,7 +133,10 @@ class Review:
 
     def breaks_brief(self, answer: Answer) -> bool:
         """Whether an answer fails a challenge. In so short a run, a growing queue doesn't."""
-        has_failed = bool(answer.broken_rows or answer.card._stalled_jobs)
+        # A challenge's budget pays for surviving the loss of a zone, but not for staying fast.
+        excused = ("p50_ms", "p99_ms") if answer.follow_up.kind == "zone" else ()
+        rows = [row for row in answer.broken_rows if row.name not in excused]
+        has_failed = bool(rows or answer.card._stalled_jobs)
         return has_failed and self.is_required(answer.follow_up)
 
     def is_weakness(self, answer: Answer) -> bool:
@@ -237,8 +240,6 @@ class Review:
                 lost_writes=given.lost_writes or 0,
                 duplicated_effects=given.duplicated_effects or 0,
             )
-        elif follow_up.kind == "zone":  # a challenge's budget doesn't pay for more than survival
-            limits = replace(limits, p50_ms=None, p99_ms=None)
         if follow_up.is_about_results:
             return replace(limits, availability=None, p50_ms=None, p99_ms=None)
         return limits
