@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from clusterlab.design import Design, Requirements, Scorecard
     from clusterlab.design.scoring.own_rules import Rule
     from clusterlab.interviews.challenges.challenge import DesignChallenge
-    from clusterlab.interviews.design_round.pushback import DesignReview
+    from clusterlab.interviews.design_round.report import DesignReview
 
 
 def studio() -> VBox:
@@ -98,7 +98,7 @@ def review(
             must succeed again soon after a fault.
         rules: Your application's own rules, as in `Design.run`.
     """
-    from clusterlab.interviews.design_round.pushback import review_of  # noqa: PLC0415 - slow
+    from clusterlab.interviews.design_round.report import review_of  # noqa: PLC0415 - slow
 
     return review_of(design, requirements, rules)
 

@@ -428,8 +428,10 @@ BAD = {
                 AppServers(3, handler=both_entries_inline),
                 Database(shards=4, replicas=3, replication="raft"),
             ),
-            "Only the client's retry completes a half-done transfer. If it gives up, money is "
-            "lost.",
+            (
+                "Only the client's retry completes a half-done transfer. If it gives up, money is "
+                "lost."
+            ),
         ),
         "a log without an outbox": (
             Design(

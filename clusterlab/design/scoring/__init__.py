@@ -15,6 +15,7 @@
 | `replays` | Cuts those requests out of a repetition of the run |
 | `captions` | Explains each step of such a replay |
 | `rows` | The rows of a scorecard, and the requirements that they must meet |
+| `measurements` | The numbers of a run |
 | `remarks` | The sentences below those rows |
 | `scorecard` | The result of a run, and the comparison of several |
 """

@@ -3,34 +3,31 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Collection, Iterable, Iterator
 
 from clusterlab.core.display.sentences import join_with_and
 from clusterlab.design.scoring.blueprint import Blueprint
+from clusterlab.design.scoring.measurements import Measurements
 from clusterlab.design.scoring.meters import BOTTLENECK_UTILIZATION, describe_bottleneck
 from clusterlab.design.scoring.outcomes import STEP_MS
 from clusterlab.design.scoring.pressure import LONG_QUEUE
 from clusterlab.design.scoring.rows import format_limit
 from clusterlab.histories.verdict import pluralize
 
-if TYPE_CHECKING:
-    from clusterlab.design.scoring.scorecard import Scorecard
-
 QUEUE_IS_FULL = "the queue is full"
 ERRORS_SHOWN_BELOW = 0.99
 """Below this availability, the card names the most common error even if no requirement fails."""
 
 
-def remarks_on(card: Scorecard) -> Iterator[str]:
-    """Yield the remarks, some of which may be empty."""
+def remarks_on(card: Measurements, unmet: Collection[str], gaps: Iterable[str]) -> Iterator[str]:
+    """Yield the remarks, some of which may be empty. `gaps` say what wasn't checked."""
     yield describe_load(card)
     yield describe_growth(card)
     if card._unfinished_jobs:
         yield f"Jobs still queued when the run gave up waiting: {card._unfinished_jobs:,}."
     if card._abandoned_jobs:
         yield f"Jobs set aside as dead letters: {card._abandoned_jobs:,}."
-    if "availability" in card.unmet or (card.availability or 0) < ERRORS_SHOWN_BELOW:
+    if "availability" in unmet or (card.availability or 0) < ERRORS_SHOWN_BELOW:
         yield common_error(card)
     yield _worst_second(card)
     yield _small_sample(card)
@@ -44,7 +41,7 @@ def remarks_on(card: Scorecard) -> Iterator[str]:
             f"The last fault comes after only {last_ms:g} ms. Times of faults are in ms, so "
             f"write {last_ms * 1000:.0f} if you meant seconds."
         )
-    yield from card._describe_gaps(card._rows(card.requirements))
+    yield from gaps
     yield from (
         f"{rule.label}: {rule.explanation.rstrip('.')}." for rule in card._rules if rule.explanation
     )
@@ -53,7 +50,7 @@ def remarks_on(card: Scorecard) -> Iterator[str]:
         yield "To check your handler's own rules, such as a limit on sales, pass `rules=`."
 
 
-def saturated_part(card: Scorecard) -> str | None:
+def saturated_part(card: Measurements) -> str | None:
     """Return the part that was the bottleneck of the whole run, or else of its worst second."""
     if card.bottleneck and card.utilization[card.bottleneck] >= BOTTLENECK_UTILIZATION:
         return card.bottleneck
@@ -61,14 +58,14 @@ def saturated_part(card: Scorecard) -> str | None:
     return part if part and card._peaks[part].utilization >= BOTTLENECK_UTILIZATION else None
 
 
-def _peak_part(card: Scorecard) -> str | None:
+def _peak_part(card: Measurements) -> str | None:
     peaks = card._peaks
     return max(
         peaks, key=lambda p: (min(peaks[p].utilization, 0.98), peaks[p].waiting), default=None
     )
 
 
-def describe_load(card: Scorecard) -> str:
+def describe_load(card: Measurements) -> str:
     """Say which part limited the design, if only for a moment."""
     if card.bottleneck is None or (part := _peak_part(card)) is None:
         return ""
@@ -90,7 +87,7 @@ def describe_load(card: Scorecard) -> str:
     return f"No part was near its capacity. The busiest was {card.bottleneck}, at {mean:.0%}."
 
 
-def describe_growth(card: Scorecard) -> str:
+def describe_growth(card: Measurements) -> str:
     """Name the queue that was growing fastest at the end, if there is one."""
     if not card._growing:
         return ""
@@ -101,7 +98,7 @@ def describe_growth(card: Scorecard) -> str:
     )
 
 
-def common_error(card: Scorecard) -> str:
+def common_error(card: Measurements) -> str:
     """Name the most common error, if there was any."""
     for error, count in card._errors.most_common(1):
         text = f"The most common error was “{error}”, for {pluralize(count, 'request')}."
@@ -113,7 +110,7 @@ def common_error(card: Scorecard) -> str:
     return ""
 
 
-def _worst_second(card: Scorecard) -> str:
+def _worst_second(card: Measurements) -> str:
     """Describe the second in which most requests failed, if it was much worse than the mean."""
     width, steps = 1000 // STEP_MS, card._timeline
     windows = []
@@ -129,7 +126,7 @@ def _worst_second(card: Scorecard) -> str:
     )
 
 
-def _small_sample(card: Scorecard) -> str:
+def _small_sample(card: Measurements) -> str:
     limit = getattr(card.requirements, "availability", None)
     if not limit or limit == 1 or card.availability != 1:
         return ""

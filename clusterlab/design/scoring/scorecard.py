@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import math
-from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from clusterlab.core.display.sentences import join_with_and
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Fault
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.result import Result, Violation
+from clusterlab.core.result import Violation
 from clusterlab.design.scoring.blueprint import describe_fault
-from clusterlab.design.scoring.meters import PartLoad, busiest
-from clusterlab.design.scoring.outcomes import Score, Step
+from clusterlab.design.scoring.measurements import Measurements
 from clusterlab.design.scoring.own_rules import RuleResult
-from clusterlab.design.scoring.pressure import LongestQueue, Peak
 from clusterlab.design.scoring.remarks import (
     common_error,
     describe_regions,
@@ -32,8 +28,7 @@ from clusterlab.design.scoring.rows import (
     Row,
     rows_of,
 )
-from clusterlab.design.scoring.simulation import Script
-from clusterlab.design.scoring.wrong_results import KINDS, Kind, Request, WrongResult
+from clusterlab.design.scoring.wrong_results import KINDS, WrongResult
 from clusterlab.views.scorecard.card import Card, Cell, Example, Group, Line, Load, card_text
 
 if TYPE_CHECKING:
@@ -49,68 +44,13 @@ NOTHING_SUCCEEDED = "No request succeeded"
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
-class Scorecard(Result):
+class Scorecard(Measurements):
     """How a design did in `Design.run`. Print it, or let a notebook show it as a card.
 
     A number is None if the run couldn't measure it, such as the hit rate without a cache. `ok` says
     whether the design met its requirements, or, if there are none, was checked and had no wrong
     result. A run in which no request succeeded is never `ok`.
     """
-
-    seconds: float
-    faults: tuple[tuple[float, Fault], ...]
-    requirements: Requirements | None
-    requests: int
-    """The number of requests after the warm-up."""
-    p50_ms: float | None
-    """The median latency of the requests that succeeded, including their retries."""
-    p99_ms: float | None
-    availability: float | None
-    """The fraction of the requests that succeeded."""
-    machines: int
-    hit_rate: float | None
-    lag: int | None
-    """The most records by which the consumers were behind the log."""
-    stale_reads: int | None
-    staleness_ms: float
-    """The longest time for which a value had been overwritten when it was read."""
-    lost_writes: int | None
-    """The acknowledged writes that are gone at the end, including lost updates and lost jobs."""
-    duplicated_effects: int | None
-    invalid_results: int | None
-    """In a challenge, the results that break one of its rules, such as a seat sold twice."""
-    wrong_results: tuple[WrongResult, ...]
-    """The stale reads, then the lost writes, and then the duplicated effects."""
-    groups: Mapping[str, Score] = field(default_factory=dict, hash=False)
-    """For each `Users` part, its own `requests`, `availability`, `p50_ms` and `p99_ms`."""
-    _script: Script = field(compare=False)
-    _errors: Counter[str] = field(hash=False)
-    _loads: Mapping[str, PartLoad] = field(hash=False)
-    _gaps: Mapping[Kind, str] = field(hash=False)
-    _warm_up_seconds: float = 0
-    _peaks: Mapping[str, Peak] = field(default_factory=dict, hash=False)
-    _longest_queue: LongestQueue = LongestQueue(0, "", 0.0)
-    _growing: Mapping[str, float] = field(default_factory=dict, hash=False)
-    _timeline: tuple[Step, ...] = ()
-    _worst_requests: Mapping[bool, Request] = field(default_factory=dict, compare=False)
-    _ignored_users: tuple[str, ...] = ()
-    _writes: int = 0
-    _refused: int = 0
-    _rules: tuple[RuleResult, ...] = ()
-    _stalled_jobs: int = 0
-    """The jobs that were waiting at the end of the load, if the workers had stopped."""
-    _unfinished_jobs: int = 0
-    _abandoned_jobs: int = 0
-
-    @property
-    def utilization(self) -> dict[str, float]:
-        """For each part with a limited capacity, the utilization of its busiest machine."""
-        return {part: load.utilization for part, load in self._loads.items()}
-
-    @property
-    def bottleneck(self) -> str | None:
-        """The busiest part, which is saturated or would be first if the load grew."""
-        return busiest(self._loads)
 
     @property
     def unmet(self) -> tuple[str, ...]:
@@ -220,7 +160,8 @@ class Scorecard(Result):
         return " ".join([f"{self.coverage[0]}.", *faults, regions]).strip()
 
     def _remarks(self) -> list[str]:
-        return [*filter(None, remarks_on(self))]
+        gaps = self._describe_gaps(self._rows(self.requirements))
+        return [*filter(None, remarks_on(self, self.unmet, gaps))]
 
     def _describe_gaps(self, rows: Sequence[Row]) -> list[str]:
         return [

@@ -12,5 +12,6 @@ process, and knows nothing about the place where its screens are shown.
 | `workbench` | The candidate's program, and the design that it defines |
 | `files` | The file in which that program is kept |
 | `pushback` | The follow-up stage, which also runs by itself |
+| `report` | The result of `interview.review` |
 | `terminal`, `widgets` | Show the screens in a terminal and in a notebook |
 """
