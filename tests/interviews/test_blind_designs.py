@@ -11,7 +11,7 @@ REASONS = {
     "region-loss": ("stale_reads", "stale_reads", "availability"),
     "noisy-neighbor": ("availability", "availability", "availability"),
     "tickets": ("invalid_results", "invalid_results", "invalid_results"),
-    "payments": ("invalid_results", "lost_writes", "duplicated_effects"),
+    "payments": ("invalid_results", "lost_writes", "invalid_results"),
     "news-feed": ("p99_ms", "lost_writes", "lost_writes"),
 }
 """The requirement that each bad design must fail, in order."""

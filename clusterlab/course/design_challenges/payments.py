@@ -67,6 +67,9 @@ class Payments(DesignChallenge):
         cuts = [
             Link(db.name, a.name, block=True) for a in apps for db in parts_of(design, Database)
         ]
+        # Writes that are sent in parallel come apart only if one of the shards is out of reach.
+        firsts = [db.machine_ids()[0] for db in parts_of(design, Database) if db.shards > 1]
+        cuts += [Link(app.name, primary, block=True) for app in apps for primary in firsts]
         yield FollowUp(
             "no retry",
             "cut",

@@ -10,6 +10,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.design.cache import Cache
 from clusterlab.design.database import Database
 from clusterlab.design.design import Design
+from clusterlab.design.follow_ups.diagnosis import REDELIVERY
 from clusterlab.design.part import Part
 from clusterlab.design.rate_limiter import RateLimiter
 from clusterlab.design.streams import Log, Workers
@@ -79,6 +80,7 @@ def follow_ups_for(
     return [
         *_crashes(design),
         *_retries_and_races(design, [group for group in users if group.writes]),
+        *_redeliveries(design),
         *_places(design),
         *_cuts(design),
         *_growth(design, users, may_add_keys=may_add_keys),
@@ -157,6 +159,25 @@ def _retries_and_races(design: Design, writers: list[Users]) -> Iterator[FollowU
         with_users(design, writers, racing),
         is_about_results=True,
     )
+
+
+def _redeliveries(design: Design) -> Iterator[FollowUp]:
+    """Crash workers between a job and its commit. A cut link first holds them at that point."""
+    for group in (part for part in design.parts if isinstance(part, Workers)):
+        (log,), databases = group.sources(design.parts), design.targets(group)
+        ends = (databases[0].name, group.name) if databases else (group.name, log.name)
+        crash = ((300, Kill(group.name)), (400, Restart(group.name)), (400, Heal()))
+        yield FollowUp(
+            f"restart {group.name}",
+            "duplicate",
+            f"All machines of {group.name} restart before they can tell {log.name} about their "
+            "latest jobs. What happens?",
+            design,
+            ((0, Link(*ends, block=True)), *crash),
+            is_suspect=not group.idempotent,
+            cause=REDELIVERY * (not group.idempotent),
+            is_about_results=True,
+        )
 
 
 def _places(design: Design) -> Iterator[FollowUp]:

@@ -21,6 +21,7 @@ from clusterlab.design.tiers import AppServers, LoadBalancer, Users
 from clusterlab.protocols.services.rate_limiting import TOO_MANY_REQUESTS
 
 LONG_OUTAGE_MS = 1_500
+REDELIVERY = "A log delivers each record at least once, so use Workers(idempotent=True)."
 SomePart = TypeVar("SomePart", bound=Part)
 
 
@@ -104,8 +105,8 @@ class _Run:
                 "A retry looks like a new request, so its write is applied again. With "
                 "Users(idempotency_keys=True), the database recognizes it."
             )
-        if self.says("The job") and not all(group.idempotent for group in self.parts(Workers)):
-            yield "A log delivers each record at least once, so use Workers(idempotent=True)."
+        if not all(group.idempotent for group in self.parts(Workers)):
+            yield REDELIVERY
 
     def outages(self) -> Iterator[str]:
         for down in self.long_outages:
