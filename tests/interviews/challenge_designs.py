@@ -284,7 +284,9 @@ MISTAKES = {
             "debited once and",
         ),
         "only keys": Mistake(PAYMENTS.replace("users", **KEYS), "invalid_results", "never"),
-        "one shard": Mistake(saga().replace("db", shards=1), "p50_ms", "twice as many transfers"),
+        "one shard": Mistake(
+            saga().replace("db", shards=1), "p50_ms", "four times as many transfers"
+        ),
         "only retries": Mistake(RETRIES, "invalid_results", "Only a retry would finish"),
         "one worker": Mistake(saga().replace("workers", machines=1), "lag", "workers1 is a single"),
         "a dual write": Mistake(saga(outbox=False), "lost_writes", "never credited"),

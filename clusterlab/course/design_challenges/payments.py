@@ -58,9 +58,9 @@ class Payments(DesignChallenge):
     required = ("crash", "zone", "duplicate", "load", "no retry")
 
     def follow_ups(self, design: Design) -> Iterator[FollowUp]:
-        """Double the load, and ask who finishes a transfer whose user has given up."""
-        users, payday = parts_of(design, Users), [Spike(START_MS, math.inf, times=2)]
-        question = "It is payday, and there are twice as many transfers. What happens?"
+        """Quadruple the load, and ask who finishes a transfer whose user has given up."""
+        users, payday = parts_of(design, Users), [Spike(START_MS, math.inf, times=4)]
+        question = "It is payday, and there are four times as many transfers. What happens?"
         doubled = with_users(design, users, lambda group: replace(group, spikes=payday))
         yield FollowUp("load", "load", question, doubled)
         apps = parts_of(design, AppServers)
