@@ -218,8 +218,8 @@ class Workers(Part):
         targets = design.targets(self)
         for target in (target for target in targets if not isinstance(target, Database)):
             raise ScenarioError(
-                f"{self.name} has to={self.to!r}, but workers can write only to a database, and "
-                f"{target.name} is a {target.kind}. Name a Database, or remove `to`."
+                f"{self.name} has to={self.to!r}, but workers can write only to a database. "
+                f"Name a Database instead of the {target.kind}, or remove `to`."
             )
         if (self.fan_out or self.to) and len(targets) != 1:
             raise ScenarioError(

@@ -96,7 +96,7 @@ def test_with_an_outbox_the_app_servers_have_no_link_to_the_log():
         (lambda: (Log(), Workers()), "List AppServers before the log"),
         (lambda: (AppServers(), Log(outbox=True)), "no database"),
         (lambda: (AppServers(), Log(), Workers(fan_out=3)), "exactly one database"),
-        (lambda: (AppServers(), Log(), Workers(to="log")), "exactly one database"),
+        (lambda: (AppServers(), Log(), Workers(to="log")), "only to a database"),
         (lambda: (AppServers(), Log(), Workers(log="kafka")), "kafka"),
         (lambda: (AppServers(), Log(0)), "partitions=0"),
         (lambda: (AppServers(), Log(), Workers(commit="never")), "never"),

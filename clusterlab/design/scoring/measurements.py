@@ -10,7 +10,7 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.result import Result
 from clusterlab.design.scoring.meters import PartLoad, busiest
 from clusterlab.design.scoring.outcomes import Score, Step
-from clusterlab.design.scoring.own_rules import RuleResult
+from clusterlab.design.scoring.own_rules import CheckedRule
 from clusterlab.design.scoring.pressure import LongestQueue, Peak
 from clusterlab.design.scoring.rows import (
     Requirements,
@@ -62,7 +62,7 @@ class Measurements(Result):
     _ignored_users: tuple[str, ...] = ()
     _writes: int = 0
     _refused: int = 0
-    _rules: tuple[RuleResult, ...] = ()
+    _rules: tuple[CheckedRule, ...] = ()
     _stalled_jobs: int = 0
     """The jobs that were waiting at the end of the load, if the workers had stopped."""
     _unfinished_jobs: int = 0

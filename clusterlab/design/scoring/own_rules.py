@@ -10,7 +10,7 @@ Rule: TypeAlias = Callable[[Mapping[str, Mapping[str, Any]], History], bool | st
 EXAMPLE = "def never_oversold(data, history): return data['db'].get('sold', 0) <= 50"
 
 
-class RuleResult(NamedTuple):
+class CheckedRule(NamedTuple):
     """Whether a rule held at the end of a run."""
 
     name: str
@@ -42,7 +42,7 @@ def named_rules(rules: Any, taken: Iterable[str]) -> dict[str, Rule]:
 
 def check_rule(
     name: str, rule: Rule, data: Mapping[str, Mapping[str, Any]], history: History
-) -> RuleResult:
+) -> CheckedRule:
     """Call a rule. Anything but a clear answer is an error, so that no rule passes by accident."""
     try:
         answer: object = rule({part: dict(values) for part, values in data.items()}, history)
@@ -53,9 +53,9 @@ def check_rule(
             f"`{EXAMPLE}`."
         ) from error
     if isinstance(answer, bool):
-        return RuleResult(name, answer)
+        return CheckedRule(name, answer)
     if isinstance(answer, str) and answer:
-        return RuleResult(name, holds=False, explanation=answer)
+        return CheckedRule(name, holds=False, explanation=answer)
     raise ScenarioError(
         f"The rule {name} returned {answer!r:.40}. Return True if it holds, and otherwise False or "
         "a sentence that says what is wrong."

@@ -18,7 +18,7 @@ from clusterlab.design.scoring.blueprint import Blueprint
 from clusterlab.design.scoring.judge import Audit, Evidence, Judge
 from clusterlab.design.scoring.meters import Meters, PartLoad, Readings
 from clusterlab.design.scoring.outcomes import Outcomes
-from clusterlab.design.scoring.own_rules import Rule, RuleResult, check_rule, named_rules
+from clusterlab.design.scoring.own_rules import CheckedRule, Rule, check_rule, named_rules
 from clusterlab.design.scoring.pressure import Pressure
 from clusterlab.design.scoring.replays import record
 from clusterlab.design.scoring.rows import MEASURES, Requirements
@@ -159,7 +159,7 @@ class _Run(Observer):
             self.run_to(sim.now_ms + SETTLE_MS)
         return judge.judge_writes()
 
-    def check_rules(self, rules: Mapping[str, Rule]) -> tuple[RuleResult, ...]:
+    def check_rules(self, rules: Mapping[str, Rule]) -> tuple[CheckedRule, ...]:
         """Check the designer's rules, unless the data isn't final or nothing has happened."""
         history = History(sorted(self.history or (), key=lambda op: op.invoked_ms))
         obstacles = {
@@ -168,7 +168,7 @@ class _Run(Observer):
             "no request succeeded": not history.ok(),
         }
         if why := next((text for text, applies in obstacles.items() if applies), ""):
-            return tuple(RuleResult(name, None, f"not checked, because {why}") for name in rules)
+            return tuple(CheckedRule(name, None, f"not checked, because {why}") for name in rules)
         data = self.judge.contents()
         return tuple(check_rule(name, rule, data, history) for name, rule in rules.items())
 

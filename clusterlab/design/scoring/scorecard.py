@@ -13,7 +13,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.result import Violation
 from clusterlab.design.scoring.blueprint import describe_fault
 from clusterlab.design.scoring.measurements import Measurements
-from clusterlab.design.scoring.own_rules import RuleResult
+from clusterlab.design.scoring.own_rules import CheckedRule
 from clusterlab.design.scoring.remarks import (
     common_error,
     describe_regions,
@@ -210,7 +210,7 @@ def compare(*cards: Scorecard | Mapping[str, Scorecard], **named: Scorecard) -> 
     return Comparison(columns)
 
 
-def _rule_row(rule: RuleResult) -> Row:
+def _rule_row(rule: CheckedRule) -> Row:
     text = {True: "holds", False: "broken", None: NOT_CHECKED}[rule.holds]
     value = None if rule.holds is None else float(not rule.holds)
     return Row(rule.name, rule.label, value, text, "your rule", bool(rule.holds), None)
