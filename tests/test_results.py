@@ -329,6 +329,7 @@ SUCCESS_MEMBERS = {"ok", "valid", "passed", "holds", "is_valid", "success", "vio
 RESULT_SUFFIXES = ("Result", "Report", "Verdict", "Outcome")
 
 NOT_RESULTS = {
+    "design.scoring.own_rules.CheckedRule",  # one row of a scorecard
     # Intermediate values inside one checker
     "check.search.node_steps.StepOutcome",
     "fuzz.shrinker.passes.ReplayResult",
