@@ -266,7 +266,7 @@ def lab_12(lab):
     lab.says("No seat is sold twice. Press Heal", is_undamaged(lab.strict))
     summary = lab.run_through("partition(relaxed)").value.summary
     lab.says("Neither office had an outage", summary.count("no outage") == 2)
-    lab.says("both sides sell seat after seat", len(count_tickets(lab.relaxed).sold_twice) > 5)
+    lab.says("the two sides sold the same seats", len(count_tickets(lab.relaxed).sold_twice) > 5)
     before = lab.run_through("stored_values(relaxed, seat)").value
     after = lab.run_through("owners = ").value
     (both,) = {tuple(owners) for owners in after.values()}
