@@ -181,6 +181,7 @@ def test_a_weakness_is_predicted_shown_and_fixed():
     assert "Fixed" in reply(session, 0, SMALL.replace("AppServers(1)", "AppServers(2)"))
     session.end()
     assert "predicted 0 of 1 correctly. Weaknesses: you fixed 1 of the 1" in text_of(session)
+    assert "The review ended before these follow-ups: crash db" in text_of(session)
 
 
 @pytest.mark.long

@@ -176,6 +176,8 @@ class Review:
                 f"These follow-ups didn't fit into {TIME_LIMIT_S} s: {', '.join(late)}. Try a "
                 "design with fewer machines, or less work for each request."
             )
+        if untried := [each.name for each in self.follow_ups if not self.has_run(each)]:
+            yield f"The review ended before these follow-ups: {', '.join(untried)}."
         if baseline := self._answers.get("healthy"):
             yield from baseline.card._describe_gaps(baseline.card._rows(baseline.card.requirements))
 
