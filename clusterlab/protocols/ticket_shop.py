@@ -131,7 +131,11 @@ class AvailableShop(ConvergentStore):
     def drawing(self) -> list[draw.Figure]:
         by_number = sorted(self.payload, key=lambda seat: (len(seat[0]), seat[0]))
         sales = [
-            f"#{seat.rpartition(' ')[2]} {' + '.join(str(version.value) for version in versions)}"
+            draw.Item(
+                seat,
+                "failing" if len(versions) > 1 else "active",
+                note=" + ".join(str(version.value) for version in versions),
+            )
             for seat, versions in by_number[-SEATS_DRAWN:]
         ]
         return [draw.Items("latest sales", sales)]
