@@ -118,7 +118,7 @@ def test_a_runaway_answer_gets_a_one_line_message(body, sentence):
     assert "\n" not in feedback.sentence
     assert "Traceback" not in str(feedback)
     if body is prints_and_loops:
-        assert feedback.printed[0] == "accepting red"
+        assert feedback.printed[0] == "accepting Ada"
         assert len(feedback.printed) == LINES_MAX + 1
         assert feedback.printed[-1].endswith("more lines")
 
