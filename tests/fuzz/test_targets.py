@@ -32,10 +32,12 @@ WITHOUT = {
     "caching.write_policies": "policies that allow stale reads, so there is no guarantee to check",
     "calls": "a base class, and not a protocol",
     "monitoring.alerts": "rules for one node that hears nobody else, three of them wrong",
+    "services.sizes": "makes a design's parts slower for large values, and sends no messages",
     "sharding.slots": "a plan, and no messages",
     "streams.services": "parts of a design, which tests/design runs under faults",
     "streams.windows": "one consumer that counts events, and drops late ones on purpose",
     "systems.kubernetes_service": "lab 24's games, whose winning and losing moves are tested",
+    "ticket_shop": "clients, and two servers that sell a seat twice on purpose",
 }
 """Modules of protocols that no target tries, and why."""
 

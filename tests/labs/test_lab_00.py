@@ -85,7 +85,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
         expect(page.locator(".jp-CodeCell .jp-InputPrompt").last).to_have_text("[*]:")
     wait_until_idle(page)
 
-    assert run_cell(page, "lost_writes(cluster)") == "[]"
+    assert run_cell(page, "count_tickets(cluster).lost") == "[]"
     wait_for_view(page)
     expect(nodes(page, health="up")).to_have_count(5)
     expect(nodes(page, role="leader")).to_have_count(1)
@@ -102,7 +102,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     expect(page.locator(".jp-Cell.jp-mod-active .cl-placeholder")).to_have_count(0)
 
     # After scrolling, the side panel shows the election. A click there restarts the node.
-    assert run_cell(page, "lost_writes(cluster)") == "[]"
+    assert run_cell(page, "count_tickets(cluster).lost") == "[]"
     panel = page.locator(".clusterlab-side")
     successor = panel.locator(f'[data-role="leader"]:not([data-node="{leader}"])')
     expect(successor).to_have_count(1)
@@ -119,9 +119,9 @@ def run_the_lab_and_break_it(page: Page) -> None:
     expect(other).to_have_count(1)
     large_view_control(page, '[data-do="heal"]').click()
     expect(nodes(page, role="leader")).to_have_count(1)
-    writes = 'len([op for op in cluster.history.ok() if op.client == "writer"]) > 10'
+    writes = 'len([op for op in cluster.history.ok() if op.client == "office"]) > 10'
     assert run_cell(page, writes) == "True"
-    assert run_cell(page, "lost_writes(cluster)") == "[]"
+    assert run_cell(page, "count_tickets(cluster).lost") == "[]"
 
 
 def answers_of(page: Page, question: str) -> Locator:

@@ -35,10 +35,10 @@ def _last_event(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
     return next(reversed(cluster.trace.of(kind)), None)
 
 
-def _leader_at(cluster: BaseCluster, at_ms: float) -> str | None:
-    """Return the last server to become leader by `at_ms`."""
+def _leader_at(cluster: BaseCluster, event: AnyEvent) -> str | None:
+    """Return the last server to become leader before an event."""
     elections = (item for item in cluster.trace.of("state") if item.data.get("role") == "leader")
-    return next((item.node for item in reversed([*elections]) if item.at_ms <= at_ms), None)
+    return next((item.node for item in reversed([*elections]) if item.seq < event.seq), None)
 
 
 def leader_dies(cluster: BaseCluster) -> str | None:
@@ -104,9 +104,9 @@ def try_paused_leader(cluster: BaseCluster) -> str | None:
     pause, resume = _last_event(cluster, "pause"), _last_event(cluster, "resume")
     if pause is None or resume is None or resume.at_ms < pause.at_ms:
         return None
-    if pause.node != _leader_at(cluster, pause.at_ms) or cluster.now_ms < resume.at_ms + SETTLE_MS:
+    if pause.node != _leader_at(cluster, pause) or cluster.now_ms < resume.at_ms + SETTLE_MS:
         return None
-    if _leader_at(cluster, resume.at_ms) == pause.node:
+    if _leader_at(cluster, resume) == pause.node:
         return None  # the learner didn't wait for a new leader
     roles = {node: cluster.status(node)["role"] for node in cluster.servers}
     leaders = [node for node, role in roles.items() if role == "leader"]
@@ -123,7 +123,7 @@ def try_majority_leader(cluster: BaseCluster) -> str | None:
     partition = _last_event(cluster, "partition")
     if partition is None or cluster.now_ms < partition.at_ms + SETTLE_MS:
         return None
-    leader = _leader_at(cluster, partition.at_ms)
+    leader = _leader_at(cluster, partition)
     sides = fault_of(partition, Partition).groups
     larger = max(sides, key=lambda side: len(set(side) & set(cluster.servers)))
     if leader not in larger or any(WRITERS & {*side} for side in sides if side is not larger):
