@@ -133,7 +133,7 @@ class AvailableShop(ConvergentStore):
         sales = [
             draw.Item(
                 seat,
-                "failing" if len(versions) > 1 else "active",
+                group=len(versions),
                 note=" + ".join(str(version.value) for version in versions),
             )
             for seat, versions in by_number[-SEATS_DRAWN:]
