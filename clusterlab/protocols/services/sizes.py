@@ -50,6 +50,7 @@ class SizedDatabase(PaysForSize, DatabaseServer):
     """A read pays for the whole value, and a write for what it sends."""
 
     def payload(self, m: Work) -> Any:
+        """Return the stored value for a read, and the sent values for a write."""
         operation = getattr(m, "operation", None)
         if isinstance(operation, Get):
             return self.data.get(operation.key)
@@ -60,6 +61,7 @@ class SizedCache(PaysForSize, CacheServer):
     """A lookup pays for the value that it finds."""
 
     def payload(self, m: Work) -> Any:
+        """Return the cached value, if there is one."""
         return entry.value if (entry := self.entries.get(m.key)) else None
 
 
@@ -73,6 +75,7 @@ class SizedApp(PaysForSize, AppServer):
     """A read pays for its value again in the app server, even if that has it in its memory."""
 
     def payload(self, m: Work) -> Any:
+        """Return the value that is being unpacked, if there is one."""
         return m.response.value if isinstance(m, Decode) and m.response else None
 
     def end(self, request: Query, response: Response) -> None:
@@ -88,6 +91,7 @@ class SizedApp(PaysForSize, AppServer):
             self.queue.append((self.id, job, self.now_ms))
 
     def finish(self, src: NodeId, m: Work) -> None:
+        """Hand an unpacked value to its request, or finish any other work as usual."""
         if isinstance(m, Decode) and m.response and isinstance(m.response.request, Query):
             super().end(m.response.request, m.response)
         else:
