@@ -162,7 +162,7 @@ def _retries_and_races(design: Design, writers: list[Users]) -> Iterator[FollowU
 
 
 def _redeliveries(design: Design) -> Iterator[FollowUp]:
-    """Crash workers between a job and its commit. A cut link first holds them at that point."""
+    """Crash workers between a job and its commit, after blocking a link to hold them there."""
     for group in (part for part in design.parts if isinstance(part, Workers)):
         (log,), databases = group.sources(design.parts), design.targets(group)
         ends = (databases[0].name, group.name) if databases else (group.name, log.name)

@@ -160,7 +160,7 @@ class Review:
             return not self.breaks_brief(answer), kind in GROWTH, severity, KINDS.index(kind)
 
         found = sorted(filter(self.is_weakness, self.answers()), key=rank)
-        # A zone or a cut often repeats what one crash shows more simply.
+        # A zone outage or a partition often reveals the same weakness as a single crash.
         simplest = sorted(found, key=lambda answer: KINDS.index(answer.follow_up.kind))
         return [a for a in found if is_news(a, simplest[: simplest.index(a)])]
 
