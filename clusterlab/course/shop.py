@@ -18,8 +18,8 @@ class Tickets(NamedTuple):
 
     sold: list[Buy]
     """The orders that were answered with a ticket."""
-    lost: list[Buy]
-    """Those that are missing from the leader's log. This is empty for a shop without a leader."""
+    lost: list[Buy] | None
+    """Those that are missing from the leader's log, or None for a shop without a leader."""
 
     @property
     def sold_twice(self) -> dict[int, list[str]]:
@@ -30,13 +30,12 @@ class Tickets(NamedTuple):
         return {seat: customers for seat, customers in holders.items() if len(customers) > 1}
 
     def __repr__(self) -> str:
-        lost = [f"{order.customer}'s for seat {order.seat}" for order in self.lost]
+        lines = [f"Tickets sold:     {len(self.sold):,}"]
+        if self.lost is not None:
+            lost = [f"{order.customer}'s for seat {order.seat}" for order in self.lost]
+            lines.append(f"Tickets lost:     {_count(lost)}")
         twice = [f"seat {seat} to {' and '.join(to)}" for seat, to in self.sold_twice.items()]
-        return (
-            f"Tickets sold:     {len(self.sold):,}\n"
-            f"Tickets lost:     {_count(lost)}\n"
-            f"Seats sold twice: {_count(twice)}"
-        )
+        return "\n".join([*lines, f"Seats sold twice: {_count(twice)}"])
 
 
 def _count(cases: list[str]) -> str:
@@ -60,8 +59,8 @@ def count_tickets(cluster: BaseCluster) -> Tickets:
     Tickets lost:     0
     Seats sold twice: 0
     """
-    lost = lost_writes(cluster) if cluster.trace.notes("leader") else []
-    return Tickets(_tickets_in(cluster.history.ok()), _tickets_in(lost))
+    lost = _tickets_in(lost_writes(cluster)) if cluster.trace.notes("leader") else None
+    return Tickets(_tickets_in(cluster.history.ok()), lost)
 
 
 def _tickets_in(operations: list[Operation]) -> list[Buy]:

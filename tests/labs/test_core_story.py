@@ -114,6 +114,7 @@ def lab_01(lab):
     tickets = lab.run_through('01/three-shops", shops').value
     lab.says("The two orders went to different servers", len(sellers(lab.shops, -1)) == 2)
     lab.says("each server sold seat 7", tickets.sold_twice == {7: ["Ada", "Bob"]})
+    assert "lost" not in repr(tickets), "without a leader's log, nothing can be counted as lost"
     lab.run_through('01/worker-dies", search')
     since_ms = last_ms(lab.search, "kill")
     working = {event.node for event in lab.search.trace.of("send") if event.at_ms > since_ms}
