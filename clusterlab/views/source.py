@@ -32,8 +32,8 @@ class Source(NamedTuple):
         engine, count = str(trace.meta.get("engine")), len(trace.meta.get("servers", ()))
         if engine == "sim":
             return cls("Simulation", "Recording of a simulation", "The simulated cluster")
-        if engine == "explore":
-            return cls("Model checker", "Recording from the model checker", "The model")
+        if engine == "explore":  # from the model checker, a scenario file or a shrunk fuzz run
+            return cls("Model checker", "Recording of a step-by-step simulation", "The model")
         if engine not in _NOUNS or not count:
             return cls("Running", "Recording", "The cluster")
         servers = f"{count} {_NOUNS[engine][count > 1]}"
