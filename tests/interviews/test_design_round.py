@@ -227,6 +227,12 @@ def test_the_terminal_keeps_an_existing_file_and_ends_with_a_summary(typed, tmp_
     assert (tmp_path / "my_short_links.py").read_text("utf-8") == "mine"
 
 
+def test_each_kind_of_interview_has_its_own_default_length(typed):
+    assert "You have 20:00 on the clock" in typed("interview")
+    assert "of 5:00" in typed("interview --design", "")
+    assert "of 1:00" in typed("interview --design --minutes 9", "")
+
+
 def test_the_terminal_reviews_a_file_and_prints_a_replay(typed, tmp_path):
     (tmp_path / "mine.py").write_text(SMALL.replace("\n", "\r\n"), encoding="utf-8-sig")
     output = typed("interview --review mine.py", "9", "4", "r")
