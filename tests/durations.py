@@ -13,11 +13,11 @@ ROOT = Path(__file__).parent.parent
 FILE = ROOT / "tests" / "durations.json"
 SHORTEST_S = 0.1
 """Shorter tests aren't recorded."""
-UNRECORDED_S = 0.015
+UNRECORDED_S = 0.023
 """The mean duration of the shorter tests. A new test counts as one of them."""
 LONG_CASE_S = 0.5
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
-QUICK_S = 95.0
+QUICK_S = 155.0
 """The sum of the recorded durations in a quick run."""
 
 OTHER_PLACES = {

@@ -45,6 +45,7 @@ def test_it():
 """
 
 
+@pytest.mark.long
 def test_without_a_browser_a_learner_sees_a_notice_and_ci_fails(tmp_path: Path) -> None:
     code, output = run_pytest(tmp_path, BROWSER_TEST, PATH=str(tmp_path))
     assert code == 0, output

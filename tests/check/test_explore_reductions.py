@@ -174,6 +174,7 @@ def test_symmetry_reduction_preserves_the_verdict(
         assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
+@pytest.mark.long
 def test_reductions_shrink_the_paxos_state_space() -> None:
     nodes = [
         Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in dueling_proposers()

@@ -178,6 +178,7 @@ def test_a_lab_is_exported_for_nbgrader_and_otter(form, tmp_path, capsys):
     assert main(["copy", "14", "--for", form, "--to", str(tmp_path)]) == 2  # overwrites no file
 
 
+@pytest.mark.long
 def test_a_predicate_runs_in_the_sandbox():
     """It gets the nodes of a state, and the messages only if it reads them."""
     text = "def quiet(world): return world['n1'].role == 'follower' and not world.messages"

@@ -230,6 +230,7 @@ def votes_arrived(room, votes):
 
 
 @pytest.mark.browser
+@pytest.mark.long
 def test_guests_vote_see_the_answer_and_inject_faults_if_allowed(cluster: Any) -> None:
     room = share(cluster, speed=0.1)
     room.ask("00/leader-dies")

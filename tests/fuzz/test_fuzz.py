@@ -121,6 +121,7 @@ for _ in by_processes(TARGETS["bully"].models(), itertools.count(), 2):
 """
 
 
+@pytest.mark.long
 def test_workers_exit_with_their_parent():
     died = subprocess.run(
         [sys.executable, "-c", PARENT_THAT_EXITS], check=False, capture_output=True, timeout=60

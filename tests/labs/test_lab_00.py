@@ -153,6 +153,7 @@ def predict_after_the_run(page: Page) -> None:
     expect(answers_of(page, "Correct:|The run showed:")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_learner_kills_the_leader_and_compares_the_result_with_the_prediction(page):
     page.emulate_media(reduced_motion="reduce")  # the next test sees animations
     run_the_lab_and_break_it(page)
