@@ -146,9 +146,11 @@ class Workers(Part):
         attempts: How many times to try a job before moving it to the dead-letter queue. None
             retries forever.
         fan_out: How many writes each job makes to the first database, or to the one named by `to`.
-            For the key k7, they go to k7/1, k7/2 and so on. You can also pass a function from the
-            user's operation to a list of operations. It may read first, as in `followers = yield
-            Get("followers")`, and then return or yield its writes.
+            For the key k7, they go to k7/1, k7/2 and so on. You can also pass a function that
+            gets the logged write and returns a list of operations. If the app servers have a
+            handler, that write is one that the handler has made, and not the user's request. The
+            function may read first, as in `followers = yield Get("followers")`, and then return or
+            yield its writes.
         log: The name of the log to read. The default is the last one that is listed before.
     """
 

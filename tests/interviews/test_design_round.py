@@ -20,7 +20,7 @@ from clusterlab.interviews.design_round.screens import (
     as_html,
     as_text,
 )
-from clusterlab.interviews.design_round.whole import DesignInterview
+from clusterlab.interviews.design_round.whole import PARTS, DesignInterview
 from clusterlab.interviews.design_round.widgets import Panel
 from clusterlab.interviews.design_round.workbench import Workbench
 from clusterlab.interviews.questions import questions
@@ -96,6 +96,31 @@ def test_a_candidate_who_skips_everything_gets_no_credit(name):
     assert not session.challenge.is_solved
 
 
+@pytest.mark.parametrize(
+    ("question", "understood"),
+    [
+        ("Does the recipient have to see the money right away?", "Can a transfer be pending"),
+        ("Are some accounts much busier than others?", "Is the load spread evenly"),
+        ("How many servers can I use?", "Are there constraints on cost"),
+        ("What are the main things a user can do? Also see balances?", "What should the service"),
+        ("What's the ratio of balance checks to transfers?", "What should the service"),
+        ("Is this all internal, or do we talk to outside banks?", "What should the service"),
+        ("What is the p99 latency target?", "How fast must it be"),
+        ("How long do we keep records for?", "What do we store"),
+    ],
+)
+def test_a_question_in_the_candidates_own_words_gets_one_fitting_answer(question, understood):
+    (fact,) = facts_for(question, DesignInterview("payments")._facts)
+    assert fact["question"].startswith(understood)
+
+
+@pytest.mark.parametrize("name", CHALLENGES)
+def test_a_sketch_imports_every_part_that_the_interviewer_offers(name):
+    parts = re.findall(r"[A-Z]\w+", PARTS.partition(", listed")[0])[1:]
+    assert len(parts) == 7
+    Workbench(None, CHALLENGES[name]).load(CHALLENGES[name].brief.code() + ", ".join(parts))
+
+
 def test_a_list_of_keywords_reveals_at_most_two_facts():
     facts = DesignInterview("short-links")._facts
     assert len(facts_for(" and ".join(word for f in facts for word in f["keywords"]), facts)) == 2
@@ -113,6 +138,10 @@ def test_a_list_of_keywords_reveals_at_most_two_facts():
         ("6tb", "TB", 6),
         ("6 000 GB", "TB", 6),
         ("12B x 500 bytes", "TB", 6),
+        ("2000 * 500 bytes * 86400 * 365", "TB", 31.5),
+        ("1MB * 86400 s * 365 days", "TB", 31.5),
+        ("2000/s * 500 * 86400 * 365", "TB", 31.5),
+        ("10B clicks / (30 days * 86400 seconds)", "per second", 3_858),
         ("about 4 minutes.", "seconds", 240),
         ("33x", "times", 33),
         *(
@@ -194,7 +223,14 @@ def test_a_whole_interview_solves_its_challenge_without_threads_or_processes(mon
     assert "a partition cuts it off" in reply(session, 0, 0)
     assert "Correct. Reads return values that are too old." in reply(session, 2)
     raft = code.replace('2, replication="sync"', '3, replication="raft"')
-    assert "Fixed" in reply(session, 0, raft.replace('"west"]', '"west", "north"]'))
+    raft = raft.replace('"west"]', '"west", "north"]')
+    costly = re.sub(r"AppServers\(\d", "AppServers(12", raft)
+    assert re.search("Fixed.* machines, but the budget is", reply(session, 0, costly))
+    while session.screen.title != "The whole check":
+        reply(session, len(session.screen.prompt.options) - 1)
+    assert "Fails on machines" in text_of(session)
+    assert "Hint 1" in reply(session, 1)
+    assert "Challenge solved" in reply(session, raft)
     while not session.is_over:
         prompt = session.screen.prompt
         last = len(prompt.options) - 1 if isinstance(prompt, Choice) else ""

@@ -106,7 +106,7 @@ class Verdict(Scorecard):
         if self.ok:
             trade_offs = [(f"{lead}.", text) for lead, text in self._text["trade_offs"].items()]
             return [*self._beyond_the_brief(), *trade_offs]
-        hint = ("Stuck?", "Open the hints in the brief, or print challenge.hint(1).")
+        hint = ("Stuck?", "Print challenge.hint(1), and then hints 2 and 3.")
         if self._failed:
             first, *others = self._failed
             news = [a for at, a in enumerate(others, 1) if is_news(a, self._failed[:at])]

@@ -40,7 +40,20 @@ SMALL_TALK: list[Fact] = [
             "stack",
             "team",
             "deadline",
+            "how many server",
+            "how many machine",
+            "hardware",
         ],
+    },
+    {
+        "question": "Is the load spread evenly?",
+        "answer": "Don't count on it.",
+        "keywords": ["hot", "skew", "busier", "busiest", "popular", "evenly", "uneven"],
+    },
+    {
+        "question": "Which other features do we need?",
+        "answer": "None for now. Concentrate on the one job that I have named.",
+        "keywords": ["feature", "functional", "scope", "use case"],
     },
     {
         "question": "Where are the users?",

@@ -9,6 +9,8 @@ from collections.abc import Callable
 TOLERANCE = 2
 """An estimate is good if it is within this factor."""
 LENGTH_MAX = 200
+BYTES_MIN = 1e9
+"""A size without a unit is taken as bytes from here on, because nobody means that many TB."""
 _MULTIPLES = {
     "k": 1e3,
     "thousand": 1e3,
@@ -29,7 +31,9 @@ _UNITS: dict[str, dict[str, float]] = {
     "seconds": {"ms": 1e-3, "min(ute)?s?": 60, "h|hours?": 3_600, "days?": 86_400},
     "per second": {"min(ute)?": 1 / 60, "h|hour": 1 / 3_600, "day": 1 / 86_400},
 }
-"""For each unit that is asked for, the last words of a reply that convert it."""
+"""For each unit that is asked for, the words of a reply that convert it."""
+_LABEL = r"(?:/ ?[a-z]+|[a-z]{2,}|\bs)\b"
+"""A word in a calculation, such as "bytes" or "/s"."""
 _OPERATORS: dict[type[ast.operator], Callable[[float, float], float]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
@@ -51,15 +55,18 @@ def read_number(reply: str, unit: str = "") -> float | None:
         text = re.sub(rf"(\d+\.?\d*|\.\d+) ?{word}\b", rf"(\1*{multiple:.0f})", text)
     if not (match := re.fullmatch(r"(.*[\d)])([a-z/× ]*)", text)):
         return None
-    words = re.findall(r"[a-z]+", match[2])
+    # Inside a calculation, a size converts the result, but a word such as "days" is only a label.
+    words = re.findall(r"[a-z]+", text if unit == "TB" else match[2])
     factors = (
         f for name, f in _UNITS.get(unit, {}).items() for w in words if re.fullmatch(name, w)
     )
-    expression = match[1].translate(str.maketrans("x×÷", "**/")).replace("^", "**")
+    expression = re.sub(_LABEL, "", match[1]).translate(str.maketrans("x×÷", "**/"))
     try:
-        value = _evaluate(ast.parse(expression, mode="eval").body) * next(factors, 1)
+        value = _evaluate(ast.parse(expression.replace("^", "**"), mode="eval").body)
     except (SyntaxError, ValueError, ArithmeticError):
         return None
+    is_in_bytes = unit == "TB" and value >= BYTES_MIN
+    value *= next(factors, 1e-12 if is_in_bytes else 1)
     return value if 0 < value < math.inf else None
 
 

@@ -153,6 +153,8 @@ class Pushback:
         yield Timeline(answer.card._timeline, None if is_steady else answer.start_ms)
         if answer.causes:
             yield f"Likely cause: {' '.join(answer.causes)}"
+        if excess := self._excess_machines(answer):
+            yield Speech(excess)
         if answer.outcomes and self._review._terms and answer.follow_up.kind != "healthy":
             is_needed = self._review.breaks_brief(answer)
             yield Aside(
@@ -162,6 +164,12 @@ class Pushback:
             )
         if example := answer.example():
             yield example
+
+    def _excess_machines(self, answer: Answer) -> str:
+        budget, used = getattr(self._review._requirements, "machines", None), answer.card.machines
+        if budget is None or self._review._terms is None or used <= budget:
+            return ""
+        return f"Your design has {used} machines, but the budget is {budget}."
 
     def _note(self) -> None:
         asked, measured = len(self._answers), self._session.measured

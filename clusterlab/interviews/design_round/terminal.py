@@ -152,6 +152,7 @@ class Terminal:
             try:
                 if not reply:
                     return read_program(self._path)
+                self._show("Edit the file in another window. Here, only press Enter or type s.")
             except ScenarioError as error:
                 self._show(str(error))
         return None

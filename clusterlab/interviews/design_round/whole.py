@@ -3,6 +3,7 @@
 import math
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from random import Random
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
@@ -46,6 +47,7 @@ PARTS = (
     "`AppServers(2)`, and a database looks like `Database(shards=2, replicas=3, "
     'replication="raft")`.'
 )
+UNSOLVED = "Finish your design. It is saved as a Python file, and running that file checks it."
 
 
 class DesignInterview(Session):
@@ -260,19 +262,35 @@ class DesignInterview(Session):
         marks = [
             f"{s}: {self.measured[s]}." for s in ("Follow-ups", "Weaknesses") if s in self.measured
         ]
+        result: Block
         try:
-            self.verdict = yield from waiting(self.challenge._checking(self.bench.review))
+            result = yield from self._check(self.bench.review)
         except ClusterlabError as error:
-            self.measured["Final design"] = "it doesn't run"
-            yield from self._feedback(*marks, str(error))
-            return
+            self.measured["Final design"], result = "it doesn't run", str(error)
+        intro, hints = "Here is the whole check of your design.", 0
+        while not (self.verdict and self.verdict.ok):
+            actions = Choice(("Change the design", "Get a hint", "Go on without solving it"))
+            action = yield Screen((intro, result), actions, "The whole check")
+            hints = min(hints + (action == 1), len(self.challenge.text["hints"]))
+            notes = (self.challenge.hint(hints),) if action == 1 else ()
+            screen = partial(Screen, notes, title="Change your design")
+            new = (
+                None if action == 2 else (yield from self.bench.edit(screen, "Go on", self._check))
+            )
+            if new is None:
+                self._to_practice.insert(0, UNSOLVED)
+                yield from self._feedback(*marks, f"Final design: {self.measured['Final design']}.")
+                return
+            result = new
+        yield from self._feedback(*marks, intro, result)
+
+    def _check(self, review: Review) -> Dialog[Verdict]:
+        self.verdict = yield from waiting(self.challenge._checking(review))
         if self.verdict.ok:  # its card names other weaknesses, which take some runs to find
             yield from waiting(self.verdict._search_beyond())
         headline = self.verdict._headline()
         self.measured["Final design"] = headline[0].lower() + headline[1:]
-        yield from self._feedback(
-            *marks, "Here is the whole check of your final design.", self.verdict
-        )
+        return self.verdict
 
     def _discuss(self) -> Dialog[None]:
         question, title = self._question, self._begin("Trade-offs")

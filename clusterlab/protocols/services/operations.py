@@ -19,7 +19,7 @@ class Increment(Message, says="Add {amount} to {key}"):
     limit: int | None = None
 
 
-class Append(Message, says="Append {value} to {key}"):
+class Append(Message, says=lambda m: f"Append {m.value} to {m.key}"):
     """Atomically add `value` to the tuple at `key`, which starts empty. Returns None."""
 
     key: str
