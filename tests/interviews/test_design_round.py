@@ -21,7 +21,7 @@ from clusterlab.interviews.design_round.screens import (
     as_text,
 )
 from clusterlab.interviews.design_round.whole import PARTS, DesignInterview
-from clusterlab.interviews.design_round.widgets import Panel
+from clusterlab.interviews.design_round.widgets import POINTS_MAX, Panel
 from clusterlab.interviews.design_round.workbench import Workbench
 from clusterlab.interviews.questions import questions
 from tests.interviews.test_design_questions import UNIT_CONVERSIONS, digits
@@ -84,6 +84,7 @@ def test_an_interview_starts_vague_and_reveals_the_numbers_of_its_question(name)
             assert read_number(expression) == pytest.approx(read_number(stated), rel=0.05)
         known |= digits(result)
     assert not estimates
+    assert len(question.points) < POINTS_MAX, "the notebook needs another checkbox"
 
 
 @pytest.mark.parametrize("name", CHALLENGES)

@@ -82,7 +82,7 @@ class Answer:
             failed, requests = sum(s.failed for s in steps), sum(s.requests for s in steps)
             slowest = format_ms(max(step.slowest_ms for step in steps))
             yield (
-                f"In the first {len(steps) * STEP_MS / 1000:g} s, {failed or 'none'} of "
+                f"Within {len(steps) * STEP_MS / 1000:g} s of the fault, {failed or 'none'} of "
                 f"{pluralize(requests, 'request')} failed"
                 + f", and the slowest success took {slowest}" * (failed < requests)
                 + "."
@@ -96,7 +96,7 @@ class Answer:
         counts = [pluralize(int(r.value or 0), r.counts) for r in self.broken_rows if r.counts]
         if counts:
             yield f"The run had {join_with_and(counts)}."
-        elif card.staleness_ms:
+        if card.staleness_ms and not any(row.name == "stale_reads" for row in self.broken_rows):
             yield f"Reads were up to {format_ms(card.staleness_ms)} stale."
         for rule in card._rules:
             if rule.holds is False:

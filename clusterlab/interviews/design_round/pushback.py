@@ -117,6 +117,8 @@ class Pushback:
             else f" You predicted: “{OUTCOMES[prediction] if prediction else SURVIVES}”"
         )
         verdict = f"{'Correct' if is_correct else 'No'}. {answer.headline}"
+        if is_correct and prediction and OUTCOMES[prediction] not in verdict:
+            verdict += f" {OUTCOMES[prediction]}"
         yield from self._discuss(answer, f"{title}: the result", verdict, predicted)
 
     def _discuss(self, answer: Answer, title: str, verdict: str, predicted: str) -> Dialog[None]:

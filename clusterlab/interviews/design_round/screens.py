@@ -136,6 +136,8 @@ def as_html(block: Block) -> str:
     if isinstance(block, Folded):
         inside = "".join(map(as_html, block.blocks))
         return f"<details><summary>{escape(block.title)}</summary>{inside}</details>"
+    if type(block) is tuple:
+        return f"<ul>{''.join(f'<li>{prose_html(item)}</li>' for item in block)}</ul>"
     if isinstance(block, Scorecard | WrongResult):
         return f"<pre>{escape(repr(block))}</pre>"
     return (

@@ -45,8 +45,9 @@ PARTS = (
     "The parts are RateLimiter, LoadBalancer, AppServers, Cache, Database, Log and Workers, listed "
     "in the order in which requests pass through them. Most take a number of machines, as in "
     "`AppServers(2)`, and a database looks like `Database(shards=2, replicas=3, "
-    'replication="raft")`.'
+    'replication="raft")`. In Python, `help(Cache)` lists all settings of a part.'
 )
+OWN_TRADE_OFF = "You said what the design that you built gains, and what it pays for that."
 UNSOLVED = "Finish your design. It is saved as a Python file, and running that file checks it."
 
 
@@ -225,7 +226,7 @@ class DesignInterview(Session):
             Speech("Now build it. We'll simulate a small and simplified version."),
             brief.text["brief"],
             *facts,
-            Aside(f"Start from this sketch, which has flaws. {PARTS}"),
+            Aside(f"You'll start from a sketch that has flaws. {PARTS}"),
         )
         yield Screen(task, Choice(("Edit the design",)), title)
         notes: tuple[Block, ...] = ()
@@ -246,7 +247,7 @@ class DesignInterview(Session):
             if action.startswith("Go on"):
                 break
             hints = min(hints + (action == "Get a hint"), len(brief.text["hints"]))
-            notes = (self.challenge.hint(hints),) if action == "Get a hint" else ()
+            notes = (verdict, self.challenge.hint(hints)) if action == "Get a hint" else ()
         if verdict is None:
             self.measured["Design"] = "you ran none, so there were no follow-ups"
         yield from self._feedback(Speech(f"Your design: {self.measured['Design']}."))
@@ -272,7 +273,7 @@ class DesignInterview(Session):
             actions = Choice(("Change the design", "Get a hint", "Go on without solving it"))
             action = yield Screen((intro, result), actions, "The whole check")
             hints = min(hints + (action == 1), len(self.challenge.text["hints"]))
-            notes = (self.challenge.hint(hints),) if action == 1 else ()
+            notes = (result, self.challenge.hint(hints)) if action == 1 else ()
             screen = partial(Screen, notes, title="Change your design")
             new = (
                 None if action == 2 else (yield from self.bench.edit(screen, "Go on", self._check))
@@ -295,14 +296,15 @@ class DesignInterview(Session):
     def _discuss(self) -> Dialog[None]:
         question, title = self._question, self._begin("Trade-offs")
         ask = (
-            "Back to the full scale. Sum up your design and its main trade-off. And one more "
-            f"thing: {question.probe}"
+            "Back to the full scale. Sum up the whole system, from its API to its storage, and "
+            f"name your design's main trade-off. And one more thing: {question.probe}"
         )
         own = yield Screen((Speech(ask),), Notes("Answer aloud, or type"), title)
         assert question.walkthrough is not None
         yours = ("Yours:", Listing(own.strip())) if own.strip() else ()
         *points, probe = question.points
-        yield from self._mark("Trade-offs", [*points, f"{question.probe} {probe}"], *yours)
+        points = [OWN_TRADE_OFF, *points, f"{question.probe} {probe}"]
+        yield from self._mark("Trade-offs", points, *yours)
         yield from self._feedback(
             "A model architecture:",
             question.walkthrough.diagram,

@@ -34,6 +34,7 @@ from clusterlab.views.replay_slot import ReplaySlot
 from clusterlab.workspace.progress import save_pending
 
 EDITOR_ROWS_MAX = 22
+POINTS_MAX = 8
 
 
 class LineInput(anywidget.AnyWidget):
@@ -58,7 +59,7 @@ class Panel:
         self.line = LineInput()
         self.line.on_msg(lambda _, content, __: self.send_line(content.get("text", "")))
         self.notes = widgets.Textarea(layout=_wide()).add_class("code")
-        self.points = [widgets.Checkbox(indent=False, layout=_wide()) for _ in range(6)]
+        self.points = [widgets.Checkbox(indent=False, layout=_wide()) for _ in range(POINTS_MAX)]
         self.buttons = [widgets.Button(layout=_wide()) for _ in range(5)]
         for at, button in enumerate(self.buttons):
             button.on_click(lambda _, at=at: self._press(at))
@@ -109,10 +110,11 @@ class Panel:
             old = self.replay.children = ()
         self.page.children = (*old, *self._widgets(blocks))
         _show_if(self.end, needed=not self.session.is_over)
+        if left_s is not None:  # before the clock appears, or it would say that the time is up
+            with self.clock.hold_sync():
+                self.clock.turn += 1
+                self.clock.left_s = left_s
         _show_if(self.clock, needed=left_s is not None)
-        with self.clock.hold_sync():
-            self.clock.turn += 1
-            self.clock.left_s = left_s or 0.0
 
     def _widgets(self, blocks: list[Block]) -> Iterator[widgets.Widget]:
         for is_live, group in groupby(blocks, lambda b: isinstance(b, Scorecard | WrongResult)):

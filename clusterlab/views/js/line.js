@@ -10,8 +10,11 @@ function render({ model, el }) {
   send.className = "jupyter-button mod-primary";
   form.append(input, send);
   el.append(form);
+  // Each answer appears above this line, and would push it out of the window.
+  const follow = new ResizeObserver(() => input.matches(":focus") && form.scrollIntoView({ block: "nearest" }));
   const submit = (event) => {
     event.preventDefault();
+    follow.observe(el.closest(".clusterlab-round") ?? el);
     if (input.value.trim()) model.send({ text: input.value });
     input.value = "";
   };
@@ -27,6 +30,7 @@ function render({ model, el }) {
   model.on("msg:custom", focus);
   guardNotebook();
   return () => {
+    follow.disconnect();
     model.off("change:label", label);
     model.off("msg:custom", focus);
   };

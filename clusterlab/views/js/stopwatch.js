@@ -18,7 +18,8 @@ function render({ model, el }) {
   const tick = () => {
     const spent = (Date.now() - model.get("began_ms")) / 1000;
     const left = model.get("left_s") - spent;
-    el.textContent = left > 0 ? `${formatTime(spent)} · ${formatTime(left)} left` : "Time is up. Please wrap up.";
+    el.textContent =
+      left > 0 ? `${formatTime(spent)} on this question · ${formatTime(left)} left` : "Time is up. Please wrap up.";
   };
   el.setAttribute("role", "timer");
   tick();
