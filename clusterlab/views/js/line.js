@@ -2,6 +2,7 @@
 // of ipywidgets reports Enter before its new value, so the kernel would read an older one.
 
 import { guardNotebook } from "./focus.js";
+import { revealReplay } from "./replay_slot.js";
 
 function render({ model, el }) {
   const form = document.createElement("form");
@@ -28,8 +29,15 @@ function render({ model, el }) {
   label();
   model.on("change:label", label);
   model.on("msg:custom", focus);
+  // The panel's Replay button is a plain widget without a script of its own.
+  const reveal = ({ target }) => {
+    const panel = el.closest(".clusterlab-round");
+    if (panel?.contains(target) && target.closest(".example button")) revealReplay(panel);
+  };
+  document.addEventListener("click", reveal);
   guardNotebook();
   return () => {
+    document.removeEventListener("click", reveal);
     follow.disconnect();
     model.off("change:label", label);
     model.off("msg:custom", focus);
