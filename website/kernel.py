@@ -16,6 +16,7 @@ from clusterlab.exercises.check import check
 from clusterlab.notebook.questions import find_question
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_view import ClusterView
+from clusterlab.views.game_view import GameView
 
 MARK = "clusterlab-run:"
 _shown: dict[str, ClusterView] = {}
@@ -31,6 +32,7 @@ def begin() -> None:
         (clusterlab, "predict", _show_question),
         (clusterlab.interview, "studio", lambda: HTML("")),
         (ClusterView, "_ipython_display_", _show_placeholder),
+        (GameView, "_ipython_display_", _show_puzzle),
         # Don't advance time in the background, so that a run is only as long as the cells make it.
         (Simulation, "play", lambda *_: None),
     ]
@@ -48,6 +50,12 @@ def _show_placeholder(view: ClusterView) -> None:
     name = str(len(_shown) + 1)
     _shown[name] = view
     display(HTML(f"{MARK}{name}"))
+
+
+def _show_puzzle(view: GameView) -> None:
+    """Show a puzzle's starting position, because a recording would have no moves to play."""
+    goal = escape(view._game.description or "")
+    display(HTML(f"<p><b>A puzzle, which you can play in the lab.</b> {goal}</p>{view.svg()}"))
 
 
 def _show_exercise(name: str, answer: Any = None) -> Any:
