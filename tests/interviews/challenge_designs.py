@@ -203,7 +203,7 @@ MISTAKES = {
         "one cache": Mistake(SHORT_TTL.replace("cache", machines=1), "p99_ms", "its cache server"),
         "one zone": Mistake(Design(*SHORT_TTL.parts, zones="us/a"), "availability", "one place"),
         "write-behind": Mistake(
-            SHORT_TTL.replace("cache", on_write="write-behind"), "staleness_ms", "old URL"
+            SHORT_TTL.replace("cache", on_write="write-behind"), "lost_writes", "commits it first"
         ),
         "an asynchronous standby": Mistake(
             SHORT_TTL.replace("db", replication="async"), "lost_writes", "asynchronously"

@@ -119,7 +119,11 @@ def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challeng
 
 
 @pytest.mark.thorough
-def test_the_text_after_a_pass_depends_on_the_design():
+def test_the_text_after_a_pass_depends_on_the_design(monkeypatch):
+    monkeypatch.setattr("clusterlab.design.follow_ups.review.TIME_LIMIT_S", 0)
+    hurried = CHALLENGES["short-links"].check(next(iter(SOLUTIONS["short-links"].values())))
+    assert "no time for the other" in hurried._advice()[0][1]
+    monkeypatch.setattr("clusterlab.design.follow_ups.review.TIME_LIMIT_S", 3600)
     cached, replicas = (
         dict(CHALLENGES["short-links"].check(design)._advice()[:1])["Beyond the brief."]
         for design in SOLUTIONS["short-links"].values()

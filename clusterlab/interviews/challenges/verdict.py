@@ -136,7 +136,9 @@ class Verdict(Scorecard):
         weaknesses = self._review.weaknesses()[:BEYOND_MAX]
         if not weaknesses:
             count = len(self._review.answers()) - 1
-            return [("Beyond the brief.", f"None of {count} follow-ups broke this design.")]
+            skipped = len(self._review.follow_ups) - 1 - count
+            rest = f" There was no time for the other {skipped}." * bool(skipped)
+            return [("Beyond the brief.", f"None of {count} follow-ups broke this design.{rest}")]
         return [("Beyond the brief.", _describe(answer)) for answer in weaknesses]
 
 
