@@ -34,7 +34,7 @@ def main() -> None:
             tab.locator(".cl-shape").first.wait_for(state="attached", timeout=10_000)
             tab.wait_for_function("document.getAnimations().length === 0")
             path = options.folder / f"{scene.__name__.replace('_', '-')}.png"
-            tab.locator(".cl-stage").screenshot(path=path)
+            tab.locator(".cl-stage").screenshot(path=path, style=".cl-source { opacity: 0 }")
             tab.close()
             sys.stdout.write(f"{path}\n")
 
