@@ -72,3 +72,11 @@ def test_start_prefers_the_simulator_and_becomes_the_command(
     # The same pid: signals of Binder reach JupyterLab, with no shell in between.
     assert output == f"{started.pid} {engine} two words $HOME \n"
     assert started.returncode == 0
+
+
+def test_start_turns_off_jupyters_announcements() -> None:
+    command = [BINDER / "start", "printenv", "JUPYTER_CONFIG_PATH"]
+    env = {"PATH": os.environ["PATH"], "JUPYTER_CONFIG_PATH": "/theirs"}
+    ours, theirs = subprocess.check_output(command, env=env, text=True).strip().split(":")
+    assert "announcements" in (Path(ours) / "labconfig/page_config.json").read_text("utf-8")
+    assert theirs == "/theirs"
