@@ -47,6 +47,7 @@ PUBLIC_MODULES = (
     "clusterlab.course.lab_12_cap.puzzles",
     "clusterlab.course.lab_29_caches.puzzles",
     "clusterlab.course.lab_31_testing_real_software.library",
+    "clusterlab.course.lab_32_ray.experiments",
     "clusterlab.course.lab_33_your_own_raft.finale",
     "clusterlab.course.kubernetes_puzzles",
     "clusterlab.course.puzzles",

@@ -183,7 +183,7 @@ def missing(mark: str) -> str | None:
 STARTS_RAY = re.compile(
     r"tests/(live/test_(cluster|context|shutdown|head_start|joining|logging|pool|replay|session|tasks)"
     r"|live/test_show_process|views/test_source.*killed_from_outside"
-    r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live"
+    r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live|course/.*_on_ray"
     r"|(engines/|project/test_live).*test_ray|design/.*_on_ray|macos/.*test_a_live_cluster)"
 )
 """The tests that start Ray, which all run in the same worker."""

@@ -17,12 +17,14 @@ import warnings
 import weakref
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+import psutil
 
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.machine import MIB
 
-OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and we don't use the store
+OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and live clusters don't use the store
 
 _RAY_ENVIRONMENT = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
@@ -78,6 +80,19 @@ def _without_warnings() -> Iterator[None]:
     finally:
         with contextlib.suppress(ValueError):  # the filters were reset
             filters.remove(entry)
+
+
+@contextlib.contextmanager
+def without_native_logs() -> Iterator[None]:
+    """Hide the errors that Ray's C++ code writes directly to this process's standard error."""
+    terminal = os.dup(2)
+    try:
+        with Path(os.devnull).open("w") as nowhere:
+            os.dup2(nowhere.fileno(), 2)
+        yield
+    finally:
+        os.dup2(terminal, 2)
+        os.close(terminal)
 
 
 def _init(ray: Any, **options: Any) -> None:
@@ -149,8 +164,6 @@ def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]
     """
     atexit.unregister(ray.shutdown)  # it would make Python's exit wait for a startup that hangs
     use_token(ray, used=True)  # otherwise any local user could run code as this user
-    shared = Path("/dev/shm")  # Ray checks only the size, not whether it can write there
-    read_only = shared.exists() and not os.access(shared, os.W_OK)
     with _loopback_only(ray), _without_monitoring(ray), _detached(ray, daemons):
         _init(
             ray,
@@ -158,9 +171,54 @@ def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]
             num_cpus=min(os.cpu_count() or 1, 2),
             include_dashboard=False,
             object_store_memory=OBJECT_STORE_BYTES,
-            _plasma_directory=str(directory.parent) if read_only else None,
+            _plasma_directory=_plasma_directory(directory),
             _temp_dir=str(directory),
         )
+
+
+def _plasma_directory(directory: Path) -> str | None:
+    """Return where an object store keeps its memory, or None to let Ray choose."""
+    shared = Path("/dev/shm")  # Ray checks only the size, not whether it can write there
+    return str(directory.parent) if shared.exists() and not os.access(shared, os.W_OK) else None
+
+
+class EmulatedMachine(NamedTuple):
+    """An additional Ray node on this machine, with its own raylet, object store and workers."""
+
+    node_id: str
+    daemons: list[subprocess.Popen[bytes]]
+
+    def kill(self) -> None:
+        """Kill all of its processes. The raylet goes first, so that it can't report the others."""
+        for daemon in self.daemons:
+            children = []
+            with contextlib.suppress(psutil.Error):
+                if daemon.poll() is None:
+                    children = psutil.Process(daemon.pid).children(recursive=True)
+            daemon.kill()
+            for child in children:
+                with contextlib.suppress(psutil.Error):
+                    child.kill()
+            daemon.wait()
+
+
+def start_machine(ray: Any, directory: Path) -> EmulatedMachine:
+    """Add a node with one CPU to the instance that `init_local` has started in `directory`."""
+    daemons: list[subprocess.Popen[bytes]] = []
+    with _loopback_only(ray), _without_monitoring(ray), _detached(ray, daemons):
+        parameters = ray._private.parameter.RayParams(
+            gcs_address=gcs_address(ray),
+            num_cpus=1,
+            object_store_memory=OBJECT_STORE_BYTES,
+            plasma_directory=_plasma_directory(directory),
+            # With 0, the operating system chooses a port, so the nodes can't collide.
+            node_manager_port=0,
+            min_worker_port=0,
+            max_worker_port=0,
+            dashboard_agent_listen_port=0,
+        )
+        node = ray._private.node.Node(parameters, shutdown_at_exit=False, spawn_reaper=False)
+    return EmulatedMachine(node.node_id, daemons)
 
 
 def connect_to_cluster(ray: Any, address: str) -> None:
@@ -384,14 +442,9 @@ def negotiate_token(ray: Any, address: str) -> None:
 
 
 def _is_authorized(ray: Any, address: str) -> bool:
-    terminal = os.dup(2)
-    with Path(os.devnull).open("w") as nowhere:  # hide Ray's output if the token is rejected
-        os.dup2(nowhere.fileno(), 2)
     try:
-        ray._raylet.GcsClient(address=address)
+        with without_native_logs():  # Ray logs a rejected token
+            ray._raylet.GcsClient(address=address)
     except Exception as error:  # noqa: BLE001 - `ray.init` reports any other error
         return "token" not in str(error).lower()
-    finally:
-        os.dup2(terminal, 2)
-        os.close(terminal)
     return True

@@ -38,6 +38,7 @@ from clusterlab.live.idle import Spares
 from clusterlab.live.machine import check_memory
 from clusterlab.live.ray_start import (
     Connection,
+    EmulatedMachine,
     connect_to_cluster,
     explain_failure,
     gcs_address,
@@ -46,6 +47,7 @@ from clusterlab.live.ray_start import (
     is_token_used,
     load_ray,
     shutdown,
+    start_machine,
 )
 from clusterlab.live.replies import pending
 
@@ -199,6 +201,16 @@ class Session:
         if not self.owns_ray and not is_only_machine(ray):
             context = context.for_other_machines()
         return ray.put(dumps_for_tasks(context))
+
+    def add_machine(self) -> EmulatedMachine:
+        """Add a node to our own Ray instance. It may be killed, and otherwise ends with Ray."""
+        if not self.owns_ray or self.directory is None:
+            raise EngineUnavailable("Machines can be added only to a Ray that clusterlab started.")
+        directory, started = self.directory / "r", list[EmulatedMachine]()
+        self._run_on_keeper(
+            lambda: started.append(start_machine(load_ray(), directory)), START_LIMIT_S
+        )
+        return started[0]
 
     def end(self) -> None:
         """Stop all clusters, and shut Ray down if this process started it."""

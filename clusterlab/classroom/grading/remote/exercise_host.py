@@ -26,6 +26,7 @@ from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.exercises.answer_code import LAZY_ANNOTATIONS
 from clusterlab.exercises.answer_imports import Binding
 from clusterlab.exercises.courses import PACKAGES, is_protocol_module
+from clusterlab.exercises.side_effects import Write, run_process
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.stubs import is_empty, replace_with_stubs
 from clusterlab.runner.codec import describe
@@ -56,6 +57,7 @@ class AnswerHost(Host):
         sys.modules["__main__"] = types.ModuleType("__main__")
         self._names = vars(sys.modules["__main__"])
         _bind_imports(setup["imports"], self._names)
+        self._imported = {**self._names}
 
     def load(self) -> dict[str, Any]:
         """Run the student's statements, and describe the class, function or value they define."""
@@ -63,10 +65,10 @@ class AnswerHost(Host):
         self._server.make_violations_fatal()
         self._server.impure_calls.clear()  # only handlers must avoid clocks and random numbers
         base = self._base
-        if base is None and isinstance(answer, type):
+        if base is None and isinstance(answer, type) and issubclass(answer, Node):
             base = next((cls for cls in answer.__mro__ if is_protocol_module(cls.__module__)), Node)
         if base is None:
-            is_function = isinstance(answer, types.FunctionType)
+            is_function = isinstance(answer, types.FunctionType | type)
             return {"function": answer.__name__} if is_function else {"value": _plain(answer)}
         description: dict[str, Any] = {"base": [base.__module__, base.__name__]}
         if isinstance(answer, type) and issubclass(answer, base) and answer is not base:
@@ -108,6 +110,13 @@ class AnswerHost(Host):
             return views.popitem()[1] if up is None else GlobalState(views, frozenset(up), messages)
 
         return self._answer(*(restore(*snapshot) for snapshot in snapshots))
+
+    def call_process(self, _name: str, earlier: list[Write], calls: list[list[Any]]) -> Any:
+        """Return the writes and results of the student's plain function or class.
+
+        The answer is defined anew, because a process doesn't inherit the variables of the last one.
+        """
+        return run_process(_build_answer(self._setup, {**self._imported}), earlier, calls)
 
     def impurities(self) -> list[Any]:
         """Return the first use of a clock or `random`, and a shared variable that changed."""

@@ -164,6 +164,7 @@ class AnswerSandbox(Sandbox):
             return self._call("call_predicate", name, [*map(_snapshot, states)], ask=messages)
 
         predicate.__name__ = name
+        vars(predicate)["_run_process"] = partial(self._call, "call_process", name)
         return predicate
 
     def impurity(self) -> str:

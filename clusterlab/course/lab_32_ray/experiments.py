@@ -1,0 +1,99 @@
+"""Runs the experiments of lab 32 on a private Ray instance, or shows their recordings."""
+
+import gc
+import json
+import os
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+from clusterlab._runtime.background import IN_BROWSER
+from clusterlab._runtime.waiting import ProgressLine
+from clusterlab.cluster import ENGINE_VARIABLE, on_engine
+from clusterlab.core.errors import ScenarioError
+from clusterlab.course.lab_32_ray.machines import Entry, Lab
+from clusterlab.course.lab_32_ray.transcript import RayRun, with_short_names
+from clusterlab.live.ray_start import without_native_logs
+from clusterlab.live.session import session
+
+__all__ = ["run_on_ray"]
+
+RECORDINGS = Path(__file__).with_name("recordings.json")
+"""Each experiment's journal, from the solution. `python -m tests.course.ray_lab` rewrites it."""
+
+
+def run_on_ray(experiment: Callable[[Lab], object]) -> RayRun:
+    """Call a function as the driver of a private Ray cluster, and print what happens.
+
+    Where Ray can't run, this says why, and prints the recording of the lab's function with the same
+    name. It never uses a Ray cluster that you have started yourself.
+
+    Args:
+        experiment: A function that takes one argument, `lab`, which lab 32 describes.
+
+    Raises:
+        ScenarioError: Ray can't run here, and the function has no recording.
+        EngineUnavailable: CLUSTERLAB_ENGINE is `live`, but Ray doesn't start.
+    """
+    if not callable(experiment):
+        raise ScenarioError("Pass the experiment's function itself, without parentheses.")
+
+    def start(engine: str) -> RayRun:
+        if engine == "live":
+            return _run(experiment)
+        if IN_BROWSER:
+            return _recording(experiment, "Ray can't run in a browser")
+        is_chosen = os.environ.get(ENGINE_VARIABLE)
+        why = f"{ENGINE_VARIABLE} is {engine}" if is_chosen else "Ray isn't available"
+        return _recording(experiment, why)
+
+    if sys.platform == "win32":
+        run = _recording(experiment, "on Windows, this lab needs WSL to use Ray")
+    else:
+        run = on_engine(None, start)
+    sys.stdout.write(f"{run}\n")
+    return run
+
+
+def _recording(experiment: Callable[[Lab], object], reason: str) -> RayRun:
+    name = getattr(experiment, "__name__", "this function")
+    recordings = json.loads(RECORDINGS.read_text(encoding="utf-8"))
+    if name not in recordings:
+        raise ScenarioError(f"There is no recording of {name}, and {reason}.")
+    sys.stdout.write(
+        f"This is a recording, because {reason}.\n"
+        "It shows our solution on Ray, so your own code and edits don't affect it.\n\n"
+    )
+    return RayRun([Entry(*entry) for entry in recordings[name]])
+
+
+def _run(experiment: Callable[[Lab], object]) -> RayRun:
+    line = ProgressLine()
+    try:
+        with session.used(None, line.show):
+            if session.owns_ray:
+                line.show("running on Ray ...")
+                return RayRun(with_short_names(_journal_of(experiment, line.show)))
+    except BaseException:
+        if session.owns_ray:
+            session.end()  # tasks and actors may still be running, or retrying forever
+        raise
+    finally:
+        line.clear()
+    return _recording(experiment, "this kernel uses your own Ray (to leave it: ray.shutdown())")
+
+
+def _journal_of(experiment: Callable[[Lab], object], show: Callable[[str], None]) -> list[Entry]:
+    session.spares.forget()  # the idle processes of an earlier cluster would only take up memory
+    descriptor, path = tempfile.mkstemp(dir=session.directory)  # it is removed along with Ray
+    os.close(descriptor)
+    lab = Lab(Path(path), show)
+    try:
+        lab._add(["start"])
+        with without_native_logs():
+            experiment(lab)
+        return lab._entries()
+    finally:
+        lab._close()
+        gc.collect()  # Ray ends an actor when its last handle is gone

@@ -1,0 +1,154 @@
+"""What an experiment of lab 32 can do besides calling Ray: report values and cause crashes.
+
+Every process appends what it does to one journal file, which also holds the services' writes.
+"""
+
+import json
+import os
+import signal
+import time
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from clusterlab.core.errors import EngineUnavailable, ScenarioError
+from clusterlab.exercises.side_effects import Bank, Storage, Write
+from clusterlab.live.machine import wait_or_kill
+from clusterlab.live.ray_start import EmulatedMachine, load_ray
+from clusterlab.live.replies import result_of
+from clusterlab.live.session import session
+
+LIMIT_S = 90.0
+EVICTION_LIMIT_S = 8.0
+POLL_INTERVAL_S = 0.05
+
+
+class Entry(NamedTuple):
+    """A line of the journal."""
+
+    at_s: float
+    machine: str
+    process: str
+    """Its kind (driver, worker or actor) and an ID. A restarted actor keeps its ID."""
+    pid: int
+    event: list[Any]
+    """The kind of event, followed by its details."""
+
+
+def _this_process() -> tuple[str, str, int]:
+    """Return the machine, the name and the PID of the calling process."""
+    import ray  # noqa: PLC0415 - a recording needs no Ray
+
+    context, pid = ray.get_runtime_context(), os.getpid()
+    if context.worker.mode == ray.SCRIPT_MODE:
+        return context.get_node_id(), "driver", pid
+    actor = context.get_actor_id()
+    return context.get_node_id(), f"actor {actor}" if actor else f"worker {pid}", pid
+
+
+class Lab:
+    """The argument of an experiment. Tasks and actors can use it too.
+
+    Attributes:
+        bank: A payment service outside the cluster.
+        storage: A durable key-value store outside the cluster.
+    """
+
+    def __init__(self, journal: Path, progress: Any = None) -> None:
+        self._journal, self._progress = journal, progress
+        self._machines: dict[str, EmulatedMachine] = {}
+        self._located: list[tuple[str, Any, str]] = []
+        self.bank = Bank(self._writes, self._write)
+        self.storage = Storage(self._writes, self._write)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Lab, (self._journal,)  # the machines and object references stay in the driver
+
+    def report(self, label: str, value: object) -> None:
+        """Add a line to the experiment's output. Unlike `print`, this works in every process."""
+        self._add(["report", str(label), str(value)])
+
+    def crash_after_write(self, *numbers: int) -> None:
+        """Kill the process that makes the nth `charge` or `put` of this run, right after it."""
+        self._add(["plan", *numbers])
+
+    def kill(self, actor: Any) -> None:
+        """Kill an actor's process with SIGKILL, as `kill -9` does."""
+        if not hasattr(actor, "__ray_call__"):
+            raise ScenarioError(f"{actor!r} is not an actor. Pass the result of `Class.remote()`.")
+        victim = result_of(actor.__ray_call__.remote(lambda _: _this_process()))
+        self._add(["crash"], victim)
+        wait_or_kill([victim[2]], 0.0)
+        has_copy = load_ray()._private.worker.global_worker.core_worker.object_exists
+        for name, ref, machine in self._located:  # Ray takes a moment to remove an orphaned object
+            if has_copy(ref) and _poll(lambda ref=ref: not has_copy(ref), EVICTION_LIMIT_S):
+                self._add(["evicted", name, machine])
+
+    def locate(self, name: str, ref: Any) -> None:
+        """Wait for an object, and report which machines have it, without fetching a copy."""
+        ray = load_ray()
+        ray.wait([ref], fetch_local=False)
+
+        def holders() -> list[str]:
+            return list(ray.experimental.get_object_locations([ref])[ref]["node_ids"])
+
+        _poll(holders, EVICTION_LIMIT_S)  # a small object is in no object store
+        for machine in holders():
+            self._located.append((name, ref, machine))
+            self._add(["located", name, machine])
+
+    def add_machine(self) -> str:
+        """Add an emulated machine with one CPU to the cluster, and return its node ID."""
+        ray = load_ray()
+        self._progress("starting another machine ...")
+        machine = session.add_machine()
+        self._machines[machine.node_id] = machine
+        there = ray.util.scheduling_strategies.NodeAffinitySchedulingStrategy(machine.node_id, True)
+        probe = ray.remote(scheduling_strategy=there)(lambda: _this_process()[0])
+        if not _poll(lambda: result_of(probe.remote()) == machine.node_id, LIMIT_S):
+            raise EngineUnavailable("The new machine didn't start in time. Run the cell again.")
+        self._progress("running on Ray ...")
+        self._add(["joined", machine.node_id])
+        return machine.node_id
+
+    def kill_machine(self, node_id: str) -> None:
+        """Kill all processes of an added machine, and wait until Ray has declared it dead."""
+        if node_id not in self._machines:
+            raise ScenarioError("Pass the ID of a running machine that `lab.add_machine` returned.")
+        self._progress("waiting for Ray to notice the crash (about 15 s) ...")
+        self._add(["machine crash", node_id])
+        self._machines.pop(node_id).kill()
+        nodes = load_ray().nodes
+        if _poll(lambda: all(n["NodeID"] != node_id or not n["Alive"] for n in nodes()), LIMIT_S):
+            self._add(["declared dead", node_id])
+        self._progress("running on Ray ...")
+
+    def _close(self) -> None:
+        self._located.clear()
+        while self._machines:
+            self._machines.popitem()[1].kill()
+
+    def _entries(self) -> list[Entry]:
+        lines = self._journal.read_text(encoding="utf-8").split("\n")[:-1]
+        return [Entry(*json.loads(line)) for line in lines]
+
+    def _add(self, event: list[Any], process: tuple[str, str, int] | None = None) -> None:
+        entry = Entry(time.time(), *(process or _this_process()), event)
+        with self._journal.open("ab", buffering=0) as file:
+            file.write(f"{json.dumps(entry)}\n".encode())
+
+    def _writes(self) -> list[Write]:
+        return [entry.event for entry in self._entries() if entry.event[0] in ("charge", "put")]
+
+    def _write(self, write: Write) -> None:
+        self._add([*write])
+        plan = [n for entry in self._entries() if entry.event[0] == "plan" for n in entry.event[1:]]
+        if len(self._writes()) in plan and _this_process()[1] != "driver":
+            self._add(["crash"])
+            os.kill(os.getpid(), signal.SIGKILL)
+
+
+def _poll(condition: Any, limit_s: float) -> bool:
+    end = time.monotonic() + limit_s
+    while not (is_met := bool(condition())) and time.monotonic() < end:
+        time.sleep(POLL_INTERVAL_S)
+    return is_met
