@@ -244,6 +244,18 @@ def test_a_recording_matches_a_run_on_ray(live, name, capfd):
         assert question.shown_by(run) == question.answer
 
 
+@pytest.mark.long
+@pytest.mark.ray
+def test_without_retries_the_driver_gets_an_error_on_ray(live):
+    def at_most_once(lab):
+        ray = load_ray()
+        lab.crash_after_write(1)
+        ray.get(ray.remote(max_retries=0)(lambda: lab.bank.charge("Ada", 40)).remote())
+
+    run = run_on_ray(at_most_once)
+    assert (run.reported("error"), run.charged) == (["WorkerCrashedError"], [40])
+
+
 def repeat_on_ray(answer, calls, crashes, lab):
     ray = load_ray()
     lab.crash_after_write(*(number for after, number in crashes if after == "write"))

@@ -159,7 +159,7 @@ class CrashExercise(NamedTuple):
 
 def _later_crashes(history: Sequence[Write]) -> Iterator[Crash]:
     """Yield the points after a run's last crash at which another crash can make a difference."""
-    counts, later = {"write": 0, "call": 0}, []
+    counts, later = {"write": 0, "call": 0}, list[Crash]()
     for entry in history[:-1]:
         if entry[0] == "crash":
             later = []

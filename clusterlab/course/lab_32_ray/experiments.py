@@ -14,7 +14,7 @@ from clusterlab.cluster import ENGINE_VARIABLE, on_engine
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_32_ray.machines import Entry, Lab
 from clusterlab.course.lab_32_ray.transcript import RayRun, with_short_names
-from clusterlab.live.ray_start import without_native_logs
+from clusterlab.live.ray_start import load_ray, without_native_logs
 from clusterlab.live.session import session
 
 __all__ = ["run_on_ray"]
@@ -88,12 +88,16 @@ def _journal_of(experiment: Callable[[Lab], object], show: Callable[[str], None]
     session.spares.forget()  # the idle processes of an earlier cluster would only take up memory
     descriptor, path = tempfile.mkstemp(dir=session.directory)  # it is removed along with Ray
     os.close(descriptor)
-    lab = Lab(Path(path), show)
+    lab, errors = Lab(Path(path), show), load_ray().exceptions
     try:
         lab._add(["start"])
         with without_native_logs():
             experiment(lab)
-        return lab._entries()
+    except errors.RayError as error:
+        if isinstance(error, errors.RayTaskError) or getattr(error, "actor_init_failed", False):
+            raise  # a bug in the learner's code, which needs its traceback
+        lab.report("error", type(error).__name__)
     finally:
         lab._close()
         gc.collect()  # Ray ends an actor when its last handle is gone
+    return lab._entries()

@@ -16,7 +16,9 @@ def busy(run: RayRun) -> str | None:
 
 
 def retry(run: RayRun) -> str | None:
-    return {1: "once", 2: "twice"}.get(len(run.charged)) if run.reported("receipt") else None
+    outcome = "error" if run.reported("error") else "receipt"
+    options = {("error", 1): "error", ("receipt", 1): "once", ("receipt", 2): "twice"}
+    return options.get((outcome, len(run.charged)))
 
 
 def restart(run: RayRun) -> str | None:

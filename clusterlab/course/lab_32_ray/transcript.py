@@ -6,13 +6,14 @@ from typing import Any
 
 from clusterlab.core.message import Message
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import NoteData
 from clusterlab.course.lab_32_ray.exercises import describe
 from clusterlab.course.lab_32_ray.machines import Entry
 from clusterlab.exercises.side_effects import payments
 from clusterlab.views import show
 
-STEP_MS = 40.0
-"""The least time between two steps of a replay, and the time that a request is drawn in flight."""
+STEP_MS = 100.0
+"""The time between two steps of a replay, and the time that a request is drawn in flight."""
 SERVICES = {"charge": "bank", "put": "storage"}
 ABOUT_MACHINES = ("joined", "machine crash", "declared dead", "located", "evicted")
 """The events whose last detail is a machine."""
@@ -113,10 +114,11 @@ class _Drawing:
             self._label(node, "not in use yet" if node.startswith(("worker", "actor")) else "")
         for number, entry in enumerate(entries):
             if text := sentence(entry):
-                self._now_ms = max(self._now_ms + STEP_MS, entry.at_s * 1000)
+                self._now_ms += STEP_MS
                 self._draw(entry, entries[: number + 1])
-                last = self.trace.append(self._now_ms, None, "note", {"name": "step", "data": text})
-                caption = f"{text[0].upper()}{text[1:]}."
+                note: NoteData = {"name": "step", "data": text}
+                last = self.trace.append(self._now_ms, None, "note", note)
+                caption = f"After {entry.at_s:.1f} s, {text}."
                 self.chapters.append((lambda event, last=last: event.seq == last, caption))
 
     def _draw(self, entry: Entry, so_far: Sequence[Entry]) -> None:
