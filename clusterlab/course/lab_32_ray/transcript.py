@@ -15,6 +15,7 @@ from clusterlab.views import show
 STEP_MS = 100.0
 """The time between two steps of a replay, and the time that a request is drawn in flight."""
 SERVICES = {"charge": "bank", "put": "storage"}
+FIRST_LABELS = {"worker": "not in use yet", "store": "object store", "bank": "charged $0"}
 ABOUT_MACHINES = ("joined", "machine crash", "declared dead", "located", "evicted")
 """The events whose last detail is a machine."""
 
@@ -47,12 +48,12 @@ def with_short_names(entries: Sequence[Entry]) -> list[Entry]:
 
 def sentence(entry: Entry) -> str:
     """Describe an entry, or return "" if it is only bookkeeping."""
-    process = f"{entry.process} (PID {entry.pid})" if entry.process != "driver" else "driver"
+    process = f"{entry.process} (PID {entry.pid})" if entry.process != "driver" else "the driver"
     match entry.event:
         case ["start" | "plan", *_]:
             return ""
         case ["report", label, value]:
-            return f"{process}: {label}: {value}"
+            return f"{process} reports {label}: {value}"
         case ["joined", machine]:
             return f"{machine} has joined the cluster"
         case ["machine crash", machine]:
@@ -111,7 +112,7 @@ class _Drawing:
         self._dead: set[str] = set()
         for node in home:
             self.trace.append(0.0, node, "start", {})
-            self._label(node, "not in use yet" if node.startswith(("worker", "actor")) else "")
+            self._label(node, FIRST_LABELS.get(node.rstrip("0123456789"), ""))
         for number, entry in enumerate(entries):
             if text := sentence(entry):
                 self._now_ms += STEP_MS
