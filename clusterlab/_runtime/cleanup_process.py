@@ -29,6 +29,13 @@ def _has_claimed(process: psutil.Process, folder: str) -> bool:
     return file.exists() and any(Path(opened.path) == file for opened in process.open_files())
 
 
+def _is_agent_of(process: psutil.Process, folder: str) -> bool:
+    # Ray's agents overwrite their command lines, and outlive a killed raylet by a minute.
+    return bool(re.match(r"ray::\w+Agent\b", " ".join(process.cmdline()))) and any(
+        Path(opened.path).is_relative_to(folder) for opened in process.open_files()
+    )
+
+
 def working_in(folder: str) -> Iterator[psutil.Process]:
     """Yield the running processes that work in this folder or claim it, and Ray's that use it.
 
@@ -43,7 +50,11 @@ def working_in(folder: str) -> Iterator[psutil.Process]:
                 continue
             if any(map(option.match, process.cmdline())):
                 yield from (*process.children(recursive=True), process)
-            elif _has_claimed(process, folder) or Path(process.cwd()).is_relative_to(folder):
+            elif (
+                _has_claimed(process, folder)
+                or _is_agent_of(process, folder)
+                or Path(process.cwd()).is_relative_to(folder)
+            ):
                 yield process
         except (psutil.Error, OSError):
             continue

@@ -114,7 +114,7 @@ class AnswerHost(Host):
     def call_process(self, _name: str, earlier: list[Write], calls: list[list[Any]]) -> Any:
         """Return the writes and results of the student's plain function or class.
 
-        The answer is defined anew, because a process doesn't inherit the variables of the last one.
+        The answer is defined again, because a new process doesn't inherit any variables.
         """
         return run_process(_build_answer(self._setup, {**self._imported}), earlier, calls)
 
