@@ -7,6 +7,8 @@ import sys
 import pytest
 
 from clusterlab import check_exercise
+from clusterlab.classroom.grading.checkers.exercise import check_answer
+from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.errors import ScenarioError, UnsupportedProgram
 from clusterlab.course.lab_31_testing_real_software import library
 from clusterlab.course.lab_31_testing_real_software.library import PrivateCopy
@@ -93,3 +95,12 @@ def test_the_bug_report_reproduces_on_real_sockets(scenario):
     command = [sys.executable, script, scenario]
     result = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
     assert "acknowledged: True, value on each server: [None, None" in result.stdout, result.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("limit", ["verified", "last"])
+def test_the_grader_passes_only_the_correct_rule(limit):
+    rule = f"def rule(commit, last, leader, verified): return max(commit, min(leader, {limit}))"
+    (attempt,) = attempts_in("answer.py", f"{rule}\ncheck_exercise({RULE!r}, rule)")[RULE]
+    verdict = check_answer({"exercise": RULE, "source": attempt.source}, print)
+    assert verdict["passed"] == (limit == "verified"), verdict["sentence"]

@@ -111,6 +111,11 @@ class AnswerHost(Host):
 
         return self._answer(*(restore(*snapshot) for snapshot in snapshots))
 
+    @must_terminate
+    def call_function(self, _name: str, arguments: list[Any]) -> Any:
+        """Call the student's function with plain values."""
+        return _plain(self._answer(*arguments))
+
     def call_process(self, _name: str, earlier: list[Write], calls: list[list[Any]]) -> Any:
         """Return the writes and results of the student's plain function or class.
 

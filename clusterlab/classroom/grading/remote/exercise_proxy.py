@@ -154,10 +154,13 @@ class AnswerSandbox(Sandbox):
         return staticmethod(proxy) if is_static else proxy
 
     def function_proxy(self) -> Callable[..., Any]:
-        """Build a proxy for the student's predicate. `loaded` must have the key "function"."""
+        """Build a proxy for the student's function. `loaded` must have the key "function"."""
         name = str(self.loaded["function"])
 
-        def predicate(*states: GlobalState | NodeView) -> Any:
+        def predicate(*states: Any) -> Any:
+            if not all(isinstance(state, GlobalState | NodeView) for state in states):
+                return self._call("call_function", name, [*states])
+
             def messages(_: int) -> list[Any]:  # the model checker records this access
                 return [list(envelope) for envelope in states[0].messages]
 
