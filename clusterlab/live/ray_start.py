@@ -217,7 +217,8 @@ def start_machine(ray: Any, directory: Path) -> EmulatedMachine:
             max_worker_port=0,
             dashboard_agent_listen_port=0,
         )
-        node = ray._private.node.Node(parameters, shutdown_at_exit=False, spawn_reaper=False)
+        with _without_warnings():
+            node = ray._private.node.Node(parameters, shutdown_at_exit=False, spawn_reaper=False)
     return EmulatedMachine(node.node_id, daemons)
 
 

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.message import Message
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import NoteData
@@ -126,7 +127,7 @@ class _Drawing:
         node = _node(entry.process)
         if node in self._dead:
             self._dead.remove(node)
-            restart = self.trace.append(self._now_ms, node, "restart", {"disk": "keep"})
+            restart = self.trace.append(self._now_ms, node, "restart", Restart(node).data())
             self.trace.append(self._now_ms, node, "start", {}, restart)
         if node != "driver":
             self._label(node, f"PID {entry.pid}")
@@ -155,7 +156,7 @@ class _Drawing:
 
     def _kill(self, node: str) -> None:
         self._dead.add(node)
-        self.trace.append(self._now_ms, node, "kill", {})
+        self.trace.append(self._now_ms, node, "kill", Kill(node).data())
 
     def _request(self, src: str, dst: str, msg: Message) -> None:
         append = self.trace.append
