@@ -1,21 +1,17 @@
 """Runs the experiments of lab 32 on a private Ray instance, or shows their recordings."""
 
-import gc
 import json
 import os
 import sys
-import tempfile
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.cluster import ENGINE_VARIABLE, on_engine
 from clusterlab.core.errors import ScenarioError
-from clusterlab.course.lab_32_ray.machines import Entry, Lab
+from clusterlab.course.lab_32_ray.journal import Entry
 from clusterlab.course.lab_32_ray.transcript import RayRun, with_short_names
-from clusterlab.live.ray_start import load_ray, without_native_logs
-from clusterlab.live.session import session
 
 __all__ = ["run_on_ray"]
 
@@ -23,7 +19,7 @@ RECORDINGS = Path(__file__).with_name("recordings.json")
 """Each experiment's journal, from the solution. `python -m tests.course.ray_lab` rewrites it."""
 
 
-def run_on_ray(experiment: Callable[[Lab], object]) -> RayRun:
+def run_on_ray(experiment: Callable[[Any], object]) -> RayRun:
     """Call a function as the driver of a private Ray cluster, and print what happens.
 
     Where Ray can't run, this says why, and prints the recording of the lab's function with the same
@@ -56,7 +52,7 @@ def run_on_ray(experiment: Callable[[Lab], object]) -> RayRun:
     return run
 
 
-def _recording(experiment: Callable[[Lab], object], reason: str) -> RayRun:
+def _recording(experiment: Callable[[Any], object], reason: str) -> RayRun:
     name = getattr(experiment, "__name__", "this function")
     recordings = json.loads(RECORDINGS.read_text(encoding="utf-8"))
     if name not in recordings:
@@ -68,36 +64,10 @@ def _recording(experiment: Callable[[Lab], object], reason: str) -> RayRun:
     return RayRun([Entry(*entry) for entry in recordings[name]])
 
 
-def _run(experiment: Callable[[Lab], object]) -> RayRun:
-    line = ProgressLine()
-    try:
-        with session.used(None, line.show):
-            if session.owns_ray:
-                line.show("running on Ray ...")
-                return RayRun(with_short_names(_journal_of(experiment, line.show)))
-    except BaseException:
-        if session.owns_ray:
-            session.end()  # tasks and actors may still be running, or retrying forever
-        raise
-    finally:
-        line.clear()
-    return _recording(experiment, "this kernel uses your own Ray (to leave it: ray.shutdown())")
+def _run(experiment: Callable[[Any], object]) -> RayRun:
+    from clusterlab.course.lab_32_ray import machines  # noqa: PLC0415 - it needs processes
 
-
-def _journal_of(experiment: Callable[[Lab], object], show: Callable[[str], None]) -> list[Entry]:
-    session.spares.forget()  # the idle processes of an earlier cluster would only take up memory
-    descriptor, path = tempfile.mkstemp(dir=session.directory)  # it is removed along with Ray
-    os.close(descriptor)
-    lab, errors = Lab(Path(path), show), load_ray().exceptions
-    try:
-        lab._add(["start"])
-        with without_native_logs():
-            experiment(lab)
-    except errors.RayError as error:
-        if isinstance(error, errors.RayTaskError) or getattr(error, "actor_init_failed", False):
-            raise  # a bug in the learner's code, which needs its traceback
-        lab.report("error", type(error).__name__)
-    finally:
-        lab._close()
-        gc.collect()  # Ray ends an actor when its last handle is gone
-    return lab._entries()
+    entries = machines.run_experiment(experiment)
+    if entries is None:
+        return _recording(experiment, "this kernel uses your own Ray (to leave it: ray.shutdown())")
+    return RayRun(with_short_names(entries))

@@ -1,37 +1,30 @@
-"""What an experiment of lab 32 can do besides calling Ray: report values and cause crashes.
+"""Runs an experiment of lab 32 on Ray, and lets it report values and cause crashes.
 
 Every process appends what it does to one journal file, which also holds the services' writes.
 """
 
+import gc
 import json
 import os
 import signal
+import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
+from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
+from clusterlab.course.lab_32_ray.journal import Entry
 from clusterlab.exercises.side_effects import Bank, Storage, Write
 from clusterlab.live.machine import wait_or_kill
-from clusterlab.live.ray_start import EmulatedMachine, load_ray
+from clusterlab.live.ray_start import EmulatedMachine, load_ray, without_native_logs
 from clusterlab.live.replies import result_of
 from clusterlab.live.session import session
 
 LIMIT_S = 90.0
 EVICTION_LIMIT_S = 8.0
 POLL_INTERVAL_S = 0.05
-
-
-class Entry(NamedTuple):
-    """A line of the journal."""
-
-    at_s: float
-    machine: str
-    process: str
-    """Its kind (driver, worker or actor) and an ID. A restarted actor keeps its ID."""
-    pid: int
-    event: list[Any]
-    """The kind of event, followed by its details."""
 
 
 def _this_process() -> tuple[str, str, int]:
@@ -152,3 +145,39 @@ def _poll(condition: Any, limit_s: float) -> bool:
     while not (is_met := bool(condition())) and time.monotonic() < end:
         time.sleep(POLL_INTERVAL_S)
     return is_met
+
+
+def run_experiment(experiment: Callable[[Lab], object]) -> list[Entry] | None:
+    """Run an experiment and return its journal, or None if this process uses the user's own Ray."""
+    line = ProgressLine()
+    try:
+        with session.used(None, line.show):
+            if session.owns_ray:
+                line.show("running on Ray ...")
+                return _journal_of(experiment, line.show)
+    except BaseException:
+        if session.owns_ray:
+            session.end()  # tasks and actors may still be running, or retrying forever
+        raise
+    finally:
+        line.clear()
+    return None
+
+
+def _journal_of(experiment: Callable[[Lab], object], show: Callable[[str], None]) -> list[Entry]:
+    session.spares.forget()  # the idle processes of an earlier cluster would only take up memory
+    descriptor, path = tempfile.mkstemp(dir=session.directory)  # it is removed along with Ray
+    os.close(descriptor)
+    lab, errors = Lab(Path(path), show), load_ray().exceptions
+    try:
+        lab._add(["start"])
+        with without_native_logs():
+            experiment(lab)
+    except errors.RayError as error:
+        if isinstance(error, errors.RayTaskError) or getattr(error, "actor_init_failed", False):
+            raise  # a bug in the learner's code, which needs its traceback
+        lab.report("error", type(error).__name__)
+    finally:
+        lab._close()
+        gc.collect()  # Ray ends an actor when its last handle is gone
+    return lab._entries()

@@ -9,7 +9,7 @@ from clusterlab.core.message import Message
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import NoteData
 from clusterlab.course.lab_32_ray.exercises import describe
-from clusterlab.course.lab_32_ray.machines import Entry
+from clusterlab.course.lab_32_ray.journal import Entry
 from clusterlab.exercises.side_effects import payments
 from clusterlab.views import show
 
