@@ -119,7 +119,8 @@ def test_a_question_in_the_candidates_own_words_gets_one_fitting_answer(question
 def test_a_sketch_imports_every_part_that_the_interviewer_offers(name):
     parts = re.findall(r"[A-Z]\w+", PARTS.partition(", listed")[0])[1:]
     assert len(parts) == 7
-    Workbench(None, CHALLENGES[name]).load(CHALLENGES[name].brief.code() + ", ".join(parts))
+    bench = DesignInterview(name).bench
+    assert bench.load(bench.code + ", ".join(parts)).design.parts
 
 
 def test_a_list_of_keywords_reveals_at_most_two_facts():

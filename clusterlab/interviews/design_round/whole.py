@@ -1,6 +1,7 @@
 """The stages of a whole design interview, from a vague question to the summary."""
 
 import math
+import re
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -47,6 +48,10 @@ PARTS = (
     "`AppServers(2)`, and a database looks like `Database(shards=2, replicas=3, "
     'replication="raft")`. In Python, `help(Cache)` lists all settings of a part.'
 )
+IMPORTS = (
+    "from clusterlab.design import Append, AppServers, Cache, Database, Design, Increment\n"
+    "from clusterlab.design import LoadBalancer, Log, RateLimiter, Users, Workers"
+)
 OWN_TRADE_OFF = "You said what the design that you built gains, and what it pays for that."
 UNSOLVED = "Finish your design. It is saved as a Python file, and running that file checks it."
 
@@ -73,7 +78,8 @@ class DesignInterview(Session):
             raise ScenarioError(f"An interview must last more than 0 minutes, not {minutes!r}.")
         by_status = sorted(design_challenges().values(), key=lambda each: each.is_solved)
         self.challenge = by_status[0] if name is None else find_challenge(name)
-        self.bench = Workbench(self.challenge.brief.code(), self.challenge)
+        sketch = re.sub("from clusterlab.design import .*", IMPORTS, self.challenge.brief.code())
+        self.bench = Workbench(sketch, self.challenge)
         self.verdict: Verdict | None = None
         """The result of the challenge's whole check, which comes at the end."""
         self._text = self.challenge.text["interview"]
