@@ -137,7 +137,10 @@ def add_cell(page: Page, code: str) -> Locator:
     page.locator(".jp-Cell").last.locator(".jp-InputPrompt").click()
     page.keyboard.press("Escape")
     page.keyboard.press("b")
-    cell = page.locator(".jp-CodeCell").last
+    # JupyterLab may still be rendering later cells, so find this one by its index from now on.
+    active = page.locator(".jp-CodeCell.jp-mod-active:has(.cm-line:only-child > br:only-child)")
+    index = active.get_attribute("data-windowed-list-index")
+    cell = page.locator(f'.jp-CodeCell[data-windowed-list-index="{index}"]')
     cell.locator(".cm-content").click()
     page.keyboard.insert_text(code)
     page.keyboard.press("Control+Enter")
