@@ -137,7 +137,7 @@ def as_html(block: Block) -> str:
         inside = "".join(map(as_html, block.blocks))
         return f"<details><summary>{escape(block.title)}</summary>{inside}</details>"
     if type(block) is tuple:
-        return f"<ul>{''.join(f'<li>{prose_html(item)}</li>' for item in block)}</ul>"
+        return f"<ul>{''.join(f'<li>{prose_html(str(item))}</li>' for item in block)}</ul>"
     if isinstance(block, Scorecard | WrongResult):
         return f"<pre>{escape(repr(block))}</pre>"
     return (
