@@ -15,7 +15,7 @@ SHORTEST_S = 0.1
 """Shorter tests aren't recorded."""
 UNRECORDED_S = 0.023
 """The mean duration of the shorter tests. A new test counts as one of them."""
-LONG_CASE_S = 0.5
+LONG_CASE_S = 0.2
 """A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
 QUICK_S = 155.0
 """The sum of the recorded durations in a quick run."""

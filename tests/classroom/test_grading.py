@@ -28,6 +28,7 @@ from tests.sample_class import answer_cells, cheating_cells, notebook
 TASK = "02/lamport"
 
 
+@pytest.mark.long
 def test_only_correct_answers_get_points(tmp_path, capsys):
     """One student of each kind. `make grades` has a larger class."""
     folder, out = tmp_path / "class", tmp_path / "graded"

@@ -100,6 +100,7 @@ def test_a_seed_reproduces_with_its_own_schedule_and_differs_without_faults():
     assert quiet.history.ok()
 
 
+@pytest.mark.long
 def test_parallel_workers_give_the_same_report_as_one_process():
     models = TARGETS["paxos"].models()
     one, two = (fuzz_model(models, range(12), workers=n) for n in (1, 2))

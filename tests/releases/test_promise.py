@@ -61,6 +61,7 @@ def test_run_experiment_accepts_every_old_option(release):
     assert checked or release == "61f692c7"  # whose API doesn't include the experiments' classes
 
 
+@pytest.mark.long
 def test_every_excuse_is_still_needed():
     unused = [
         pattern
@@ -71,6 +72,7 @@ def test_every_excuse_is_still_needed():
     assert not unused, "Remove these patterns from excused.toml."
 
 
+@pytest.mark.long
 def test_the_package_matches_its_own_record():
     assert not [*breaks(offer(ROOT))]
 

@@ -58,6 +58,7 @@ def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> N
     )
 
 
+@pytest.mark.long
 def test_a_running_cluster_has_no_serious_fault(show_page: Any) -> None:
     page = show_page(sample_run().trace, live=True, paused=False, bypass_csp=True).page
     page.locator('.cl-node[data-node="n1"]').focus()
