@@ -15,6 +15,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.experiments import CATALOGUE
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.replay.replay import replay
+from clusterlab.runner.codec import ClassInfo, placeholder
 from clusterlab.workspace import progress
 from tests.releases.old_labs import errors_in
 
@@ -38,6 +39,8 @@ def test_a_program_runs(path, tmp_path, monkeypatch):
 
 @kept("*-*.jsonl")
 def test_a_trace_round_trips_and_replays(path, tmp_path):
+    # The grader makes such a class for each one that a student's process describes.
+    placeholder(ClassInfo("clusterlab.core.spec", "Put", "message", ("key", "value")))
     trace = Trace.load(path)
     assert trace.save(tmp_path / "again.jsonl").read_text() == path.read_text()
     assert not replay(trace, CATALOGUE[path.stem]().nodes())

@@ -43,11 +43,11 @@ def known_classes() -> dict[str, list[type]]:
     """Map names to all message classes, and to the NamedTuples and enums in the same modules.
 
     For each name the newest class comes first, because a notebook cell may have redefined the
-    class.
+    class. Placeholders for the classes of other processes come last.
     """
     classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
-    for cls in reversed(message_classes()):
+    for cls in sorted(reversed(message_classes()), key=lambda cls: "_origin" in vars(cls)):
         classes.setdefault(cls.__name__, []).append(cls)
         modules[cls.__module__] = None
     for name in modules:
