@@ -5,6 +5,7 @@ All tests use one JupyterLab and one Ray, which take a minute to start.
 
 import os
 import re
+import time
 from collections.abc import Iterator
 
 import ipykernel
@@ -173,10 +174,12 @@ def test_a_kernel_restart_ends_every_process_of_the_cluster(page):
     run_cell(page, "from clusterlab import Cluster, Raft; Cluster(Raft.group(3)).put('x', 1); 1")
     running = ray_processes()
     assert len(running) > 5
+    restarted_at = time.time()
     restart_kernel(page)
     _, alive = psutil.wait_procs(running, timeout=120)
     assert not alive, describe(alive)
-    assert not ray_processes()
+    # The new kernel may already be starting its own Ray in advance.
+    assert not [process for process in ray_processes() if process.create_time() < restarted_at - 1]
     # This also waits for the new kernel. JupyterLab is slow to exit in the middle of a restart.
     expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()
     assert run_cell(page, "'Cluster' in dir()") == "False"

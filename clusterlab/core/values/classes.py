@@ -47,7 +47,7 @@ def known_classes() -> dict[str, list[type]]:
     """
     classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
-    for cls in sorted(reversed(message_classes()), key=lambda cls: "_origin" in vars(cls)):
+    for cls in sorted(message_classes()[::-1], key=lambda cls: "_origin" in vars(cls)):
         classes.setdefault(cls.__name__, []).append(cls)
         modules[cls.__module__] = None
     for name in modules:
