@@ -47,7 +47,8 @@ def known_classes() -> dict[str, list[type]]:
     """
     classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
-    for cls in sorted(message_classes()[::-1], key=lambda cls: "_origin" in vars(cls)):
+    newest_first = reversed(message_classes())
+    for cls in sorted(newest_first, key=lambda cls: "_origin" in vars(cls)):
         classes.setdefault(cls.__name__, []).append(cls)
         modules[cls.__module__] = None
     for name in modules:
