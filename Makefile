@@ -159,9 +159,10 @@ old-labs: setup  ## run a release's solution notebooks against this version, in 
 set-urls: setup  ## write the project's URLs into README.md and the package (OWNER=the account that publishes it)
 	@$(PY) -m website.publishing $(OWNER)
 
+# Binder comes with its own Notebook, which accepts only an older JupyterLab, so we pin ours there.
 lock: setup  ## regenerate all lock files (ARGS=--upgrade picks newer versions)
 	@$(COMPILE) pyproject.toml --extra test --extra bench --extra dev $(HASHED) -o requirements.lock $(ARGS)
-	@$(COMPILE) pyproject.toml --python-version 3.12 --python-platform linux -c requirements.lock -o binder/requirements.txt
+	@set -o pipefail; echo notebook | $(COMPILE) pyproject.toml - --python-version 3.12 --python-platform linux -c requirements.lock -o binder/requirements.txt
 	@set -o pipefail; $(EXTRA) real | $(COMPILE) - $(HASHED) -c requirements.lock -o $(REAL) $(ARGS)
 	@set -o pipefail; $(EXTRA) cassandra | $(COMPILE) - $(HASHED) -c requirements.lock -c $(REAL) -o $(CASSANDRA) $(ARGS)
 	@$(COMPILE) website/tools.in $(HASHED) -c requirements.lock -o website/tools.lock $(ARGS)
@@ -189,8 +190,15 @@ stray: cell-order
 theory: queueing
 zoo: planted-bugs
 
+# A .venv stops working when its folder moves or its Python changes, and a copy of it imports the
+# original folder's code. This check imports no package. It also accepts a link to a working .venv.
+VENV_WORKS := $(shell $(PY) -I -c 'import importlib.util, os; \
+  package = os.path.dirname(importlib.util.find_spec("clusterlab").origin); \
+  print(os.path.samefile(package + "/../.venv", ".venv"))' 2>/dev/null || true)
+FORCE:
+
 # Install what the labs need. uv takes an eighth of pip's CPU time, and pip is the fallback.
-$(LAB): pyproject.toml requirements.lock
+$(LAB): pyproject.toml requirements.lock $(if $(filter True,$(VENV_WORKS)),,FORCE)
 	@$(find_python)
 	@echo "Installing JupyterLab, Ray and the labs into .venv (up to a minute the first time) ..."
 	@$(with_uv) $(BIN)/uv pip install --python $(PY) -c requirements.lock -b requirements.lock -e . || { \
@@ -211,10 +219,14 @@ PIP := $(PY) -m pip install --disable-pip-version-check
 # uv doesn't read pip's settings, which may name a mirror.
 with_uv = $(PIP) --quiet "$(UV)" && UV_DEFAULT_INDEX="$${UV_DEFAULT_INDEX:-$${PIP_INDEX_URL:-$$($(PY) -m pip config get global.index-url 2>/dev/null || echo https://pypi.org/simple)}}"
 
-# Keep an existing .venv if it works. PYTHON=... overrides the search.
+# Keep an existing .venv if its scripts run its own Python. Otherwise, prefer the Python that it had.
+# PYTHON=... overrides the search. A dev container can leave an empty .venv that belongs to root.
 define find_python
-if ! $(PY) -c 'import pip' 2>/dev/null; then \
-  for python in $(PYTHON) python3 python3.12 python3.13 python3.14 python3.11; do \
+if [[ "$$($(BIN)/pip --version 2>/dev/null || true)" != *" from $$(cd .venv 2>/dev/null && pwd -P || true)/"* ]]; then \
+  [ ! -e $(LAB) ] || echo ".venv was made for another folder or another Python, so it must be replaced. Your labs and progress are kept."; \
+  rmdir .venv 2>/dev/null || true; \
+  previous="$$($(PY) -c 'import sys; print(sys._base_executable)' 2>/dev/null || true)"; \
+  for python in $(PYTHON) "$$previous" python3 python3.12 python3.13 python3.14 python3.11; do \
     if "$$python" -c 'import sys; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 14))' 2>/dev/null; then \
       echo "Making .venv with $$("$$python" --version) ..."; \
       "$$python" -m venv --clear .venv && exit 0; \

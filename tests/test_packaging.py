@@ -8,6 +8,7 @@ import sys
 import tomllib
 import zipfile
 from functools import cache
+from importlib import metadata
 from pathlib import Path
 
 import pytest
@@ -200,9 +201,17 @@ def test_binder_installs_the_runtime_part_of_the_lock() -> None:
     needed = [r for r in RUNTIME if r.marker is None or r.marker.evaluate(linux)]
     missing = {canonicalize_name(r.name) for r in needed} - here.keys()
     assert not missing, f"run 'make lock': {missing}"
-    jupyters = {"comm", "jupyter-client", "nbclient", "nbformat", "packaging"}
+    jupyters = {"comm", "jupyter-client", "nbclient", "nbformat", "notebook", "packaging"}
     only_for_developers = {canonicalize_name(r.name) for r in EXTRAS} - jupyters
     assert not only_for_developers & here.keys()
+
+
+def test_binder_replaces_its_own_notebook_with_one_that_accepts_our_jupyterlab() -> None:
+    here, linux = pins(BINDER, "3.12", "linux"), environment("3.12", "linux")
+    assert here["notebook"] == metadata.version("notebook"), "run 'make lock' and 'make setup'"
+    for needed in map(Requirement, metadata.requires("notebook") or ()):
+        if needed.marker is None or needed.marker.evaluate(linux | {"extra": ""}):
+            assert needed.specifier.contains(here[canonicalize_name(needed.name)]), needed
 
 
 def test_the_wheel_holds_every_file_of_the_package(tmp_path: Path) -> None:
