@@ -35,13 +35,16 @@ from clusterlab.core.naming.old_imports import module_aliases
 
 PACKAGE_DIR, STDLIB_DIR = str(Path(__file__).parents[1]), str(Path(traceback.__file__).parent)
 PROTOCOLS_DIR = str(Path(PACKAGE_DIR, "protocols"))
+_NOT_FILES = ("<frozen", "<string>")  # dataclasses generate "<string>"
+_IN_PACKAGE, _IN_STDLIB = (f"{folder}/".replace("\\", "/") for folder in (PACKAGE_DIR, STDLIB_DIR))
 
 
 def is_user_code(file: str) -> bool:
     """Whether a source file is the user's code, rather than clusterlab, Python or a library."""
-    if file.startswith((PACKAGE_DIR, "<frozen", "<string>")):  # dataclasses generate "<string>"
+    path = "/" + file.replace("\\", "/")
+    if file.startswith(_NOT_FILES) or path.startswith(_IN_PACKAGE, 1):
         return False
-    return STDLIB_DIR not in file and "site-packages" not in file
+    return _IN_STDLIB not in path and "/site-packages/" not in path
 
 
 def error_location(error: BaseException) -> str:

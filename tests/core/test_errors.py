@@ -65,3 +65,11 @@ def test_ipython_shows_only_the_message(cell, message, capsys, monkeypatch, repl
     assert out.out.startswith(message)
     assert out.out.count("\n") == 1, out.out
     assert not out.err
+
+
+@pytest.mark.parametrize("folder", [errors.PACKAGE_DIR, errors.STDLIB_DIR, "/env/site-packages"])
+def test_a_name_that_only_starts_like_a_librarys_folder_is_the_users(folder: str) -> None:
+    assert not errors.is_user_code(f"{folder}/module.py")
+    assert not errors.is_user_code(f"{folder}\\module.py")
+    assert errors.is_user_code(f"{folder}_demo.py")
+    assert errors.is_user_code(f"{folder}-homework/store.py")

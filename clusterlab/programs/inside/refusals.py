@@ -49,7 +49,7 @@ def is_program_code(file: str) -> bool:
     """Whether a file belongs to the program or its adapter, rather than to Python or clusterlab."""
     if file.startswith((str(Path(PACKAGE_DIR, "programs")), "<frozen", "<string>")):
         return False
-    return "site-packages" in file or not file.startswith(STDLIB_DIR)
+    return "site-packages" in file or not file.startswith(f"{STDLIB_DIR}/")
 
 
 def describe_line(frame: traceback.FrameSummary) -> str:
