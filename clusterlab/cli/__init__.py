@@ -124,7 +124,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         errors.print("Interrupted. All processes that clusterlab started have been stopped.")
         return INTERRUPTED
     except ClusterlabError as error:
-        errors.print(f"[bold red]{type(error).__name__}[/]: {escape(str(error))}")
+        message = f"[bold red]{type(error).__name__}[/]: {escape(str(error))}"
+        errors.print(message, soft_wrap="`" in message)  # a line break would spoil a command
         # For `check-history`, exit code 1 is a verdict, so errors must use another code.
         is_usage = options.command == "check_history" or isinstance(error, ScenarioError)
         return USAGE if is_usage else FAILED

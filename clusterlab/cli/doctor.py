@@ -28,5 +28,6 @@ def run(_options: argparse.Namespace) -> int:
     if can_run_live:
         with Console(stderr=True).status("Starting a live cluster with one node ..."):
             findings.append(system_checks.try_live())
-    Console(highlight=False).print(system_checks.render(findings))
+    report = system_checks.render(findings, system_checks.optional_servers())
+    Console(highlight=False).print(report, crop=False)
     return FAILED if system_checks.worst(findings) == "fail" else 0

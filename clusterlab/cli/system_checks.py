@@ -25,6 +25,7 @@ from rich.table import Table
 from rich.text import Text
 
 from clusterlab._runtime import temporary, windows
+from clusterlab._runtime.installing import install_command, uninstall_command
 from clusterlab.core.errors import ClusterlabError, EngineUnavailable, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.live.machine import MEMORY_WANTED_MIB, available_mib
@@ -216,6 +217,21 @@ def diagnose(machine: MachineFacts | None = None) -> list[SystemCheck]:
     return findings
 
 
+def optional_servers() -> list[str]:
+    """Say how to install the real servers that are missing. They aren't needed for any lab."""
+    from clusterlab.real import install, programs
+    from clusterlab.real.cassandra import installation
+
+    if windows.ON_WINDOWS:
+        return []
+    notes = []
+    if programs.missing(*(name for package in install.PACKAGES for name in package.programs)):
+        notes.append(f"Optional: to install the real servers, {programs.install_advice()}.")
+    if not installation.Installation(installation.HOME).is_current():
+        notes.append(f"Optional: to install Cassandra, {installation.install_advice()}.")
+    return notes
+
+
 def try_exercise() -> SystemCheck:
     """Check a correct answer as a notebook does, and then in the grader's sandbox."""
     from clusterlab.classroom.grading.checkers.pool import check_all
@@ -290,7 +306,7 @@ def _check_for_clusters(facts: MachineFacts) -> Iterable[SystemCheck]:
     yield result_of("Python", ".".join(map(str, facts.python)), works, fix, "fail")
 
     ray = facts.packages.get("ray")
-    fix = "Run 'pip install ray'. Until then, use engine=\"sim\"."
+    fix = f'Run {install_command("ray")}. Until then, use engine="sim".'
     detail = ray or "not installed, so live clusters are unavailable"
     if ray is None and facts.is_intel_mac:
         yield SystemCheck(
@@ -340,7 +356,7 @@ def _check_for_notebooks(facts: MachineFacts) -> Iterable[SystemCheck]:
     """
     lab, kernel = facts.packages.get("jupyterlab"), facts.packages.get("ipykernel")
     detail = f"{lab or 'not installed'}, ipykernel {kernel or 'not installed'}"
-    install = 'Run \'pip install "jupyterlab>=4.6" "ipykernel>=7"\''
+    install = f"Run {install_command('jupyterlab', 'ipykernel>=7')}"
     if lab is None or kernel is None:
         fix = f"{install}. Until then, 'clusterlab run' works in the terminal."
         yield SystemCheck("JupyterLab", "fail", detail, fix)
@@ -353,10 +369,10 @@ def _check_for_notebooks(facts: MachineFacts) -> Iterable[SystemCheck]:
     absent = [name for name, version in versions.items() if version is None]
     installed = ", ".join(f"{name} {version}" for name, version in versions.items())
     detail = f"not installed: {', '.join(absent)}" if absent else installed
-    yield result_of("Widgets", detail, not absent, f"Run 'pip install {' '.join(absent)}'.", "fail")
+    yield result_of("Widgets", detail, not absent, f"Run {install_command(*absent)}.", "fail")
 
     is_quick = facts.packages.get("rfc3987-syntax") is None
-    fix = "Run 'pip uninstall rfc3987-syntax lark' and 'pip install \"jsonschema<4.25\"'."
+    fix = f"Run {uninstall_command('rfc3987-syntax', 'lark')} and {install_command('jsonschema')}."
     slow = "" if is_quick else " with rfc3987-syntax, which doubles Ray's startup time"
     detail = f"{facts.packages.get('jsonschema') or 'not installed'}{slow}"
     yield result_of("jsonschema", detail, is_quick, fix)
@@ -426,8 +442,11 @@ def worst(findings: Iterable[SystemCheck]) -> Status:
     return max((finding.status for finding in findings), key=list(STYLES).index, default="ok")
 
 
-def render(findings: Iterable[SystemCheck]) -> Group:
-    """Format the findings as a table for `rich.print`, with the suggested fixes below it."""
+def render(findings: Iterable[SystemCheck], notes: Iterable[str] = ()) -> Group:
+    """Format the findings as a table for `rich.print`, with the fixes and the notes below it.
+
+    Print it with `crop=False`: lines with a command aren't wrapped, so that it can be pasted.
+    """
     findings = list(findings)
     table = Table(title="clusterlab doctor", title_justify="left")
     for column in ("Check", "Status", "Details"):
@@ -437,10 +456,11 @@ def render(findings: Iterable[SystemCheck]) -> Group:
         # Use Text, because brackets in a path or version would be read as markup.
         table.add_row(Text(finding.name), state, Text(finding.detail))
     problems = [finding for finding in findings if finding.status != "ok"]
-    fixes = [Text(f"{finding.name}: {finding.fix}") for finding in problems]
+    fixes = [f"{finding.name}: {finding.fix}" for finding in problems]
+    lines = [Text(line, overflow="ignore" if "`" in line else None) for line in (*fixes, *notes)]
     closing = {
         "ok": "All checks passed.",
         "warn": "Everything works, but there are warnings:",
         "fail": "Some checks failed:",
     }
-    return Group(table, Text(closing[worst(findings)]), *fixes)
+    return Group(table, Text(closing[worst(findings)]), *lines)

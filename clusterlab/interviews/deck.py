@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from html import escape
 from pathlib import Path
 
+from clusterlab._runtime.installing import install_command
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import run_experiment
 from clusterlab.interviews.questions import InterviewQuestion, select_questions, topics
@@ -52,7 +53,7 @@ def write_deck(
         import genanki  # noqa: PLC0415 - an optional dependency
     except ImportError as error:
         raise ScenarioError(
-            'Exporting a deck requires genanki. Install it with: pip install "clusterlab[deck]"'
+            f"Exporting a deck requires genanki. Run {install_command('genanki')}."
         ) from error
     target, questions = Path(path), select_questions(about)
     if not target.resolve().parent.is_dir():

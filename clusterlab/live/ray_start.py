@@ -22,6 +22,7 @@ from typing import Any, NamedTuple
 import psutil
 
 from clusterlab._runtime import windows
+from clusterlab._runtime.installing import install_command
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.machine import MIB
 
@@ -50,8 +51,8 @@ def load_ray() -> Any:
             return importlib.import_module("ray")
     except ImportError as error:
         raise EngineUnavailable(
-            f"Ray is not installed ({error}). Run `pip install ray` (available for Python 3.11 to "
-            "3.14), or use engine='sim', which runs the same nodes without Ray."
+            f"Ray is not installed ({error}). Run {install_command('ray')}, or use engine='sim', "
+            "which runs the same nodes without Ray."
         ) from error
     except Exception as error:  # a damaged installation can raise anything
         raise EngineUnavailable(explain_failure(error, None)) from error

@@ -303,7 +303,7 @@ class RemoteMachine(Machine):
 
 _INSTALL = (
     "Install the same clusterlab release and Python version on every machine in the Ray cluster "
-    "(run `pip install` from the same source), then restart Ray there."
+    "(from the same wheel or commit), then restart Ray there."
 )
 
 

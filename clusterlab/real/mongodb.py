@@ -35,7 +35,7 @@ from clusterlab.real.mongodb_client import (
     update_command,
 )
 from clusterlab.real.ports import HOST, free_port
-from clusterlab.real.programs import INSTALL, program
+from clusterlab.real.programs import install_advice, program
 
 HEARTBEATS = 5
 """The number of heartbeats per election timeout, matching MongoDB's defaults."""
@@ -102,7 +102,9 @@ class MongodbCluster(ServerCluster):
         try:
             import pymongo  # noqa: F401, PLC0415 - optional dependency
         except ImportError as error:
-            raise EngineUnavailable(f"pymongo is not installed. To fix this, {INSTALL}.") from error
+            raise EngineUnavailable(
+                f"pymongo is not installed. To fix this, {install_advice()}."
+            ) from error
 
     def _start_all(self) -> None:
         for name, port in self._port.items():

@@ -25,7 +25,7 @@ from clusterlab.core.spec import Get, Put
 from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.etcd import EtcdCluster
 from clusterlab.real.ports import HOST, free_port, get
-from clusterlab.real.programs import INSTALL, program
+from clusterlab.real.programs import install_advice, program
 
 AS_ORDINARY_USER = ("unshare", "--user", "--map-user=1000", "--map-group=1000", "--")
 TOOLS = ("initdb", "pg_basebackup", "pg_controldata", "pg_ctl", "pg_isready", "pg_rewind")
@@ -163,7 +163,7 @@ def tools_directory(server: Path) -> Path:
     if absent := [tool for tool in TOOLS if not (folder / tool).exists()]:
         raise EngineUnavailable(
             f"Patroni needs all of PostgreSQL's tools, but {folder} is missing "
-            f"{', '.join(absent)}. To fix this, {INSTALL}."
+            f"{', '.join(absent)}. To fix this, {install_advice()}."
         )
     return folder
 

@@ -17,7 +17,7 @@ from clusterlab.core.errors import EngineUnavailable
 from clusterlab.real.members import ENVIRONMENT, Members
 from clusterlab.real.ports import HOST, free_port
 from clusterlab.real.postgres import AS_ORDINARY_USER, _connect_to_primary, _result
-from clusterlab.real.programs import INSTALL, find_program, program, version
+from clusterlab.real.programs import find_program, install_advice, program, version
 
 LIMIT_S = 60.0
 """How long the server may take to start, or to run a statement that isn't waiting for a lock."""
@@ -33,7 +33,7 @@ def why_unavailable() -> str | None:
         return reason
     server = find_program("postgres")
     if not server or not (server.resolve().parent / "initdb").exists() or not find_spec("psycopg"):
-        return f"PostgreSQL or its Python driver is not installed. To fix this, {INSTALL}."
+        return f"PostgreSQL or its Python driver is not installed. To fix this, {install_advice()}."
     if os.geteuid() == 0 and shutil.which(AS_ORDINARY_USER[0]) is None:
         return "PostgreSQL refuses to run as root. Log in as an ordinary user and try again."
     return None

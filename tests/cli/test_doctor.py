@@ -72,7 +72,7 @@ def test_a_healthy_machine_needs_no_fixes() -> None:
         ({"packages": packages(jupyterlab=None)}, "JupyterLab", "fail", "clusterlab run"),
         ({"packages": packages(jupyterlab="4.5.2")}, "JupyterLab", "warn", "clicks are delayed"),
         ({"packages": packages(ipykernel="6.31.0")}, "JupyterLab", "warn", "clicks are delayed"),
-        ({"packages": packages(anywidget=None)}, "Widgets", "fail", "pip install anywidget"),
+        ({"packages": packages(anywidget=None)}, "Widgets", "fail", "anywidget>="),
         ({"packages": packages(rfc3987_syntax="1.1.0")}, "jsonschema", "warn", "pip uninstall"),
         ({"packages": packages(ray=None), "is_windows": True}, "Windows", "warn", "WSL"),
         ({"can_pause": False}, "Pausing a process", "warn", "WSL"),

@@ -432,7 +432,7 @@ def test_an_interrupt_during_exit_leaves_nothing_running(
 
 def test_missing_ray_gives_installation_instructions(replace_ray: Any) -> None:
     replace_ray(None)
-    with pytest.raises(EngineUnavailable, match=r"pip install ray.*engine='sim'"):
+    with pytest.raises(EngineUnavailable, match=r"pip install .*ray.*engine='sim'"):
         load_ray()
 
 

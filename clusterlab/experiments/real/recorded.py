@@ -19,7 +19,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Outcome
 from clusterlab.experiments.real.etcd_bug import EtcdLostWrite
 from clusterlab.real.cassandra import installation as cassandra
-from clusterlab.real.programs import program, version
+from clusterlab.real.programs import install_advice, program, version
 
 RUNS = Path(__file__).parent / "runs"
 PROGRAMS = {
@@ -84,10 +84,10 @@ def load_recording(name: str, introduce: Say, say: Say) -> Outcome:
     file = _file(name)
     if not file.exists():
         windows.require_unix(f"{name}, which has no recording")
-        extra = "cassandra" if name.startswith("cassandra") else "real"
+        advice = cassandra.install_advice() if name.startswith("cassandra") else install_advice()
         raise EngineUnavailable(
-            f"There is no recording of {name}, so it needs real servers. Install them with "
-            f"`make setup EXTRAS={extra}`, and unset CLUSTERLAB_ENGINE."
+            f"There is no recording of {name}, so it needs real servers. To install them, "
+            f"{advice}. Then unset CLUSTERLAB_ENGINE."
         )
     recording = json.loads(gzip.decompress(file.read_bytes()))
     introduce(recording["of"])

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
 
+from clusterlab._runtime.installing import servers_advice
 from clusterlab.core.errors import EngineUnavailable
 
 HERE = Path(__file__).parent
@@ -14,10 +15,11 @@ LOCK = HERE / "jars.lock"
 LAUNCHER = HERE / "Launcher.java"
 HOME = Path(sys.prefix) / "cassandra"
 """The directory where `install` puts Java and Cassandra."""
-INSTALL = (
-    "run `make setup EXTRAS=cassandra`, or run pip install 'clusterlab[cassandra]' and then "
-    "python -m clusterlab.real.cassandra.install"
-)
+
+
+def install_advice() -> str:
+    """Say how to install Cassandra and its driver, starting with the word "run"."""
+    return servers_advice("cassandra", ["cassandra-driver"], "clusterlab.real.cassandra.install")
 
 
 @dataclass(frozen=True)
@@ -69,9 +71,11 @@ class Installation:
         if not self.is_current():
             problem = "was installed for another version of clusterlab"
             problem = problem if self.stamp.is_file() else "is not installed"
-            raise EngineUnavailable(f"Cassandra {problem}. To fix this, {INSTALL}.")
+            raise EngineUnavailable(f"Cassandra {problem}. To fix this, {install_advice()}.")
         if find_spec("cassandra") is None:
-            raise EngineUnavailable(f"cassandra-driver is not installed. To fix this, {INSTALL}.")
+            raise EngineUnavailable(
+                f"cassandra-driver is not installed. To fix this, {install_advice()}."
+            )
 
 
 def pinned() -> dict[str, str]:
