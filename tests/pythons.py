@@ -27,6 +27,7 @@ USES_DEPENDENCIES = (
     "tests/runtime",
     "tests/core/test_autoreload.py",
     "tests/notebook",
+    "tests/workspace/test_updates.py",
     "tests/views/test_charts.py",
     "tests/views/test_cluster_view.py",
     "tests/views/test_state_space.py",

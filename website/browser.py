@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.game.site_page import MARK, preview_tags
-from clusterlab.workspace.my_labs import linked_files
+from clusterlab.workspace.my_labs import labs_in, linked_files
 from website.packages import PRELOADED, put_python
 from website.paths import HERE, ROOT
 from website.tools import install_tools
@@ -33,7 +33,7 @@ def build(site: Path, work: Path) -> None:
         shutil.rmtree(folder, ignore_errors=True)
     kernel = tools / "share" / "jupyter" / "labextensions" / KERNEL
     put_python(lite / "static" / "pyodide", work, kernel)
-    for lab in sorted((ROOT / "labs").glob("*/*.ipynb")):
+    for lab in labs_in(ROOT / "labs"):
         for file in (lab, *linked_files(lab)):
             copy = lite / "files" / "my-labs" / file.relative_to(ROOT / "labs")
             copy.parent.mkdir(parents=True, exist_ok=True)

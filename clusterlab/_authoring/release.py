@@ -28,7 +28,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.markers import for_students
 from clusterlab.notebook.course_map import map_image
 from clusterlab.workspace.lab_list import LabGroup, ListedLab, parse_groups
-from clusterlab.workspace.my_labs import FIGURES, GLOSSARY, PROJECT
+from clusterlab.workspace.my_labs import FIGURES, GLOSSARY, PROJECT, labs_in
 
 KERNEL = {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"}
 MAP_CELL: dict[str, Any] = {
@@ -195,8 +195,7 @@ def stale(solutions: Path, labs: Path) -> list[Path]:
     wanted = labs_from(solutions)
     existing = {
         path.relative_to(labs)
-        for path in (*labs.glob("*/*.ipynb"), *labs.glob(f"*/{FIGURES}"))
-        if ".ipynb_checkpoints" not in path.parts
+        for path in (*labs_in(labs), *labs.glob(f"*/{FIGURES}"))  # not a learner's own notebooks
     }
     differing = [
         path

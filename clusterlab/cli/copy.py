@@ -43,6 +43,8 @@ def run(options: argparse.Namespace) -> int:
             console.print(f"Wrote {path}", markup=False)
         return 0
     copies = [my_labs.copy_lab(name, to=options.to) for name in names]
+    if notice := my_labs.update_copies(*copies):
+        console.print(notice)
     subject = f"Your {len(copies)} labs are" if len(copies) > 1 else "Your lab is"
     console.print(
         f"{subject} in {copies[0].parents[1]}.", my_labs.outdated_notice(*copies), markup=False

@@ -5,6 +5,8 @@ from __future__ import annotations
 import argparse
 from contextlib import suppress
 
+from rich.console import Console
+
 from clusterlab.core.errors import ScenarioError
 
 SUMMARY = "open a lab in JupyterLab"
@@ -36,7 +38,10 @@ def run(options: argparse.Namespace) -> int:
     from clusterlab.workspace import my_labs
 
     notebook = my_labs.copy_lab(options.name, fresh=options.fresh)
+    copies = []
     for name in my_labs.lab_names():  # copy every lab, because each lab links to the next
         with suppress(ScenarioError):
-            my_labs.copy_lab(name)
+            copies.append(my_labs.copy_lab(name))
+    if notice := my_labs.update_copies(*copies):
+        Console(highlight=False).print(notice)
     my_labs.open_lab(notebook, port=options.port, browser=not options.no_browser)

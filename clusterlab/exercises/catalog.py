@@ -36,7 +36,7 @@ from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
 from clusterlab.exercises.exercise import Mistake
 from clusterlab.experiments.question import read
-from clusterlab.workspace.my_labs import labs_folder
+from clusterlab.workspace.my_labs import labs_folder, notebook_in
 
 if TYPE_CHECKING:
     from clusterlab.exercises.challenge import Challenge
@@ -70,7 +70,9 @@ def optional_in(lab: str) -> frozenset[str]:
 
 
 def _text_of(lab: str) -> str:
-    (path,) = labs_folder().glob(f"{lab}_*/*.ipynb")
+    path = next(filter(None, map(notebook_in, sorted(labs_folder().glob(f"{lab}_*")))), None)
+    if path is None:
+        return ""
     cells = json.loads(path.read_text(encoding="utf-8-sig")).get("cells", ())
     return "\n".join("".join(cell["source"]) for cell in cells)
 

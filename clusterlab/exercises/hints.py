@@ -71,7 +71,8 @@ def worked_solution(name: str) -> str:
     check = re.compile(rf"""^.*check_exercise\(\s*["']{re.escape(name)}["']\s*,""", re.MULTILINE)
     number = name.partition("/")[0]
     folders = filter(None, (lab.course.solutions for lab in labs(number)))
-    for path in (path for folder in folders for path in folder.glob(f"{number}_*/*.ipynb")):
+    paths = (path for folder in folders for path in folder.glob(f"{number}_*/*.ipynb"))
+    for path in sorted(paths, key=lambda path: path.stem != path.parent.name):  # duplicates last
         latest = ""  # the check may be in a later cell than the solution
         for cell in json.loads(path.read_text(encoding="utf-8-sig"))["cells"]:
             source = "".join(cell["source"]) if cell["cell_type"] == "code" else ""

@@ -110,9 +110,9 @@ def _code_cells(path: Path) -> list[Cell]:
 @cache
 def _released_cells() -> frozenset[str]:
     """The source of every code cell in the labs, as they are distributed."""
-    from clusterlab.workspace.my_labs import labs_folder  # noqa: PLC0415 - only after an error
+    from clusterlab.workspace.my_labs import labs_folder, labs_in  # noqa: PLC0415 - rarely needed
 
-    paths = labs_folder().glob("*/*.ipynb")
+    paths = labs_in(labs_folder())
     return frozenset(cell.source for path in paths for cell in _code_cells(path))
 
 

@@ -6,6 +6,7 @@ from contextlib import suppress
 from html import escape
 from pathlib import Path
 from typing import Any, NamedTuple
+from urllib.parse import quote
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.display.tables import Metric, Table
@@ -162,7 +163,9 @@ class _CourseMap(Table):
     def _html(self) -> str:
         urls = {lab.number: _url_of(lab.path) for lab in self._labs}
         statuses = {lab.number: done.status for lab, done in self._labs.items()}
-        opened = next((lab.number for lab in self._labs if lab.path.stem == _current_folder()), "")
+        opened = next(
+            (lab.number for lab in self._labs if lab.path.parent.name == _current_folder()), ""
+        )
         notes = []
         if not all(urls.values()):
             notes.append("To open a lab, run <code>clusterlab lab NUMBER</code> in a terminal.")
@@ -206,5 +209,5 @@ def _url_of(path: Path) -> str:
         if workspace is not None and path.suffix == ".ipynb":
             copy_lab(path.stem, to=workspace)  # this also copies the pages that labs link to
         if target.exists():
-            return Path(os.path.relpath(target)).as_posix()
+            return quote(Path(os.path.relpath(target)).as_posix())
     return ""

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
-from clusterlab.workspace.my_labs import labs_folder
+from clusterlab.workspace.my_labs import labs_folder, notebook_in
 
 State: TypeAlias = Literal["", "started", "done"]
 """How far a learner is with a lab. It is empty if they haven't begun."""
@@ -60,13 +60,21 @@ def parse_groups(readme: str, notebooks: Path) -> list[LabGroup]:
     groups = []
     for section in re.split(r"(?m)^#+ ", readme):
         labs = tuple(
-            ListedLab(number, title, Path(path), minutes.strip(), needs.strip(), goals.strip())
-            for number, title, path, minutes, needs, goals in _ROW.findall(section)
-            if (notebooks / path).exists()
+            ListedLab(number, title, path, minutes.strip(), needs.strip(), goals.strip())
+            for number, title, link, minutes, needs, goals in _ROW.findall(section)
+            if (path := _existing(Path(link), notebooks))
         )
         if labs:
             groups.append(LabGroup(section.partition("\n")[0].strip(), labs))
     return groups
+
+
+def _existing(path: Path, notebooks: Path) -> Path | None:
+    """Return the path of a listed notebook, which may have been renamed within its folder."""
+    if (notebooks / path).exists():
+        return path
+    renamed = notebook_in(notebooks / path.parent)
+    return path.with_name(renamed.name) if renamed else None
 
 
 def listed_labs() -> list[ListedLab]:

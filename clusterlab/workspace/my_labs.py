@@ -1,9 +1,9 @@
 """Make the learner's own copies of the labs, and open one of the copies in JupyterLab.
 
-Learners never edit `labs/`, so an update can't conflict with their work. A lab is copied to
-`my-labs/` when it is first opened, and the copy is never overwritten. In a clone, `my-labs/` is
-next to `labs/`. If clusterlab is installed as a package, `my-labs/` is in the current folder. If
-that location isn't writable, the home folder is used instead.
+Learners work in `my-labs/` and not in `labs/`, so an update can't conflict with their work. After
+an update, only the copies that hold none of their work are replaced (see `untouched.py`). In a
+clone, `my-labs/` is next to `labs/`. If clusterlab is installed as a package, `my-labs/` is in the
+current folder. If that location isn't writable, the home folder is used instead.
 """
 
 import json
@@ -20,14 +20,22 @@ from hashlib import sha256
 from importlib.util import find_spec
 from itertools import count
 from pathlib import Path
-from typing import NoReturn
+from typing import Literal, NoReturn
 
 from clusterlab._runtime import windows
+from clusterlab._runtime.installing import install_command
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
+from clusterlab.workspace.untouched import (
+    DIGEST_FILE,
+    digest_of,
+    is_untouched_file,
+    is_untouched_lab,
+    possibly_open,
+    record_linked_file,
+)
 
 WORKSPACE_NAME = "my-labs"
-DIGEST_FILE = ".released"
-"""The file that stores the digest of the original lab. Each copy has such a file next to it."""
 FIGURES = "figures/*.svg"
 """The figures that a lab shows, relative to the lab's folder."""
 GLOSSARY = "glossary.md"
@@ -48,16 +56,30 @@ def labs_folder() -> Path:
     """
     package = Path(__file__).resolve().parents[1]
     for folder in (package, package.parent):
-        if _labs(folder / "labs"):
+        if labs_in(folder / "labs"):
             return folder / "labs"
     raise ScenarioError(
         f"No labs were found near {package}. Reinstall clusterlab, or clone the whole project."
     )
 
 
-def _labs(folder: Path) -> list[Path]:
-    """Return the notebooks that are named after their folder. Other notebooks are stray copies."""
-    return [path for path in sorted(folder.glob("*/*.ipynb")) if path.stem == path.parent.name]
+def labs_in(folder: Path, number: str = "") -> list[Path]:
+    """Return the notebooks that are named after their folder. Any others are the learner's own.
+
+    With a `number` such as `14`, return only that lab.
+    """
+    paths = sorted(folder.glob(f"{number}_*/*.ipynb" if number else "*/*.ipynb"))
+    return [path for path in paths if path.stem == path.parent.name]
+
+
+def notebook_in(folder: Path) -> Path | None:
+    """Return the lab in one of the folders of `labs/`, where learners on Binder work.
+
+    If it has been renamed, assume that it is the largest notebook there.
+    """
+    if (named := folder / f"{folder.name}.ipynb").exists():
+        return named
+    return max(folder.glob("*.ipynb"), key=lambda path: path.stat().st_size, default=None)
 
 
 def workspace_around(folder: Path) -> Path | None:
@@ -108,9 +130,9 @@ def _workspace_locations(labs: Path) -> Iterator[Path]:
 def find_lab(labs: Path, name: str) -> Path:
     """Return the only lab whose name starts with `name`. `9` and `09` refer to the same lab."""
     name = name.zfill(2) if name.isdecimal() else name
-    matches = [path for path in _labs(labs) if path.stem.startswith(name)]
+    matches = [path for path in labs_in(labs) if path.stem.startswith(name)]
     if len(matches) != 1:
-        names = ", ".join(path.stem for path in matches or _labs(labs))
+        names = ", ".join(path.stem for path in matches or labs_in(labs))
         problem = "Several labs start" if matches else "No lab starts"
         raise ScenarioError(f"{problem} with {name!r}. Choose one of {names}.")
     return matches[0]
@@ -118,7 +140,7 @@ def find_lab(labs: Path, name: str) -> Path:
 
 def lab_names() -> list[str]:
     """The names of all labs."""
-    return [path.stem for path in _labs(labs_folder())]
+    return [path.stem for path in labs_in(labs_folder())]
 
 
 def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
@@ -141,13 +163,12 @@ def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     exists = copy.exists() and copy.stat().st_size > 0
     if exists and not fresh:
         with suppress(OSError):  # the lab is usable without them
-            _copy_linked_files(lab, workspace, update=False)
+            _copy_linked_files(lab, workspace, replace="none")
         return copy
     try:
         copy.parent.mkdir(parents=True, exist_ok=True)
-        _copy_linked_files(lab, workspace, update=True)
-        _write(copy.parent / DIGEST_FILE, _digest(lab))
-        _write(copy, lab.read_bytes(), keep=exists)
+        _copy_linked_files(lab, workspace, replace="all" if fresh else "untouched")
+        _copy_notebook(lab, copy, keep=exists)
     except OSError as error:
         raise ScenarioError(
             f"Can't create your copy {copy}: {error.strerror}. "
@@ -156,19 +177,60 @@ def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     return copy
 
 
+def update_copies(*copies: Path) -> str:
+    """Replace the outdated copies that hold none of the learner's work, and aren't open.
+
+    Return a notice that says how many were replaced, or "" if there were none.
+    """
+    untouched = []
+    for copy in copies:
+        with suppress(OSError):  # the old copy still works
+            if _has_changed(copy) and is_untouched_lab(copy):
+                untouched.append(copy)
+    replaceable, updated = set(untouched) - possibly_open(untouched), set()
+    labs = labs_folder()
+    for copy in copies:
+        lab = labs / copy.parent.name / copy.name
+        with suppress(OSError):
+            if copy in replaceable:
+                _copy_notebook(lab, copy)
+                updated.add(copy)
+            if not _has_changed(copy):  # an old notebook needs its old figures
+                _copy_linked_files(lab, copy.parents[1], replace="untouched")
+    return f"Updated {pluralize(len(updated), 'lab')} that you hadn't started." if updated else ""
+
+
+def _copy_notebook(lab: Path, copy: Path, *, keep: bool = False) -> None:
+    _write(copy, content := lab.read_bytes(), keep=keep)
+    _write(copy.parent / DIGEST_FILE, digest_of(content).encode())
+
+
 def linked_files(lab: Path) -> list[Path]:
     """Return the files in `labs/` that a lab refers to: its figures and the shared pages."""
     pages = (page for name in (GLOSSARY, PROJECT) for page in lab.parents[1].glob(name))
     return [*sorted(lab.parent.glob(FIGURES)), *pages]
 
 
-def _copy_linked_files(lab: Path, workspace: Path, *, update: bool) -> None:
-    """Copy the linked files that are missing, and with `update` also those that differ."""
+def _copy_linked_files(
+    lab: Path, workspace: Path, *, replace: Literal["none", "untouched", "all"]
+) -> None:
+    """Copy the linked files that are missing, and replace some of those that differ.
+
+    A file that the learner has changed is kept, with a timestamp added to its name.
+    """
     for original in linked_files(lab):
-        copy, content = workspace / original.relative_to(lab.parents[1]), original.read_bytes()
-        if not copy.exists() or (update and copy.read_bytes() != content):
+        name = original.relative_to(lab.parents[1])
+        copy, content = workspace / name, original.read_bytes()
+        if not copy.exists():
             copy.parent.mkdir(exist_ok=True)
-            _write(copy, content, keep=copy.exists())
+            _write(copy, content)
+        elif replace == "none":
+            continue
+        elif copy.read_bytes() != content:
+            is_untouched = is_untouched_file(workspace, name)
+            if is_untouched or replace == "all":
+                _write(copy, content, keep=not is_untouched)
+        record_linked_file(workspace, name, content)
 
 
 def _write(path: Path, content: bytes, *, keep: bool = False) -> None:
@@ -186,10 +248,6 @@ def _write(path: Path, content: bytes, *, keep: bool = False) -> None:
         temporary.replace(path)
     finally:
         temporary.unlink(missing_ok=True)
-
-
-def _digest(lab: Path) -> bytes:
-    return sha256(lab.read_bytes()).hexdigest().encode()
 
 
 def outdated_notice(*copies: Path) -> str:
@@ -210,10 +268,11 @@ def _has_changed(copy: Path) -> bool:
     lab = labs_folder() / copy.parent.name / copy.name
     if not lab.exists():  # the learner created this notebook
         return False
-    try:
-        return (copy.parent / DIGEST_FILE).read_bytes() != _digest(lab)
-    except OSError:  # copied by hand, or by a version that kept no digest
-        return copy.read_bytes() != lab.read_bytes()
+    content = lab.read_bytes()
+    with suppress(OSError):  # it was copied by hand, or by a version that kept no digest
+        if (copy.parent / DIGEST_FILE).read_bytes() == digest_of(content).encode():
+            return False
+    return copy.read_bytes() != content
 
 
 def open_lab(notebook: Path, *, port: int | None = None, browser: bool = True) -> NoReturn:
@@ -242,7 +301,7 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
         ScenarioError: JupyterLab isn't installed, or the requested port is in use.
     """
     if find_spec("jupyterlab") is None:
-        raise ScenarioError("JupyterLab is not installed. Run `pip install jupyterlab`.")
+        raise ScenarioError(f"JupyterLab is not installed. Run {install_command('jupyterlab')}.")
     workspace_folder = notebook.parents[1]
     workspace = _write_jupyter_layout(
         workspace_folder, notebook.relative_to(workspace_folder).as_posix()

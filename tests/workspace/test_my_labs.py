@@ -39,6 +39,7 @@ def test_all_labs_are_copied_at_once(project, capsys):
     assert main(["copy"]) == 0
     assert "Your 3 labs are in" in capsys.readouterr().out
     assert len([*(project / "my-labs").glob("*/*.ipynb")]) == 3
+    (project / "my-labs" / "01_how" / "01_how.ipynb").write_text("my own work")
     (project / "labs" / "01_how" / "01_how.ipynb").write_text("a new lab")
     assert main(["copy"]) == 0
     assert "unchanged: 01_how" in " ".join(capsys.readouterr().out.split())

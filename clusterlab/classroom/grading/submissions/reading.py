@@ -36,7 +36,7 @@ from clusterlab.exercises.catalog import exercises
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.project.code import FILE as PROJECT_FILE
 from clusterlab.project.folder import PROGRESS_FILE, starter_files
-from clusterlab.workspace.my_labs import labs_folder
+from clusterlab.workspace.my_labs import labs_folder, labs_in
 
 ATTEMPTS_MAX = 20
 """The maximum number of distinct answers to check per exercise, starting with the latest."""
@@ -252,7 +252,7 @@ def _provided(lab: str) -> set[Attempt]:
     """The answers that a lab comes with: empty templates, and examples of wrong answers."""
     return {
         attempt
-        for path in labs_folder().glob(f"{lab}_*/*.ipynb")
+        for path in labs_in(labs_folder(), lab)
         for attempts in attempts_in(path.name, path.read_text(encoding="utf-8")).values()
         for attempt in attempts
     }
