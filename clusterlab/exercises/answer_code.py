@@ -141,7 +141,7 @@ class _Notebook:
     def _add_cell(self, cell: str, source: str) -> None:
         self._check_deadline()
         try:
-            text, tree = _parse(source)
+            text, tree = parse_cell(source)
         except (SyntaxError, ValueError, RuntimeError, MemoryError) as error:
             line = getattr(error, "lineno", None)
             where = f"line {line} of {cell}" if line else cell
@@ -325,7 +325,7 @@ def _in_order(runs_after: dict[int, set[int]]) -> list[int]:
     return order
 
 
-def _parse(source: str) -> tuple[str, ast.Module]:
+def parse_cell(source: str) -> tuple[str, ast.Module]:
     """Parse a cell that may use IPython syntax. Return plain Python source and its syntax tree."""
     with suppress(SyntaxError):
         return source, ast.parse(source)

@@ -4,17 +4,22 @@ import json
 import re
 import shutil
 import socket
+import subprocess
+import sys
+import threading
 from http.client import HTTPConnection
 
 import cloudpickle
 import pytest
 
 from clusterlab import Buy, Cluster, Raft, show_process
+from clusterlab.core.errors import OperationUnknown
 from clusterlab.course.lab_33_your_own_raft import assembly
 from clusterlab.course.lab_33_your_own_raft.finale import my_raft, open_shop
+from clusterlab.course.lab_33_your_own_raft.page import Counter, Sales
 from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.feedback import Feedback
-from clusterlab.protocols.ticket_shop import AvailableShop
+from clusterlab.protocols.ticket_shop import AvailableShop, two_offices
 from clusterlab.workspace import progress
 from tests.labs.notebooks import path_of
 
@@ -103,6 +108,108 @@ def test_two_different_helpers_of_one_name_are_reported(workspace, capsys):
     assert "OURS: rename last, which 15/step-down has too" in capsys.readouterr().out
 
 
+def with_members(workspace, first, second):
+    """Save the solutions, with more members in the first answer and in the last."""
+    workspace("15", ("(Raft):\n    def handle_h", f"(Raft):\n    {first}\n\n    def handle_h"))
+    volatile = "from clusterlab import volatile\n\n\nclass MyLeader(Raft):\n"
+    workspace("16", ("class MyLeader(Raft):\n", f"{volatile}    {second}\n\n"))
+
+
+FIELD = "last: int = __import__('clusterlab').volatile(0)"
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        pytest.param(FIELD, "def last(self): return 1", id="a field and a method"),
+        pytest.param(FIELD, "last: tuple = volatile(())", id="two fields"),
+        pytest.param("last = 1", "last = 2", id="two constants"),
+        pytest.param("last: int = 0", "last: int = volatile(0)", id="a setting and a field"),
+        pytest.param(
+            "def last(self, n=1): return n", "def last(self, n=2): return n", id="defaults"
+        ),
+    ],
+)
+@pytest.mark.usefixtures("_all_pass")
+def test_any_two_different_members_of_one_name_are_reported(workspace, capsys, first, second):
+    with_members(workspace, first, second)
+    assert yours(my_raft()) == [*METHODS[:-1]]
+    assert "OURS: rename last, which 15/step-down has too" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "checked_together"),
+    [
+        pytest.param("one = 1", "def other(self): return 2", set(), id="unrelated members"),
+        pytest.param(FIELD, FIELD, {"15/step-down", "16/commit-rule"}, id="one field in both"),
+        pytest.param(
+            "pass", "heartbeat_ms: int = 40", {*assembly.EXERCISES[:-1]}, id="an override"
+        ),
+    ],
+)
+def test_answers_that_can_affect_each_other_are_checked_together(
+    workspace, monkeypatch, first, second, checked_together
+):
+    checked = set()
+
+    def check(name, answer):
+        if len(answer.__bases__) > 1:
+            checked.add(name)
+        return Feedback(name, name not in checked or name != "15/step-down", "")
+
+    monkeypatch.setattr(assembly, "check", check)
+    with_members(workspace, first, second)
+    assert yours(my_raft()) == [*METHODS[: -1 if checked_together else None]]
+    assert checked <= checked_together
+    assert bool(checked) == bool(checked_together)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "16_raft_replication/16_raft_replication-2026-12-24-120000.ipynb",
+        "16_raft_replication/my answers.ipynb",
+        "done/lab 16.ipynb",
+    ],
+)
+@pytest.mark.usefixtures("_all_pass")
+def test_answers_are_found_in_a_kept_renamed_or_moved_notebook(workspace, capsys, name):
+    solved = workspace("16")
+    (moved := solved.parents[1] / name).parent.mkdir(exist_ok=True)
+    solved.rename(moved)
+    workspace("16", kind="labs")
+    solved.with_name("Untitled.ipynb").touch()
+    assert yours(my_raft()) == [*METHODS[3:]]
+    assert f"yours: advance_commit_index (from {name})" in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("_all_pass")
+def test_the_labs_own_copy_comes_first_and_checkpoints_are_ignored(workspace, capsys):
+    shutil.copy(solved := workspace("16"), solved.with_stem("16_raft_replication-Copy1"))
+    (checkpoints := solved.parents[1] / ".ipynb_checkpoints").mkdir()
+    workspace("15").rename(checkpoints / "15-checkpoint.ipynb")
+    assert yours(my_raft()) == [*METHODS[3:]]
+    assert "(from" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "cell", ["{}\nlimit?", "{}\nfiles = !ls", "%%time\n{}", "{}\nif True:\n    %time x = 1"]
+)
+@pytest.mark.usefixtures("_all_pass")
+def test_an_answer_can_import_beside_ipython_syntax_and_from_its_folder(
+    workspace, monkeypatch, cell
+):
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    solved = workspace("16", ("class MyLeader(Raft):\n", "class MyLeader(Raft):\n    n = limit\n"))
+    solved.with_name("own_limits.py").write_text("limit = 7")
+    notebook = json.loads(solved.read_text())
+    source = cell.format("from own_limits import limit")
+    notebook["cells"].insert(0, {"cell_type": "code", "source": source})
+    solved.write_text(json.dumps(notebook))
+    assert my_raft().n == 7
+    del sys.modules["own_limits"]
+
+
 @pytest.mark.parametrize(
     ("prepare", "reason"),
     [
@@ -158,6 +265,65 @@ def test_the_page_and_the_api_sell_the_same_seats_once(shop):
     seats.children[1].click()
     assert "Refused: Zoë already has seat 2" in answer.value
     assert len(count_tickets(shop).sold) == 2
+
+
+def seats_on(page):
+    return [button.description for button in page.children[1].children]
+
+
+def test_a_page_shows_the_seats_that_were_sold_before_and_by_the_offices(shop):
+    open_shop(shop).children[1].children[2].click()
+    page, has_changed = open_shop(shop), threading.Event()
+    assert seats_on(page)[:4] == ["1", "2", "3 Ada", "4"]
+    page.children[1].children[-1].observe(lambda _: has_changed.set(), "description")
+    for office in two_offices(west=shop.servers, east=shop.servers[::-1]):
+        shop.add_client(office)
+    shop.run(2000)
+    assert has_changed.wait(60)
+    sold = shop.state(shop.leader())["machine"]
+    assert seats_on(page) == [f"{seat} {sold[f'seat {seat}']}" for seat in range(1, 13)]
+    assert len([op for op in shop.history if op.client == "web"]) == 1
+
+
+def test_the_sales_follow_crashes_unanswered_orders_and_erased_disks(shop):
+    counter, sales = Counter(shop), Sales(shop)
+    counter.buy(1, "Ada")
+    followers = [node for node in shop.servers if node != shop.leader()]
+    for node in followers:
+        shop.pause(node)
+    with pytest.raises(OperationUnknown):
+        counter.buy(2, "Bob")
+    assert sales.owners() == {"seat 1": "Ada"}
+    shop.recover()
+    shop.run(1000)
+    assert sales.owners() == {"seat 1": "Ada", "seat 2": "Bob"}
+    for node in shop.servers:
+        shop.kill(node)
+    assert Sales(shop).owners() == {"seat 1": "Ada"}, "without a leader, only tickets count"
+    shop.recover()
+    for _ in range(100):  # the servers restart without any seats, and apply their logs later
+        shop.run(10)
+        assert len(sales.owners()) == 2
+    before_ms = shop.now_ms
+    shop.run(10)
+    for node in shop.servers:
+        shop.kill(node)
+    for node in shop.servers:
+        shop.restart(node, disk="lose")
+    shop.run(1000)
+    assert sales.owners() == {}
+    shop.rewind(before_ms)
+    assert len(sales.owners()) == 2
+
+
+@pytest.mark.skipif(not shutil.which("curl"), reason="curl is not installed")
+def test_the_curl_command_bypasses_a_proxy(shop, tmp_path):
+    command = request(open_shop(shop), "GET", "/")[1]["try"].split()
+    with socket.socket() as proxy:  # it refuses connections, because it doesn't listen
+        proxy.bind(("127.0.0.1", 0))
+        env = {"http_proxy": f"http://127.0.0.1:{proxy.getsockname()[1]}", "HOME": str(tmp_path)}
+        reply = subprocess.check_output([shutil.which("curl"), *command[1:]], env=env)
+    assert json.loads(reply) == {"ticket": True, "owner": "Bob"}
 
 
 def test_bad_requests_and_a_lost_majority_get_advice(shop):

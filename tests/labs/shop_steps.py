@@ -40,6 +40,6 @@ def buy_tickets(cell: Locator, screenshot: Path) -> None:
         shop.get_by_role("textbox").fill(customer)
         shop.get_by_role("button").first.click()
         expect(shop.get_by_role("status")).to_contain_text(answer)
-    if command := re.search(r"curl -d .*/seats/7", shop.inner_text()):
+    if command := re.search(r"curl .*/seats/7", shop.inner_text()):
         in_terminal(cell.page, command[0], screenshot)
         expect(shop.get_by_role("button", name="7 Bob")).to_be_visible()

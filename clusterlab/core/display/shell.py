@@ -18,8 +18,9 @@ def command_line(arguments: Iterable[str]) -> str:
 
 
 def curl_command(*arguments: str) -> str:
-    """Return a command that runs curl. In Windows PowerShell, plain `curl` is another program."""
-    return command_line(["curl.exe" if _IS_FOR_WINDOWS else "curl", *arguments])
+    """Return a command that sends a request to 127.0.0.1, even if `http_proxy` is set."""
+    curl = "curl.exe" if _IS_FOR_WINDOWS else "curl"  # in PowerShell, `curl` is another program
+    return command_line([curl, "--noproxy", "127.0.0.1", *arguments])
 
 
 def redirected(command: str, file: str) -> str:

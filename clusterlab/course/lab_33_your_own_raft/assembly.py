@@ -1,22 +1,28 @@
 """Reads the learner's answers from their copies of labs 15 and 16, and combines them in a class."""
 
 import ast
+import dataclasses
 import inspect
 import json
 import linecache
+import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import redirect_stdout, suppress
 from io import StringIO
 from pathlib import Path
+from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
+from clusterlab.core.errors import DeclarationError
 from clusterlab.core.files.text import read_text
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.exercises.answer_code import (
     LAZY_ANNOTATIONS,
     Source,
     TooMuchCodeError,
     find_attempts,
+    parse_cell,
 )
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import check, unwritten
@@ -31,6 +37,7 @@ EXERCISES = (
     "16/append-entries",
     "16/commit-rule",
 )
+UNFINISHED = "no finished answer is saved"
 ADVICE = (
     "To replace one of our methods, solve its exercise, save that\n"
     "notebook, and run this cell again."
@@ -43,30 +50,54 @@ class Part(NamedTuple):
     exercise: Exercise
     answer: type[Raft] | None = None
     reason: str = ""
+    notebook: str = ""
+    """The file that the answer is from, unless that is the lab's usual copy."""
+    additions: Mapping[str, Any] = {}
+    """What the answer defines besides the methods that the exercises ask for."""
+
+    def __str__(self) -> str:
+        source = f" (from {self.notebook})" if self.notebook else ""
+        yours = f"yours: {', '.join(self.exercise.methods)}"
+        return f"{self.exercise.name:24}{yours if self.answer else f'OURS: {self.reason}'}{source}"
 
 
 def my_raft() -> type[Raft]:
     """Return a Raft class with your methods from labs 15 and 16, and print whose each method is.
 
-    The answers are read from your saved notebooks, and checked again. For an exercise whose answer
-    is missing or fails, the class keeps the methods of `Raft`.
+    The answers are read from your saved notebooks, and checked again. If a lab's copy has no answer
+    that passes, your other notebooks are tried, such as the one that `--fresh` kept. For an
+    exercise whose answer is missing or fails, the class keeps the methods of `Raft`.
     """
     parts: list[Part] = []
     for name in EXERCISES:
-        parts.append(part := _without_clashes(_part(name), parts))
-        methods = ", ".join(part.exercise.methods)
-        whose = f"yours: {methods}" if part.answer else f"OURS: {part.reason}"
-        sys.stdout.write(f"{name:24}{whose}\n")
+        parts.append(part := _if_compatible(_part(name), parts))
+        sys.stdout.write(f"{part}\n")
         sys.stdout.flush()
     sys.stdout.write(f"\n{_summary(parts)}\n")
     return _combined(parts)
 
 
-def _notebook_of(lab: str) -> Path | None:
-    """Find the learner's copy of a lab: beside the current notebook, or else in `my-labs`."""
-    folders = filter(None, (Path.cwd().parent, existing_workspace()))
-    paths = (path for folder in folders for path in sorted(folder.glob(f"{lab}_*/*.ipynb")))
-    return next((path for path in paths if path.stem == path.parent.name), None)
+def _is_usual_copy(path: Path, lab: str) -> bool:
+    return path.stem == path.parent.name and path.stem.startswith(f"{lab}_")
+
+
+def _notebooks_for(name: str) -> Iterator[Path]:
+    """Yield the notebooks that may answer an exercise: the lab's copy, and then the newest first.
+
+    They are in the lab's folder beside the current one, or anywhere in `my-labs`.
+    """
+    lab = name.partition("/")[0]
+    paths = dict.fromkeys(sorted(Path.cwd().parent.glob(f"{lab}_*/*.ipynb")))
+    if workspace := existing_workspace():
+        for pattern in ("*.ipynb", "[!.]*/*.ipynb", "[!.]*/[!.]*/*.ipynb"):  # no checkpoints
+            paths |= dict.fromkeys(workspace.glob(pattern))
+    yield from (path for path in paths if _is_usual_copy(path, lab))
+    saved_at = {}
+    for path in (path for path in paths if not _is_usual_copy(path, lab)):
+        with suppress(OSError, ValueError):
+            if re.search(rf"""{name}(\\"|')""", read_text(path)):  # as a string in a cell's JSON
+                saved_at[path] = path.stat().st_mtime
+    yield from sorted(saved_at, key=saved_at.__getitem__, reverse=True)
 
 
 def _code_cells(path: Path) -> dict[str, str]:
@@ -76,36 +107,57 @@ def _code_cells(path: Path) -> dict[str, str]:
 
 
 def _part(name: str) -> Part:
+    """Return the first saved answer that passes, or else the most useful reason."""
     exercise, lab = find_exercise(name), name.partition("/")[0]
     assert isinstance(exercise, Exercise)
-    if (path := _notebook_of(lab)) is None:
-        return Part(exercise, reason=f"you haven't opened lab {lab}")
+    failures = []
+    for path in _notebooks_for(name):
+        part = _part_in(path, exercise)
+        if not _is_usual_copy(path, lab) and (part.answer or part.reason != UNFINISHED):
+            part = part._replace(notebook=f"{path.parent.name}/{path.name}")
+        if part.answer:
+            return part
+        failures.append(part)
+    unopened = Part(exercise, reason=f"you haven't opened lab {lab}")
+    return min(failures, key=lambda part: part.reason == UNFINISHED, default=unopened)
+
+
+def _part_in(path: Path, exercise: Exercise) -> Part:
+    name = exercise.name
     try:
         cells = _code_cells(path)
         attempts = find_attempts(cells.items(), {name: ("Raft", exercise.methods)}).get(name, [])
     except (OSError, ValueError, KeyError, TypeError, TooMuchCodeError):
         return Part(exercise, reason=f"{path.name} can't be read")
+    if any(path.parent.glob("*.py")) and str(path.parent) not in sys.path:
+        sys.path.append(str(path.parent))  # the answer may import a module beside its notebook
     reasons = []
     for attempt in attempts:  # a notebook may also check a version that is wrong on purpose
         answer = None if attempt.error else _load(attempt.source, cells)
         if answer is None:
             reasons.append("your saved answer has an error")
-        elif unwritten(exercise, answer):
-            reasons.append("no finished answer is saved")
-        elif (feedback := check(name, answer)).ok:
-            return Part(exercise, answer)
-        elif feedback.interrupted:
-            raise KeyboardInterrupt
+            continue
+        additions = _additions(answer)  # now, because running a class adds caches to it
+        if unwritten(exercise, answer):
+            reasons.append(UNFINISHED)
+        elif _passes(name, answer):
+            return Part(exercise, answer, additions=additions)
         else:
             reasons.append("your saved answer doesn't pass")
-    return Part(exercise, reason=next(iter(reasons), "no finished answer is saved"))
+    return Part(exercise, reason=next(iter(reasons), UNFINISHED))
+
+
+def _passes(name: str, answer: type[Raft]) -> bool:
+    feedback = check(name, answer)
+    if feedback.interrupted:
+        raise KeyboardInterrupt
+    return bool(feedback.ok)
 
 
 def _imports(cells: dict[str, str]) -> Iterator[str]:
     for text in cells.values():
-        lines = (line for line in text.splitlines() if not line.lstrip().startswith(("%", "!")))
-        with suppress(SyntaxError, ValueError):
-            statements = ast.parse("\n".join(lines)).body
+        with suppress(SyntaxError, ValueError, RuntimeError):
+            statements = parse_cell(text)[1].body
             yield from (
                 ast.unparse(s) for s in statements if type(s) in (ast.Import, ast.ImportFrom)
             )
@@ -131,46 +183,81 @@ def _load(source: Source, cells: dict[str, str]) -> type[Raft] | None:
 
 
 def _additions(answer: type[Raft]) -> dict[str, Any]:
-    """Return the methods that a learner wrote, apart from those that the exercises ask for."""
-    asked = {method for name in EXERCISES for method in getattr(find_exercise(name), "methods", ())}
-    own = [cls for cls in reversed(answer.__mro__) if cls not in Raft.__mro__]
-    return {
+    """Describe the fields, constants and helper methods that an answer defines or replaces."""
+    asked = _asked_methods()
+    automatic = {*vars(type("Empty", (Raft,), {})), *aliases_of(Raft)}  # `Node` sets these itself
+    members = {
         name: member
-        for cls in own
+        for cls in reversed(answer.__mro__)
+        if cls not in Raft.__mro__
         for name, member in vars(cls).items()
-        if name not in asked and ", cell " in getattr(_code_of(member), "co_filename", "")
+        if name not in automatic and not name.startswith("__")
     }
+    inherited = dataclasses.fields(Raft)
+    members |= {field.name: field for field in dataclasses.fields(answer) if field not in inherited}
+    return {name: _meaning(member) for name, member in members.items() if name not in asked}
 
 
-def _code_of(member: Any) -> Any:
-    """Return the code of a method or a property, and None for anything else."""
-    return getattr(getattr(member, "fget", getattr(member, "__func__", member)), "__code__", None)
+def _meaning(member: Any) -> Any:
+    """Return a value that is equal for two definitions of the same thing, in whichever notebook."""
+    if isinstance(member, dataclasses.Field):
+        factory = member.default_factory
+        initial = member.default if factory is dataclasses.MISSING else factory()
+        return "field", member.metadata.get("kind"), _meaning(initial)
+    if isinstance(member, CodeType):
+        return member.co_code, member.co_names, [*map(_meaning, member.co_consts)]
+    if isinstance(member, FunctionType):
+        return _meaning(member.__code__), repr((member.__defaults__, member.__kwdefaults__))
+    if function := getattr(member, "fget", None) or getattr(member, "__func__", None):
+        return type(member), _meaning(function)
+    return repr(member)
 
 
-def _is_same_code(one: Any, other: Any) -> bool:
-    fields = ("co_code", "co_consts", "co_names")
-    return all(getattr(_code_of(one), name) == getattr(_code_of(other), name) for name in fields)
+def _if_compatible(part: Part, earlier: list[Part]) -> Part:
+    """Refuse an answer that doesn't work in one class with the earlier ones."""
+    problem = _conflict(part, [other for other in earlier if other.answer]) if part.answer else ""
+    return Part(part.exercise, reason=problem, notebook=part.notebook) if problem else part
 
 
-def _without_clashes(part: Part, earlier: list[Part]) -> Part:
-    """Refuse an answer whose helper method would be replaced by another answer's."""
-    mine = _additions(part.answer) if part.answer else {}
-    for other in earlier:
-        for name, member in (_additions(other.answer) if other.answer else {}).items():
-            if name in mine and not _is_same_code(mine[name], member):
-                reason = f"rename {name}, which {other.exercise.name} has too"
-                return Part(part.exercise, reason=reason)
-    return part
+def _conflict(part: Part, others: list[Part]) -> str:
+    """Say why an answer can't join the others, or return "" if it can."""
+    affected = set()
+    for other in others:
+        shared = sorted(part.additions.keys() & other.additions.keys())
+        for name in shared:
+            if part.additions[name] != other.additions[name]:
+                return f"rename {name}, which {other.exercise.name} has too"
+        if shared or _changes_raft(part):
+            affected.add(other.exercise.name)
+        if shared or _changes_raft(other):
+            affected.add(part.exercise.name)
+    try:
+        combined = _combined([*others, part])
+    except (TypeError, DeclarationError):
+        return "its class can't be combined with your answers above"
+    if failed := next((name for name in sorted(affected) if not _passes(name, combined)), None):
+        return f"it passes alone, but {failed} fails when your answers are combined"
+    return ""
+
+
+def _changes_raft(part: Part) -> bool:
+    """Whether an answer replaces a member of `Raft` on which other answers may depend."""
+    ours = {*dir(Raft), *(field.name for field in dataclasses.fields(Raft))}
+    return not ours.isdisjoint(part.additions)
+
+
+def _asked_methods() -> list[str]:
+    return [method for name in EXERCISES for method in getattr(find_exercise(name), "methods", ())]
 
 
 def _combined(parts: list[Part]) -> type[Raft]:
     """Inherit from all answers, but take each method only from the exercise that checked it."""
+    owners = {method: part.answer for part in parts for method in part.exercise.methods}
     methods = {
-        method: inspect.getattr_static(part.answer or Raft, method)
-        for part in parts
-        for method in part.exercise.methods
+        method: inspect.getattr_static(owners.get(method) or Raft, method)
+        for method in _asked_methods()
     }
-    answers = tuple(part.answer for part in parts if part.answer)
+    answers = tuple(dict.fromkeys(part.answer for part in parts if part.answer))
     return type("MyRaft", answers or (Raft,), {"__module__": "__main__", **methods})
 
 

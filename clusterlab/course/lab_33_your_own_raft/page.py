@@ -1,29 +1,85 @@
 """The shop's front: a page of seats in the notebook, and the same orders over HTTP."""
 
 import threading
+from collections.abc import Mapping
+from contextlib import suppress
 from html import escape
 from http import HTTPStatus
 from typing import Any
 
 import ipywidgets
 
-from clusterlab._runtime.background import IN_BROWSER
+from clusterlab._runtime.background import IN_BROWSER, BackgroundTask
 from clusterlab._runtime.local_api import LocalApi
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.shell import curl_command
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, OperationUnknown, ScenarioError
-from clusterlab.core.node import Message
+from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Buy, Get
+from clusterlab.core.trace import Trace
 from clusterlab.protocols.client import Client
 
 SEATS, SEATS_PER_ROW = 12, 6
 SEAT_MAX, NAME_MAX = 1_000_000, 40
 CLIENT = "web"
 GIVE_UP_MS = 3_000
+REFRESH_S = 0.5
 NO_ANSWER = (
     "The shop didn't answer, so the order may or may not go through. Is a majority of the "
     "servers up and connected?"
 )
+
+
+class Sales:
+    """Follows who has each seat, whoever sold it. This adds no operation to the servers' logs."""
+
+    def __init__(self, cluster: BaseCluster) -> None:
+        self._cluster = cluster
+        self._start_over(None)
+
+    def _start_over(self, trace: Trace | None) -> None:
+        self._trace, self._events_read = trace, 0
+        self._owners: dict[str, Any] = {}
+        self._last_elected: NodeId | None = None
+        self._has_committed = False
+        """Until a new leader commits an entry of its own, it may not have applied every sale."""
+
+    def owners(self) -> Mapping[str, Any]:
+        """Return the owner of each seat that is sold, by the seat's key.
+
+        The leader knows best, because an order can go through without an answer, and a ticket can
+        be lost with the disks. Without a leader, only the tickets tell of new sales.
+        """
+        if (trace := self._cluster.trace) is not self._trace:  # the cluster was rewound
+            self._start_over(trace)
+        first, has_news = self._events_read, False
+        for event in trace.events[first:]:
+            self._events_read += 1
+            if event.kind == "return":
+                has_news = True
+            elif event.kind == "note" and event.data["name"] == "leader":
+                self._last_elected, self._has_committed = event.node, False
+            elif event.kind == "note" and event.data["name"] == "commit":
+                self._has_committed |= event.node == self._last_elected
+                has_news = True
+        if has_news:
+            seats = self._seats_of_leader()
+            self._owners = self._owners | self._tickets_since(first) if seats is None else seats
+        return self._owners
+
+    def _seats_of_leader(self) -> dict[str, Any] | None:
+        leader = self._cluster.leader() if self._cluster.is_running else None
+        if leader is None or leader != self._last_elected or not self._has_committed:
+            return None
+        seats = self._cluster.state(leader).get("machine")  # missing if it has just crashed
+        return dict(seats) if isinstance(seats, Mapping) else None
+
+    def _tickets_since(self, seq: int) -> dict[str, Any]:
+        return {
+            op.call.key: op.call.customer
+            for op in self._cluster.history.ok()
+            if isinstance(op.call, Buy) and op.value is True and (op.return_seq or 0) >= seq
+        }
 
 
 class Counter:
@@ -33,6 +89,7 @@ class Counter:
         self._cluster, self._lock = cluster, threading.Lock()
         self.buttons: dict[int, ipywidgets.Button] = {}
         """The buttons that show who has a seat."""
+        self._sales, self._refreshing = Sales(cluster), threading.Lock()
         if CLIENT not in cluster.clients:
             client = Client(CLIENT, servers=cluster.servers, retry_ms=200, give_up_ms=GIVE_UP_MS)
             cluster.add_client(client)
@@ -44,7 +101,8 @@ class Counter:
             raise ScenarioError(f"Give the customer's name, in at most {NAME_MAX} characters.")
         with self._lock:
             is_sold = bool(self._invoke(Buy(seat, customer)))
-        self._show(seat, owner := customer if is_sold else self.owner(seat))
+        owner = customer if is_sold else self.owner(seat)
+        self.refresh()
         return is_sold, str(owner)
 
     def owner(self, seat: int) -> str | None:
@@ -59,9 +117,15 @@ class Counter:
         except OperationUnknown:
             raise OperationUnknown(NO_ANSWER) from None
 
-    def _show(self, seat: int, owner: str | None) -> None:
-        if (button := self.buttons.get(seat)) and owner is not None:
-            button.description, button.button_style = f"{seat} {owner}", "success"
+    def refresh(self) -> bool:
+        """Show the owner on each seat's button, and return whether the shop is still open."""
+        with self._refreshing, suppress(ClusterlabError, OSError):  # the shop may be stopping
+            owners = self._sales.owners()
+            for seat, button in self.buttons.items():
+                owner = owners.get(Buy(seat, "").key)
+                button.description = str(seat) if owner is None else f"{seat} {owner}"
+                button.button_style = "" if owner is None else "success"
+        return self._cluster.is_running
 
 
 class ShopApi(LocalApi):
@@ -102,7 +166,7 @@ def _serve(cluster: BaseCluster, counter: Counter) -> str:
     api = ShopApi(counter)
     threading.Thread(target=api.serve_forever, name="clusterlab-shop", daemon=True).start()
     cluster.at_stop(api.close)
-    return f"Or, in a terminal: <code>{api.example}</code>"
+    return f"Or, in a terminal: <code>{escape(api.example)}</code>"
 
 
 class _Page(ipywidgets.VBox):  # type: ignore[misc]
@@ -113,8 +177,8 @@ class _Page(ipywidgets.VBox):  # type: ignore[misc]
 def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
     """Return a page on which you can buy seats from a cluster, and accept orders over HTTP too.
 
-    The page shows a `curl` command with the address, which is on this machine's loopback interface.
-    It stays open until the cluster stops.
+    The page shows who has each seat, also if another client bought it. It has a `curl` command with
+    the address, which is on this machine's loopback interface, and is open until the cluster stops.
     """
     counter = Counter(cluster)
     name = ipywidgets.Text("Ada", description="Customer")
@@ -136,6 +200,8 @@ def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
         button = ipywidgets.Button(description=str(seat), layout={"width": "auto"})
         button.on_click(lambda _, seat=seat: order(seat))
         counter.buttons[seat] = button
+    counter.refresh()
+    BackgroundTask(counter.refresh, REFRESH_S, "clusterlab-seats")
     columns = f"repeat({SEATS_PER_ROW}, minmax(0, 90px))"
     seats = ipywidgets.GridBox(
         [*counter.buttons.values()], layout={"grid_template_columns": columns}
