@@ -31,7 +31,7 @@ NO_ANSWER = (
 
 
 class Sales:
-    """Follows who has each seat, whoever sold it. This adds no operation to the servers' logs."""
+    """Follows who has each seat, from the sales of all clients. This adds nothing to the logs."""
 
     def __init__(self, cluster: BaseCluster) -> None:
         self._cluster = cluster
