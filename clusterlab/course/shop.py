@@ -6,7 +6,8 @@ from typing import NamedTuple
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Buy
-from clusterlab.histories.durability import lost_writes
+from clusterlab.histories.durability import missing_from_log, newest_leader
+from clusterlab.views.damage import lost_operations
 
 __all__ = ["count_tickets"]
 
@@ -19,7 +20,7 @@ class Tickets(NamedTuple):
     sold: list[Buy]
     """The orders that were answered with a ticket."""
     lost: list[Buy] | None
-    """Those that are missing from the leader's log, or None for a shop without a leader."""
+    """Those that the servers have lost, or None for a shop without a leader that has lost none."""
 
     @property
     def sold_twice(self) -> dict[int, list[str]]:
@@ -32,10 +33,23 @@ class Tickets(NamedTuple):
     def __repr__(self) -> str:
         lines = [f"Tickets sold:     {len(self.sold):,}"]
         if self.lost is not None:
-            lost = [f"{order.customer}'s for seat {order.seat}" for order in self.lost]
-            lines.append(f"Tickets lost:     {_count(lost)}")
+            lines.append(f"Tickets lost:     {_count_orders(self.lost)}")
         twice = [f"seat {seat} to {' and '.join(to)}" for seat, to in self.sold_twice.items()]
         return "\n".join([*lines, f"Seats sold twice: {_count(twice)}"])
+
+
+class _TicketsAtRisk(Tickets):
+    """A count in which the newest leader lacks further tickets, which aren't lost yet."""
+
+    at_risk: list[Buy]
+
+    def __repr__(self) -> str:
+        at_risk = _count_orders(self.at_risk)
+        return f"{super().__repr__()}\nTickets that the newest leader lacks: {at_risk}"
+
+
+def _count_orders(orders: list[Buy]) -> str:
+    return _count([f"{order.customer}'s for seat {order.seat}" for order in orders])
 
 
 def _count(cases: list[str]) -> str:
@@ -46,9 +60,10 @@ def _count(cases: list[str]) -> str:
 
 
 def count_tickets(cluster: BaseCluster) -> Tickets:
-    """Compare the customers' tickets with each other, and with the log of the shop's leader.
+    """Count the tickets that were sold, and the damage that the shop's view shows.
 
-    If the shop has had a leader but has none at the moment, this waits for one.
+    A ticket is lost once no server has a copy of its order that may survive. Until then, a ticket
+    that is missing from the newest leader's log is listed on a line of its own.
 
     >>> from clusterlab import Cluster, Raft
     >>> shop = Cluster(Raft.group(3), engine="sim")
@@ -59,8 +74,21 @@ def count_tickets(cluster: BaseCluster) -> Tickets:
     Tickets lost:     0
     Seats sold twice: 0
     """
-    lost = _tickets_in(lost_writes(cluster)) if cluster.trace.notes("leader") else None
-    return Tickets(_tickets_in(cluster.history.ok()), lost)
+    discarded = lost_operations(cluster.trace)
+    history = cluster.history  # read this before the log, or the latest sales would be missing
+    sold = _tickets_in(history.ok())
+    lost = _tickets_in([op for op in history if op.invoke_seq in discarded])
+    if (leader := newest_leader(cluster)) is None:
+        return Tickets(sold, lost or None)
+    state = cluster.state(leader)
+    has_whole_log = "log" in state and not state.get("snapshot")
+    missing = missing_from_log(state["log"], history) if has_whole_log else []
+    at_risk = _tickets_in([op for op in missing if op.invoke_seq not in discarded])
+    if not at_risk or not cluster.trace.of("save"):  # an unrecorded run has only the leader's log
+        return Tickets(sold, lost or at_risk)
+    tickets = _TicketsAtRisk(sold, lost)
+    tickets.at_risk = at_risk
+    return tickets
 
 
 def _tickets_in(operations: list[Operation]) -> list[Buy]:

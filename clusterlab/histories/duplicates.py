@@ -92,13 +92,15 @@ class Seats:
 
     def __init__(self) -> None:
         self._first: dict[Hashable, Operation] = {}
+        self._tickets: Counter[Hashable] = Counter()
 
     def returned(self, operation: Operation) -> Operation | None:
-        """Record a result. If it is a ticket for a seat that was sold before, return that sale."""
+        """Record a result. If it is the second ticket for a seat, return the first sale."""
         if not isinstance(operation.call, Buy) or operation.value is not True:
             return None
         first = self._first.setdefault(operation.call.key, operation)
-        return None if first is operation else first
+        self._tickets[operation.call.key] += 1
+        return first if self._tickets[operation.call.key] == 2 else None
 
 
 class Surplus:

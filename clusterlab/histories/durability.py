@@ -7,11 +7,16 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, TypeVar
 
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import Restart
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
+from clusterlab.core.node import NodeId
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import fault_of
+from clusterlab.histories.logs import OBSERVED_KINDS, Logs
 from clusterlab.histories.writes import Register, kind_of
 from clusterlab.histories.writes import has_written as has_written  # noqa: PLC0414 - released here
 
@@ -20,29 +25,85 @@ T = TypeVar("T")
 
 @aliases(told="cluster")
 def lost_writes(
-    cluster: BaseCluster | History, kept: Callable[[], Iterable[Any]] | Iterable[Any] | None = None
+    cluster: BaseCluster | History,
+    kept: Callable[[], Iterable[Any]] | Iterable[Any] | None = None,
+    *,
+    certain: bool = False,
 ) -> list[Operation]:
-    """Return the acknowledged writes that are missing from the current leader's log.
+    """Return the acknowledged writes that are missing from the newest leader's log.
 
     This works for clusters whose servers keep every client command in a field named `log` and take
     no snapshots. For other clusters, set `kept` to a function that reads the field in which the
     writes should be stored. If there is no leader, the call waits for one. For a stopped
     cluster, it uses the last leader.
 
+    With `certain=True`, a write counts only once no other server has a copy that may survive. That
+    is the number that a view shows, and the call doesn't wait for a leader.
+
     You can also pass a history and a log, provided that the log was read after the history was
     recorded.
     """
+    if certain and (kept is not None or isinstance(cluster, History)):
+        raise ScenarioError("Pass only a cluster, as in lost_writes(cluster, certain=True).")
     if isinstance(cluster, History):
         if kept is None:
             raise ScenarioError("Call lost_writes(cluster) or lost_writes(history, log).")
         return missing_from_log(kept() if callable(kept) else kept, cluster)
     history = cluster.history  # read this first, or writes acknowledged in between would look lost
-    if kept is None:
-        last_leader = None if cluster.is_running else cluster.leader()
-        return missing_from_log(
-            cluster.state(last_leader or cluster.run_until_leader())["log"], history
-        )
-    return missing_from_log(kept() if callable(kept) else kept, history)
+    if kept is not None:
+        return missing_from_log(kept() if callable(kept) else kept, history)
+    if certain and cluster.trace.of("save"):  # an unrecorded run has no saves to follow
+        return _discarded(cluster.trace, history)
+    last_leader = None if cluster.is_running else cluster.leader() or newest_leader(cluster)
+    leader = last_leader or cluster.run_until_leader()
+    leader = newest_leader(cluster) or leader
+    state = cluster.state(leader)
+    is_unwritten = cluster.health(leader) == "dead" and "log" not in state
+    return missing_from_log(() if is_unwritten else state["log"], history)
+
+
+def newest_leader(cluster: BaseCluster) -> NodeId | None:
+    """Return the server that has led in the highest epoch, even if it is down now.
+
+    A server that still claims to lead in an older epoch lacks the writes of its successors.
+    """
+    epochs = {
+        event.node: epoch
+        for event in cluster.trace.of("state")
+        if event.data.get("role") in LEADER_ROLES and (epoch := event.data.get("epoch"))
+    }
+    leader = cluster.leader()
+    newest = max(epochs, key=epochs.__getitem__, default=leader)
+    is_erased = any(
+        fault_of(event, Restart).disk == "lose" for event in cluster.trace.of("restart")
+    )  # epochs may then start over
+    if leader is not None and (is_erased or epochs.get(leader) == epochs.get(newest)):
+        return leader
+    return newest
+
+
+def _discarded(trace: Trace, history: History) -> list[Operation]:
+    """Return the acknowledged writes that have no copy left in the logs of a trace."""
+    logs = Logs()
+    logs.servers = tuple(trace.meta["servers"])
+    invoked = {op.invoke_seq: op for op in history}
+    acknowledged = {op.return_seq: op for op in history.ok() if has_written(op)}
+    lost: dict[int, Operation] = {}
+    for event in trace.events[:]:
+        damage = None
+        if event.kind == "deliver":
+            logs.contacts.add((event.data["src"], event.node))
+        elif event.seq in invoked:
+            logs.invoked(invoked[event.seq], None)
+        elif event.seq in acknowledged:
+            damage = logs.acknowledged(acknowledged[event.seq], None)
+        elif event.kind in OBSERVED_KINDS and (event.node in logs.servers or event.kind == "note"):
+            damage = logs.observe(event)
+        if damage is not None:
+            lost |= {op.invoke_seq: op for op in damage.lost}
+            for op in damage.recovered:
+                lost.pop(op.invoke_seq, None)
+    return [lost[seq] for seq in sorted(lost)]
 
 
 @aliases(told="acknowledged")

@@ -9,7 +9,7 @@ A write can also leave a log harmlessly, by moving into a snapshot. The detector
 snapshot, so it stops tracking a write that was compacted away, and it stops tracking all earlier
 writes whenever a server saves a container that is neither a log nor a list of servers.
 
-`lost_writes` asks whether the current leader has a write. This module also waits until no running
+`lost_writes` asks whether the newest leader has a write. This module also waits until no running
 server has a copy, so the two agree once the running replicas have converged.
 
 Equal increments or appends are different writes. They are followed only if both the request and the
@@ -34,6 +34,10 @@ from clusterlab.histories.writes import Register, Writes, key_of, kind_of
 
 ENTRY_DEPTH_MAX = 3
 """How deep inside a log entry an operation is looked for."""
+OBSERVED_KINDS = frozenset(
+    {"save", "state", "kill", "error", "restart", "disk_lies", "corrupt_disk", "note"}
+)
+"""The kinds of events that `Logs.observe` takes."""
 _SCALARS = (int, float, str, type(None))
 
 

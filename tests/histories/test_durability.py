@@ -1,14 +1,19 @@
-"""If a cluster keeps running during the check, no acknowledged write is reported as lost."""
+"""A write is reported as lost only if it is, whenever the check runs."""
 
 from typing import Any
 
-from clusterlab import Client, Raft, counting_writes, lost_writes
-from clusterlab.core.node import NodeId
+from clusterlab import Buy, Client, Network, Raft, counting_writes, lost_writes
+from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Add
+from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.raft.failover import check_no_lost_writes
+from clusterlab.histories.durability import missing_from_log
 from clusterlab.protocols.crdt.counters import GrowOnlyCounter
+from clusterlab.protocols.replication import Asynchronous
+from clusterlab.protocols.ticket_shop import BoxOffice, TicketServer
 from clusterlab.sim import Simulation
+from clusterlab.views.damage import damage_in
 
 
 class AdvancingSimulation(Simulation):
@@ -38,3 +43,47 @@ def test_a_like_written_during_the_check_is_not_reported_as_lost() -> None:
     cluster.heal()
     cluster.run(1_000)
     assert questions("13")["13/after-healing"].seen(cluster) == 1
+
+
+def shop_with(nodes: list[Node]) -> Simulation:
+    shop = Simulation(nodes, network=Network(delay_ms=(10, 30)))
+    shop.run_until_leader()
+    shop.add_client(BoxOffice("office", servers=[n for n in shop.servers if n != "m"]))
+    shop.run(600)
+    return shop
+
+
+def test_a_deposed_leaders_log_is_not_evidence_of_a_loss() -> None:
+    shop = shop_with([*Raft.group(5)])
+    old = shop.run_until_leader()
+    follower, *others = (node for node in shop.servers if node != old)
+    shop.partition([old, follower], others)
+    shop.run(1500)
+    shop.kill(shop.run_until_leader())
+    assert shop.leader() == old
+    assert missing_from_log(shop.state(old)["log"], shop.history)
+    assert lost_writes(shop) == lost_writes(shop, certain=True) == count_tickets(shop).lost == []
+    assert "lacks" not in repr(count_tickets(shop))
+
+
+def test_tickets_count_as_lost_at_the_moment_when_the_view_counts_them() -> None:
+    shop = shop_with([*Asynchronous.group(2, lag_ms=400)])
+    shop.isolate("n1")
+    shop.run(1200)
+    doomed = lost_writes(shop)
+    assert doomed
+    assert f"newest leader lacks: {len(doomed)} " in repr(count_tickets(shop))
+    assert count_tickets(shop).lost == lost_writes(shop, certain=True) == []
+    shop.heal()
+    shop.run(800)
+    shown = sum(mark.amount for mark in damage_in(shop.trace) if mark.kind == "lost")
+    assert len(count_tickets(shop).lost or ()) == len(lost_writes(shop, certain=True)) == shown > 0
+
+
+def test_a_seat_with_three_tickets_counts_once() -> None:
+    shops = Simulation(TicketServer.group(3))
+    for server in shops.servers:
+        shops.add_client(Client(f"to {server}", servers=[server]))
+        shops.invoke(f"to {server}", Buy(7, server))
+    assert [mark.amount for mark in damage_in(shops.trace)] == [1]
+    assert len(count_tickets(shops).sold_twice) == 1
