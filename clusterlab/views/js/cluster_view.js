@@ -335,7 +335,10 @@ class ClusterView {
     this.stage.select(name);
     this.game?.openNode(name);
     const actions = NODE_ACTIONS.filter((action) => action.tool === this.toolbar.tool);
-    if (actions.length) this.act(applicableAction(actions, this.model.nodes.get(name)), name);
+    const node = this.model.nodes.get(name);
+    // The first tool brings a stopped node back, however it was stopped.
+    if (this.toolbar.tool === "kill" && node.paused) this.command({ do: "resume", node: name });
+    else if (actions.length) this.act(applicableAction(actions, node), name);
   }
 
   cut(side) {
