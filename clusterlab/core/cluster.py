@@ -305,7 +305,8 @@ class BaseCluster(ABC):
 
         Use this in a notebook that invites the learner to inject a fault by hand. For example,
         `cluster.ensure(Kill("n3"))` kills n3 only if the learner hasn't killed a node yet. Faults
-        from before the last call of `recover` don't count.
+        from before the last call of `recover` don't count, and a client's fault doesn't count for
+        a server's, or the other way around.
 
         Returns:
             The trace event of the latest such fault. Its `node` and `at_ms` say where and when the
@@ -316,7 +317,12 @@ class BaseCluster(ABC):
         """
 
         def injected() -> list[AnyEvent]:
-            return [event for event in self.trace.of(fault.kind) if event.seq >= self._recovered_at]
+            is_for_client = fault.affected_node in self.clients
+            return [
+                event
+                for event in self.trace.of(fault.kind)
+                if event.seq >= self._recovered_at and (event.node in self.clients) == is_for_client
+            ]
 
         if not injected():
             self.apply(fault)

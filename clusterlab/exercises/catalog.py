@@ -35,7 +35,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
 from clusterlab.exercises.exercise import Mistake
-from clusterlab.experiments.question import read
+from clusterlab.experiments.question import Observer, read
 from clusterlab.workspace.my_labs import labs_folder, notebook_in
 
 if TYPE_CHECKING:
@@ -140,7 +140,7 @@ def _seen(module: Any, name: str, question: Question) -> Seen:
             require_one_of(option, question.option_names, path, f"the result of {function_name}")
         return question.index_of(option)
 
-    return seen
+    return Observer(seen)
 
 
 def for_traffic(name: str, question: Question) -> Question:

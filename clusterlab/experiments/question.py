@@ -25,6 +25,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict, final
@@ -37,6 +38,39 @@ from clusterlab.core.naming.old_shapes import also_unpacks_as
 
 Seen: TypeAlias = "Callable[[Any], int | None]"
 """A function that returns the index of the option that matches a run, or None if none does."""
+START_OVER = "To try again, run the cell that starts this cluster, and continue from there."
+_REASON = re.compile(r",? because |, (?:since|so|as|until|which|whose|according to) |[:.] (?!\d)")
+"""Where an option stops describing a result, and starts to explain it or to look ahead."""
+
+
+class NoResult(Exception):  # noqa: N818 - not an error
+    """Raised by a question's function, to tell the learner why a run shows none of the options."""
+
+
+class Waiting(NoResult):
+    """The experiment is unfinished. The argument says what is missing, such as "a crash"."""
+
+
+class OtherRun(NoResult):
+    """The run isn't the one that the question describes."""
+
+    def __init__(self, difference: str, advice: str = START_OVER) -> None:
+        super().__init__(f"This isn't the run that the question describes: {difference}. {advice}")
+
+
+@dataclass(frozen=True)
+class Observer:
+    """The `seen` function of a lab's question."""
+
+    measure: Seen
+    """Like `seen`, but it may raise `NoResult`."""
+
+    def __call__(self, run: Any) -> int | None:
+        """Return the index of the option that matches a run, or None if no option does."""
+        try:
+            return self.measure(run)
+        except NoResult:
+            return None
 
 
 @final
@@ -54,6 +88,8 @@ class QuestionEntry(TypedDict):
     """Where to look in the run. This is used for options that have no hint of their own."""
     hints: NotRequired[dict[str, str]]
     """For each wrong option, by name, what is mistaken about it."""
+    observed: NotRequired[dict[str, str]]
+    """For an option that claims more than a run can show, by name, what the run did show."""
     source: NotRequired[str]
 
 
@@ -73,6 +109,7 @@ class NamedOptions(tuple[str, ...]):  # noqa: SLOT001 - a tuple's subclass can't
     names: tuple[str, ...]
     hints: Mapping[str, str]
     """The hint for each wrong option, keyed by the option's text."""
+    _observed: Mapping[str, str] = {}
 
     @classmethod
     def of(cls, texts: Mapping[str, str], hints: Mapping[str, str] | None = None) -> Self:
@@ -145,6 +182,20 @@ class Question(NamedTuple):
         return self.answer if run.ok else None
 
 
+def observation_of(question: Question, index: int) -> str:
+    """Return what a run that matches an option has shown, which leaves out the option's reason.
+
+    >>> question = Question.of("Is it lost?", "* No, because it is on disk.", "- Yes.", "")
+    >>> observation_of(question, 0)
+    'No.'
+    """
+    options = question.options
+    if isinstance(options, NamedOptions) and options.names[index] in options._observed:
+        return options._observed[options.names[index]]
+    result, *reasons = _REASON.split(options[index])
+    return f"{result}." if reasons else result
+
+
 def read(path: Path) -> dict[str, Question]:
     """Load the questions in a file, keyed by name.
 
@@ -184,6 +235,9 @@ def _from_entry(path: Path, name: str, entry: QuestionEntry) -> Question:
     for option in entry.get("hints", {}):
         require_one_of(option, wrong, path, f"{name}.hints")
     options = NamedOptions.of(entry["options"], entry.get("hints"))
+    options._observed = entry.get("observed", {})
+    for option in options._observed:
+        require_one_of(option, options.names, path, f"{name}.observed")
     if len(options) < 2 or len(set(options)) < len(options):
         raise content_error(path, f"{name}.options", "give two or more options, all different.")
     require_one_of(entry["answer"], options.names, path, f"{name}.answer")

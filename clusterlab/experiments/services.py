@@ -10,6 +10,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.failover.recovery import first_note, measure_failover
+from clusterlab.experiments.question import START_OVER
 from clusterlab.histories.durability import lost_writes
 from clusterlab.histories.load import ServiceStats
 
@@ -47,8 +48,8 @@ def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
     ready_ms = first_note(cluster.trace, "leader", crash_ms, float("inf"))
     if not any((op.returned_ms or 0) > ready_ms for op in cluster.history.ok()):
         raise ScenarioError(
-            "No new primary has acknowledged a write since the crash. Crash the primary, and "
-            "keep the backup, the manager and the client running."
+            "No new primary has acknowledged a write since the crash. Crash only the primary, and "
+            f"keep the backup, the manager and the client running and connected. {START_OVER}"
         )
     recovery = measure_failover(cluster, "", crash_ms)
     phases = {
@@ -59,7 +60,8 @@ def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
         "total downtime": recovery.downtime_ms,
     }
     lines = [f"{ms:6,.0f} ms  {phase}" for phase, ms in phases.items()]
-    return "\n".join([*lines, f"Acknowledged writes lost: {recovery.lost}"])
+    lost = lost_writes(cluster, certain=True)
+    return "\n".join([*lines, f"Acknowledged writes lost: {len(lost)}"])
 
 
 def writes_plot(cluster: BaseCluster) -> Plot:

@@ -9,9 +9,9 @@ from ipywidgets import interactive
 from clusterlab._runtime.background import BackgroundTask
 from clusterlab._runtime.waiting import kernel_shell
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.experiments.question import Question
+from clusterlab.experiments.question import NoResult, Question
 from clusterlab.notebook.games import Game
-from clusterlab.notebook.questions import observed_option
+from clusterlab.notebook.questions import examine, reason_html
 from clusterlab.notebook.traffic_run import ControlledRun
 from clusterlab.views.sliders import Explorable
 
@@ -36,16 +36,19 @@ class ExperimentWatcher:
         self._task: BackgroundTask | None = None
         self._on_traffic: Callable[[], None] | None = None
         self._next_look_s = 0.0
+        self._reason: NoResult | None = None
         self.result: int | None = None
         """The index of the option that the run showed. It doesn't change once it is known."""
 
     @property
     def instruction(self) -> str:
-        """What the learner still has to do."""
+        """What the learner still has to do, as HTML."""
         if self._awaits_slider():
             return "Move the slider, and the result will appear here."
         if isinstance(self._output, Game):
             return "Play the puzzle, and the result will appear here."
+        if self._reason is not None:
+            return reason_html(self._reason, can_change=self._can_change())
         if self._can_change():
             return "Do the experiment, and the result will appear here."
         return "This run doesn't show the answer. Follow the steps above, and run the cell again."
@@ -54,7 +57,11 @@ class ExperimentWatcher:
         """Set `result` if the experiment has been done."""
         is_unplayed = isinstance(self._output, Game) and not self._output.moves
         if self.result is None and not self._awaits_slider() and not is_unplayed:
-            self.result = observed_option(self._question, self.run)
+            found = examine(self._question, self.run)
+            if isinstance(found, NoResult):
+                self._reason = found
+            else:
+                self.result, self._reason = found, None
 
     def start(self, on_change: Callable[[], None]) -> None:
         """Look now. In a notebook, keep looking while the run can change, and report each look."""

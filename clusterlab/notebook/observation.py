@@ -11,14 +11,16 @@ import traitlets
 
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_content import question_name
+from clusterlab.experiments.question import NoResult, Waiting
 from clusterlab.notebook.questions import (
     QuestionWidget,
     comparison_html,
+    examine,
     find_question,
     measurements_html,
-    observed_option,
     option_texts,
     paragraph,
+    reason_html,
 )
 from clusterlab.workspace import progress
 
@@ -36,15 +38,19 @@ class ObservationWidget(QuestionWidget):
     arrows_choose = traitlets.Bool(False).tag(sync=True)
 
     def __init__(self, name: str, run: Any) -> None:
-        shown = observed_option(find_question(name), run)
+        found = examine(find_question(name), run)
+        shown = None if isinstance(found, NoResult) else found
         saved = find_question(name).index_of(progress.chosen_options("saw").get(name))
         is_answered = shown is not None and saved == shown
         super().__init__(name, shown if is_answered else None, "What did you see? ")
         self._shown, self._tries = shown, 0
         self._run = run
+        self._no_answer = NO_ANSWER_YET
+        if isinstance(found, NoResult) and not isinstance(found, Waiting):
+            self._no_answer = reason_html(found, can_change=False)
         self.on_msg(lambda *_: self.reveal())
         if shown is None:
-            self.said = paragraph(NO_ANSWER_YET)
+            self.said = paragraph(self._no_answer)
         elif is_answered:
             self.reveal()
 
@@ -52,7 +58,7 @@ class ObservationWidget(QuestionWidget):
         self._tries += 1
         self._save_first_answer(index)
         if self._shown is None:
-            self.said = paragraph(NO_ANSWER_YET)
+            self.said = paragraph(self._no_answer)
         elif index == self._shown or self._tries > 1:
             self.reveal()
         else:
@@ -77,11 +83,11 @@ class ObservationWidget(QuestionWidget):
         if self._shown is None:
             return
         warning = self._save("saw", self._shown)
-        right = self.chosen == self._order.index(self._shown)
+        title = "Correct" if self.chosen == self._order.index(self._shown) else "The run showed"
         guess = option_texts(self.name).get(progress.chosen_options("guessed").get(self.name, ""))
-        self.said = comparison_html(
-            self.question, self._shown, guess, right=right
-        ) + measurements_html(self._run)
+        self.said = comparison_html(self.question, self._shown, guess, title) + measurements_html(
+            self._run
+        )
         self.said += warning
         self.hinted = False
 

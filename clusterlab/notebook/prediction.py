@@ -7,13 +7,14 @@ nothing until there is both a prediction and a result.
 
 import threading
 from collections.abc import Callable
+from html import escape
 from typing import Any
 
 from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.old_content import question_name
 from clusterlab.exercises.catalog import for_traffic
-from clusterlab.experiments.question import Question
+from clusterlab.experiments.question import Question, observation_of
 from clusterlab.notebook.experiment_watcher import ExperimentWatcher
 from clusterlab.notebook.questions import (
     QuestionWidget,
@@ -43,6 +44,8 @@ class PredictionWidget(QuestionWidget):
         self._watcher: ExperimentWatcher | None = None
         self._earlier: PredictionWidget | None = None
         """The card further up in the notebook that asked the same question."""
+        self._first_result: int | None = None
+        """The result of an earlier run of the experiment, which a changed cell can't replace."""
         self._has_experiment = True
         self._is_continued = False
         self._warning = ""
@@ -66,12 +69,20 @@ class PredictionWidget(QuestionWidget):
         with _lock:
             if (previous := _checking.get(self.name)) and previous._watcher is not None:
                 previous._watcher.stop()
+                self._first_result = previous._result
             _checking[self.name], self._watcher = self, watcher
             if self._earlier is not None:
                 self._earlier._is_continued = True
                 self._earlier._update()
             watcher.start(self._update)
             self._update()
+
+    @property
+    def _result(self) -> int | None:
+        """The first result of the experiment in this kernel."""
+        if self._first_result is not None or self._watcher is None:
+            return self._first_result
+        return self._watcher.result
 
     def _update(self) -> None:
         """Show the step that the learner has reached."""
@@ -81,30 +92,36 @@ class PredictionWidget(QuestionWidget):
             watcher, has_guessed = self._watcher, self.chosen >= 0
             if self._earlier is not None and has_guessed:
                 self._shows_options = False
-            if has_guessed and watcher is not None and watcher.result is not None:
-                self._explain(watcher.result, watcher.run)
+            if has_guessed and watcher is not None and (result := self._result) is not None:
+                self._explain(result, watcher)
             else:
                 self._step = "run" if has_guessed else "predict"
                 self.said = self._warning or self._instruction()
 
     def _instruction(self) -> str:
         if self.chosen < 0:
-            is_ready = self._watcher is not None and self._watcher.result is not None
+            is_ready = self._result is not None
             return paragraph("Choose an answer to see the explanation.") if is_ready else ""
         if self._watcher is not None:
             return paragraph(f"{SAVED} {self._watcher.instruction}")
         next_step = "The card continues below." if self._is_continued else "Follow the steps below."
         return paragraph(f"{SAVED} {next_step}")
 
-    def _explain(self, result: int, run: Any) -> None:
+    def _explain(self, result: int, watcher: ExperimentWatcher) -> None:
         self._step, self._is_locked = "explain", True
         if self._earlier is not None:
             self._earlier._step, self._earlier._is_locked = "explain", True
-        guess = self._order[self.chosen]
-        text = comparison_html(
-            self.question, result, self.question.options[guess], right=guess == result
-        )
-        self.said = text + measurements_html(run) + self._save("saw", result)
+        question, latest = self.question, watcher.result
+        if question.index_of(progress.chosen_options("saw").get(self.name)) == question.answer:
+            result = self._first_result = question.answer  # perhaps from before a kernel restart
+        guess = question.options[self._order[self.chosen]]
+        if latest == result:
+            text = comparison_html(question, result, guess, "The run showed")
+            text += measurements_html(watcher.run)
+        else:
+            text = comparison_html(question, result, guess, "An earlier run showed")
+            text += paragraph(_about_later_run(question, latest))
+        self.said = text + self._save("saw", result)
 
     def _explain_usual_result(self) -> None:
         """Explain without a run, and let the learner try the other options."""
@@ -112,9 +129,15 @@ class PredictionWidget(QuestionWidget):
             answer, guess = self.question.answer, self._order[self.chosen]
             prediction = self.question.options[guess]
             self._step = "explain"
-            self.said = self._warning + comparison_html(
-                self.question, answer, prediction, right=guess == answer
-            )
+            title = "Correct" if guess == answer else "The usual result"
+            self.said = self._warning + comparison_html(self.question, answer, prediction, title)
+
+
+def _about_later_run(question: Question, result: int | None) -> str:
+    kept = "The card keeps its first result."
+    if result is None:
+        return kept
+    return f"{kept} <b>The latest run was different:</b> {escape(observation_of(question, result))}"
 
 
 def predict(name: str, run: Any = None) -> PredictionWidget:

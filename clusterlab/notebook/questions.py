@@ -17,12 +17,24 @@ from clusterlab.core.naming.old_content import question_name
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
-from clusterlab.experiments.question import Question
+from clusterlab.experiments.question import (
+    START_OVER,
+    NoResult,
+    Observer,
+    Question,
+    Waiting,
+    observation_of,
+)
 from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import retired_options
+
+UNUSUAL = (
+    "That isn't the expected result. If you changed the code or the experiment, this wasn't the "
+    "run that the question describes."
+)
 
 
 def find_question(name: str) -> Question:
@@ -138,33 +150,52 @@ class QuestionWidget(ResponsiveWidget):
 
 def observed_option(question: Question, run: Any) -> int | None:
     """Return the index of the option that a run demonstrates, or None if no option matches."""
+    found = examine(question, run)
+    return None if isinstance(found, NoResult) else found
+
+
+def examine(question: Question, run: Any) -> int | NoResult | None:
+    """Like `observed_option`, but return the reason why no option matches, if one is known."""
     try:
+        if isinstance(question.seen, Observer):
+            return question.seen.measure(run)
         return question.shown_by(run)
+    except NoResult as reason:
+        return reason.with_traceback(None)
     except ContentError:
         raise  # a mistake in the lab, not in the learner's run
     except Exception:  # noqa: BLE001 - an unfinished run simply has no answer yet
         return None
 
 
-def comparison_html(question: Question, shown: int, guess: str | None, *, right: bool) -> str:
-    """Return the result of a run, the prediction and the explanation, as HTML."""
-    observed = escape(question.options[shown])
-    lines = [f"<b>Correct:</b> {observed}" if right else f"<b>The run showed:</b> {observed}"]
+def reason_html(reason: NoResult, *, can_change: bool) -> str:
+    """Say why a run has no result, and what the learner can do about it."""
+    text = str(reason)
+    if isinstance(reason, Waiting) and can_change:
+        text = f"The card is waiting for {reason}."
+    elif isinstance(reason, Waiting):
+        text = f"The run ended while the card was waiting for {reason}. {START_OVER}"
+    return re.sub("`(.+?)`", r"<code>\1</code>", escape(text, quote=False))
+
+
+def comparison_html(question: Question, shown: int, guess: str | None, title: str) -> str:
+    """Return the result of a run under a title, the prediction and the explanation, as HTML."""
+    is_usual = shown == question.answer
+    lines = [f"<b>{title}:</b> {escape(observation_of(question, shown))}"]
     if guess == question.options[shown]:
         lines.append("That matches your prediction.")
     elif guess is not None:
-        hint = question.hint_for(guess) if shown == question.answer else ""
+        hint = question.hint_for(guess) if is_usual else ""
         period = "" if guess.endswith(".") else "."
         lines.append(f"You predicted: <i>{escape(guess)}</i>{period} {escape(hint)}".rstrip())
     else:
         lines.append(
             "You didn't make a prediction. Try it next time, because it helps you remember."
         )
-    explanation = question.because
-    if shown != question.answer:
-        usual = question.options[question.answer]
-        explanation = f"Most runs have a different outcome: {usual} {explanation}"
-    return "".join(map(paragraph, (*lines, escape(explanation))))
+    if not is_usual:
+        usual = escape(question.options[question.answer])
+        lines.append(f"{UNUSUAL} <b>The expected answer:</b> {usual}")
+    return "".join(map(paragraph, (*lines, escape(question.because))))
 
 
 def measurements_html(run: Any) -> str:

@@ -20,6 +20,11 @@ def test_ensure_keeps_the_fault_that_the_learner_injected(cluster):
     assert cluster.health("n3") == "up"
 
 
+def test_ensure_does_not_take_a_clients_crash_for_a_servers(cluster):
+    cluster.kill("c")
+    assert cluster.ensure(Kill("n3")).node == "n3"
+
+
 def test_ensure_injects_a_fault_once_even_after_the_cluster_stops(cluster):
     crash = cluster.ensure(Kill("n3"))
     cluster.finish(100)

@@ -9,11 +9,11 @@ from clusterlab import check_exercise
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.history import History
 from clusterlab.course.lab_09_split_brain import puzzles as disks
-from clusterlab.course.lab_09_split_brain import questions
 from clusterlab.course.lab_12_cap import histories
 from clusterlab.course.lab_12_cap import puzzles as stores
 from clusterlab.notebook.labeling_card import LabelingCard
 from clusterlab.notebook.network_game import Move
+from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.sim import Simulation
 from clusterlab.views.damage import damage_in
@@ -33,6 +33,12 @@ def helpers_of(lab, seed):
     return names
 
 
+def result_of(name, cluster):
+    question = find_question(f"09/{name}")
+    index = question.shown_by(cluster)
+    return None if index is None else question.option_names[index]
+
+
 def offices(nodes, seed):
     cluster = helpers_of("09", seed)["start_cluster"](nodes)
     cluster.run(400 + 37 * seed)
@@ -44,21 +50,21 @@ def offices(nodes, seed):
 def test_the_same_clicks_lose_writes_without_a_witness_and_none_with_one(seed, clients):
     pair, witnessed = offices(PrimaryBackup.pair(), seed), offices(Witnessed.with_witness(), seed)
     for cluster, question, result in (
-        (pair, questions.partition, "both-sides"),
-        (witnessed, questions.with_witness, "backup-side"),
+        (pair, "partition", "both-sides"),
+        (witnessed, "with-witness", "backup-side"),
     ):
-        assert question(cluster) is None
+        assert result_of(question, cluster) is None
         cluster.partition(["n1", *clients[0]], [*cluster.servers[1:], *clients[1]])
         seen = set()
         for _ in range(12):
             cluster.run(100)
-            seen.add(question(cluster))
+            seen.add(result_of(question, cluster))
         assert seen == {None, result}, "a card keeps the first result that it sees"
         assert [cluster.roles()[name] for name in ("n1", "n2")] == ["leader", "leader"]
-        assert questions.after_healing(cluster) is None
+        assert result_of("after-healing", cluster) is None
         cluster.heal()
         cluster.run(700)
-    assert questions.after_healing(pair) == "writes-lost"
+    assert result_of("after-healing", pair) == "writes-lost"
     assert damage_in(witnessed.trace) == []
 
 
@@ -71,11 +77,11 @@ def test_another_experiment_does_not_answer_the_questions():
     pair.kill("n1")
     pair.partition(["n1"], ["n2"])
     pair.run(1500)
-    assert (questions.partition(pair), questions.after_healing(pair)) == (None, None)
+    assert (result_of("partition", pair), result_of("after-healing", pair)) == (None, None)
     witnessed = offices(Witnessed.with_witness(), 0)
     witnessed.partition(["n1", "w"], ["n2"])
     witnessed.run(1500)
-    assert questions.with_witness(witnessed) is None
+    assert result_of("with-witness", witnessed) is None
 
 
 def damage_of_random_play(create, games):

@@ -162,7 +162,7 @@ def lab_05(lab):
     lab.says("came back by itself, after about a second", 800 < downtime_ms < 1400)
     lab.says("tickets that the new primary has never heard of", lost)
     lab.says("do still exist, on the disk of n1", {*lost} <= {*orders_in(pair, "n1")})
-    tickets = lab.run_through('Restart("n1")').value
+    tickets = lab.run_through('05/comes-back", pair').value
     lab.says("discarded the orders that only it had", {*lost}.isdisjoint(orders_in(pair, "n1")))
     is_resold = tickets.sold_twice == {lost[0].seat: [lost[0].customer, "you"]}
     lab.says("sold you one that somebody else had paid for", is_resold, pair.leader() == "n2")
@@ -269,7 +269,7 @@ def lab_12(lab):
     lab.says("Neither office had an outage", summary.count("no outage") == 2)
     lab.says("the two sides sold the same seats", len(count_tickets(lab.relaxed).sold_twice) > 5)
     before = lab.run_through("stored_values(relaxed, seat)").value
-    after = lab.run_through("owners = ").value
+    after = lab.run_through('12/after-healing", relaxed').value
     (both,) = {tuple(owners) for owners in after.values()}
     lab.says(
         "Every server now lists both customers",
@@ -317,7 +317,7 @@ def lab_14(lab):
         reports == [None],
         votes(lab.game, "a2") == ["Ada", "Bob"],
     )
-    lab.run_through('14/second-proposal", result')
+    lab.run_through('14/second-proposal", cluster')
     proposals = {m for node, _, m in messages(lab.cluster, Accept) if node == "p2"}
     is_higher = all(m.ballot > Ballot(1, "p1") and m.value == "Ada" for m in proposals)
     lab.says("proposed Ada again in its own, higher ballot", proposals, is_higher)

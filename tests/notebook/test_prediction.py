@@ -169,3 +169,49 @@ def test_a_card_that_watches_a_cluster_never_judges_too_early(name, experiment, 
     assert watcher.result is None
     watch_for(500)
     assert watcher.result == find_question(name).answer
+
+
+def test_a_card_reports_a_result_without_the_reason_in_its_option(cards):
+    predict(NAME).choose(QUESTION.answer)
+    check_prediction(NAME, "green")
+    text = cards[NAME].said
+    assert "<b>The run showed:</b> Its own value.</p>" in text
+    assert "ballot is the higher one" not in text
+    assert "this wasn't the run that the question describes" in text
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_card_keeps_its_first_result_when_a_changed_cell_runs_again(cards, restarts):
+    predict(NAME).choose(QUESTION.answer)
+    check_prediction(NAME, "red")
+    if restarts:
+        cards.clear()
+    check_prediction(NAME, "green")
+    for text in ("An earlier run showed:</b> p1", "matches your", "different:</b> Its own value."):
+        assert text in cards[NAME].said
+    assert progress.chosen_options("saw") == {NAME: "red"}
+
+
+def test_a_card_says_what_it_waits_for_and_how_the_run_differs():
+    cluster = Cluster(Raft.group(5), engine="sim")
+    work = counting_writes("w")
+    cluster.add_client(Client("writer", servers=cluster.servers, workload=work, every_ms=100))
+    cluster.run(1500)
+    card = predict("00/try-majority-leader", cluster)
+    card.choose(0)
+
+    def text_after(ms):
+        cluster.run(ms)
+        card._watcher.look()
+        card._update()
+        return card.said
+
+    assert "waiting for a partition that leaves the leader with two followers" in text_after(0)
+    cluster.kill(down := next(node for node in cluster.servers[::-1] if node != cluster.leader()))
+    next(keep_the_leader_with_the_majority(cluster))
+    assert f"the run that the question describes: {down} was down." in text_after(1000)
+    assert not progress.chosen_options("saw")
+    cluster.recover()
+    cluster.run(1500)
+    next(keep_the_leader_with_the_majority(cluster))
+    assert "no noticeable pause" in text_after(600)

@@ -107,7 +107,7 @@ def test_the_actual_run_determines_the_correct_answer():
     seen = observe("14/second-proposal", "green")
     seen.choose(0)
     assert "<b>Correct:</b>" in seen.said
-    assert "Most runs have a different outcome" in seen.said
+    assert "That isn't the expected result." in seen.said
 
 
 def test_an_inconclusive_run_is_reported_and_not_counted():

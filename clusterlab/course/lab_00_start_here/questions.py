@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 00.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 import math
@@ -12,8 +12,19 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import Partition
 from clusterlab.core.message import Message
-from clusterlab.core.trace_events import AnyEvent, EventKind, fault_of
-from clusterlab.histories.durability import lost_writes
+from clusterlab.core.trace_events import AnyEvent, fault_of
+from clusterlab.course.described_run import (
+    REPEAT,
+    latest,
+    latest_crash,
+    leader_before,
+    require_intact_disks,
+    require_leader,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import NoResult, OtherRun, Waiting
+from clusterlab.views.damage import lost_operations
 
 WRITERS = {"office", "writer"}
 """The client that keeps writing. It has the second name in earlier copies of the lab."""
@@ -24,47 +35,80 @@ SETTLE_MS = 500
 
 
 def _had_write_stall(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) -> bool:
-    """Return whether a write that completed in this interval took much longer than usual."""
+    """Return whether a wait for a write in this interval was much longer than usual.
+
+    The wait for the next write counts too, although it hasn't ended yet.
+    """
+    seen_ms = cluster.trace.events[-1].at_ms  # a live cluster's clock is ahead of its trace
     acked_ms = [op.returned_ms or 0.0 for op in cluster.history.ok() if op.client in WRITERS]
-    waits = [(b, b - a) for a, b in pairwise(acked_ms)]
-    usual = median(wait for _, wait in waits)
-    return any(since_ms <= at <= until_ms and wait > LATENCY_FACTOR * usual for at, wait in waits)
+    if len(acked_ms) < 2 or acked_ms[0] > since_ms:
+        raise OtherRun("no client was writing yet", REPEAT)
+    usual_ms = median(end - start for start, end in pairwise(acked_ms))
+    return any(
+        min(end, until_ms) - start > LATENCY_FACTOR * usual_ms
+        for start, end in pairwise([*acked_ms, seen_ms])
+        if end >= since_ms
+    )
 
 
-def _last_event(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
-    return next(reversed(cluster.trace.of(kind)), None)
+def _writes_since(
+    cluster: BaseCluster, since_ms: float, until_ms: float = math.inf
+) -> list[Message]:
+    """Return the writes that both began and succeeded in this interval."""
+    done = cluster.history.ok()
+    return [op.call for op in done if since_ms < op.invoked_ms and (op.returned_ms or 0) < until_ms]
 
 
-def _leader_at(cluster: BaseCluster, event: AnyEvent) -> str | None:
-    """Return the last server to become leader before an event."""
-    elections = (item for item in cluster.trace.of("state") if item.data.get("role") == "leader")
-    return next((item.node for item in reversed([*elections]) if item.seq < event.seq), None)
+def _end_ms(cluster: BaseCluster, partition: AnyEvent) -> float:
+    """Return when a partition was healed or replaced."""
+    changes = cluster.trace.of("heal", "partition")
+    return next((event.at_ms for event in changes if event.seq > partition.seq), math.inf)
+
+
+def _leader_side_size(cluster: BaseCluster, partition: AnyEvent) -> int:
+    """Count the servers on the leader's side. Return 0 unless the sides have two and three."""
+    sides = [{*group} & {*cluster.servers} for group in fault_of(partition, Partition).groups]
+    if sorted(len(side) for side in sides if side) != [2, 3]:
+        return 0
+    leader = leader_before(cluster.trace, partition)
+    return next((len(side) for side in sides if leader in side), 0)
 
 
 def leader_dies(cluster: BaseCluster) -> str | None:
-    kill = _last_event(cluster, "kill")
-    if kill is None:
-        return None
-    if lost_writes(cluster):
+    """Report what the client saw after the latest crash."""
+    crash = latest_crash(cluster.trace, "the leader to crash")
+    require_leader(cluster.trace, crash, REPEAT)
+    require_only(cluster.trace, crash, advice=REPEAT)
+    if not _writes_since(cluster, crash.at_ms):
+        raise Waiting("the next write to succeed")
+    if lost_operations(cluster.trace):
+        require_intact_disks(cluster.trace)
         return "writes-lost"
-    return "pause" if _had_write_stall(cluster, kill.at_ms) else "no-effect"
+    has_paused = _had_write_stall(cluster, crash.at_ms)
+    # After a quick election, the gap may be short, but a write has still waited for the new leader.
+    elected_ms = next((e.at_ms for e in cluster.trace.notes("leader") if e.seq > crash.seq), 0)
+    has_waited = any(op.invoked_ms < elected_ms < (op.returned_ms or 0) for op in cluster.history)
+    return "pause" if has_paused or has_waited else "no-effect"
 
 
 def two_and_three(cluster: BaseCluster) -> str | None:
     """Report which side of the last partition holds the most recently acknowledged write."""
-    partition = _last_event(cluster, "partition")
-    if partition is None:
-        return None
-    done = [op.call for op in cluster.history.ok() if op.invoked_ms > partition.at_ms]
-    if not done:
-        return "neither-side"
-    few, many = sorted(fault_of(partition, Partition).groups, key=len)
+    awaited = "a partition that leaves the leader with one follower"
+    partition = latest(
+        cluster.trace, "partition", awaited, lambda event: _leader_side_size(cluster, event) == 2
+    )
+    if _end_ms(cluster, partition) < math.inf:
+        raise OtherRun("the partition ended too early", "Run the cell again.")
+    require_only(cluster.trace, partition, advice=REPEAT)
+    if not (done := _writes_since(cluster, partition.at_ms)):
+        raise Waiting("a write to succeed on either side")
+    groups = ({*group} & {*cluster.servers} for group in fault_of(partition, Partition).groups)
+    many = max(groups, key=len)
     has = {node for node in cluster.servers if _has_written(cluster.state(node)["log"], done[-1])}
-    if has >= {*few, *many}:
-        return "both-sides"
-    if len(has & {*many}) > len(has & {*few}):
+    # The old leader may have appended the write too, before the client tried another server.
+    if has >= many:
         return "majority-side"
-    return "old-leader-side"
+    return "both-sides" if has & many else "old-leader-side"
 
 
 def _has_written(log: tuple[Any, ...], operation: Message) -> bool:
@@ -72,67 +116,82 @@ def _has_written(log: tuple[Any, ...], operation: Message) -> bool:
 
 
 def try_three_dead(cluster: BaseCluster) -> str | None:
-    """Report which crash stopped all writes.
-
-    Returns None if three servers were never down together for long enough to tell.
-    """
+    """Report which crash stopped all writes."""
     down: set[str] = set()
     changes = []  # when the number of crashed servers changed, and to what
     for event in cluster.trace.of("kill", "restart"):
         if event.node in cluster.servers:
             (down.add if event.kind == "kill" else down.discard)(str(event.node))
             changes.append((event.at_ms, len(down)))
-    spans = [*pairwise([*changes, (cluster.now_ms, 0)])]
-    if not any(count >= 3 and end - start >= SETTLE_MS for (start, count), (end, _) in spans):
-        return None
-    done = cluster.history.ok()
-    survived = max(
-        (
-            count
-            for (since_ms, count), (until_ms, _) in spans
-            if any(since_ms < op.invoked_ms and (op.returned_ms or 0) < until_ms for op in done)
-        ),
-        default=0,
+    spans = [(start, end, n) for (start, n), (end, _) in pairwise([*changes, (cluster.now_ms, 0)])]
+    outages = [(start, end) for start, end, n in spans if n >= 3 and end - start >= SETTLE_MS]
+    if not outages:
+        raise Waiting(f"three servers to stay down together. So far, {len(down)} of 5 are down")
+    since_ms, until_ms = outages[-1]
+    require_only(
+        cluster.trace,
+        since_ms=max(since_ms, until_ms - SETTLE_MS),
+        until_ms=until_ms,
+        allow=lambda event: event.kind == "kill" and event.node in cluster.servers,
+        advice=REPEAT,
     )
+    survived = max((n for start, end, n in spans if _writes_since(cluster, start, end)), default=0)
     if survived < 2:
-        return None  # the learner didn't wait for a write between the second and the third crash
+        raise Waiting("a write to succeed while only two servers are down")
     return "third-kill" if survived == 2 else "never"
 
 
 def try_paused_leader(cluster: BaseCluster) -> str | None:
     """Report what a leader does after being paused and resumed."""
-    pause, resume = _last_event(cluster, "pause"), _last_event(cluster, "resume")
-    if pause is None or resume is None or resume.at_ms < pause.at_ms:
-        return None
-    if pause.node != _leader_at(cluster, pause) or cluster.now_ms < resume.at_ms + SETTLE_MS:
-        return None
-    if _leader_at(cluster, resume) == pause.node:
-        return None  # the learner didn't wait for a new leader
-    roles = {node: cluster.status(node)["role"] for node in cluster.servers}
-    leaders = [node for node, role in roles.items() if role == "leader"]
-    if len(leaders) > 1:
-        return "two-leaders"
-    return "leads-again" if pause.node in leaders else "steps-down"
+    trace = cluster.trace
+    pause = latest(
+        trace, "pause", "you to pause the leader", lambda e: e.node == leader_before(trace, e)
+    )
+    ends = (event for event in trace.of("resume", "kill", node=pause.node) if event.seq > pause.seq)
+    resume = next(ends, None)
+    if resume is not None and resume.kind == "kill":
+        raise OtherRun(f"{pause.node} was killed instead of resumed", REPEAT)
+    until_ms = math.inf if resume is None else resume.at_ms + SETTLE_MS
+    require_only(trace, pause, until_ms=until_ms, advice=REPEAT)
+    if resume is None:
+        is_replaced = cluster.leader() is not None
+        raise Waiting(f"you to resume {pause.node}" if is_replaced else "a new leader")
+    if leader_before(trace, resume) == pause.node:
+        raise OtherRun(
+            f"{pause.node} resumed before there was a new leader", "Pause it for longer."
+        )
+    require_time(cluster, resume, SETTLE_MS)
+    roles = {e.node: e.data.get("role") for e in trace.of("state") if e.at_ms <= until_ms}
+    if roles[pause.node] != "leader":
+        return "steps-down"
+    return "two-leaders" if [*roles.values()].count("leader") > 1 else "leads-again"
 
 
 def try_majority_leader(cluster: BaseCluster) -> str | None:
-    """Report whether writes paused during the last partition.
-
-    Returns None unless both the leader and the writer were on the majority side.
-    """
-    partition = _last_event(cluster, "partition")
-    if partition is None or cluster.now_ms < partition.at_ms + SETTLE_MS:
-        return None
-    leader = _leader_at(cluster, partition)
-    sides = fault_of(partition, Partition).groups
-    larger = max(sides, key=lambda side: len(set(side) & set(cluster.servers)))
-    if leader not in larger or any(WRITERS & {*side} for side in sides if side is not larger):
-        return None
+    """Report whether writes paused during the last partition that left the leader a majority."""
+    trace = cluster.trace
+    awaited = "a partition that leaves the leader with two followers"
+    partition = latest(trace, "partition", awaited, lambda e: _leader_side_size(cluster, e) == 3)
     # After the partition heals, a server with a higher term may depose the leader. That causes a
     # separate pause, which doesn't count here.
-    healed = (event.at_ms for event in cluster.trace.of("heal") if event.at_ms > partition.at_ms)
-    return (
-        "election-timeout"
-        if _had_write_stall(cluster, partition.at_ms, next(healed, math.inf))
-        else "no-pause"
+    until_ms = _end_ms(cluster, partition)
+    require_only(trace, partition, until_ms=until_ms, advice=REPEAT)
+    leader = leader_before(trace, partition)
+    if any(
+        WRITERS & {*side} for side in fault_of(partition, Partition).groups if leader not in side
+    ):
+        raise OtherRun("the office was cut off from the leader", REPEAT)
+    if until_ms < partition.at_ms + SETTLE_MS:
+        raise OtherRun("the partition ended too early", "Partition the network again.")
+    require_time(cluster, partition, SETTLE_MS)
+    has_paused = _had_write_stall(cluster, partition.at_ms, until_ms)
+    if not has_paused and _writes_since(cluster, partition.at_ms, until_ms):
+        return "no-pause"
+    if not has_paused:
+        raise Waiting("the next write to succeed")
+    if any(partition.at_ms < note.at_ms < until_ms for note in trace.notes("leader")):
+        return "election-timeout"
+    raise NoResult(
+        "Writes paused, but no new leader has been elected, so none of the options fits. Press "
+        "Heal, wait until the logs grow, and partition the network again."
     )

@@ -1,30 +1,43 @@
 """Observations for the prediction questions in lab 01.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.described_run import latest_crash, leader_before, require_only
 from clusterlab.course.shop import count_tickets
 from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
+from clusterlab.experiments.question import OtherRun, Waiting
 
 
 def three_shops(cluster: BaseCluster) -> str | None:
     """Report whether a seat that two customers ordered was sold to both."""
-    if count_tickets(cluster).sold_twice:
-        return "sold-twice"
-    return "refused" if any(op.value is False for op in cluster.history.ok()) else None
+    orders = cluster.history.operations[-2:]
+    if len(orders) < 2 or any(order.returned_ms is None for order in orders):
+        raise Waiting("two orders to be answered")
+    require_only(cluster.trace, since_ms=orders[0].invoked_ms, until_ms=orders[1].returned_ms or 0)
+    if all(order.value is True for order in orders):
+        return "sold-twice" if count_tickets(cluster).sold_twice else None
+    if orders[0].value is False:
+        raise OtherRun("the seat had been sold before", "Change the seat, and run the cell again.")
+    return "refused" if orders[1].value is False else None
 
 
 def worker_dies(cluster: BaseCluster) -> str | None:
     """Report what clients received after a worker crashed."""
-    killed = [event for event in cluster.trace.of("kill") if event.node != cluster.leader()]
-    if not killed or cluster.leader() is None:
-        return None
-    later = [op for op in cluster.history if op.invoked_ms > killed[-1].at_ms]
+    crash = latest_crash(cluster.trace, "a worker to crash")
+    if crash.node == leader_before(cluster.trace, crash):
+        raise OtherRun("the leader crashed instead of a worker")
+    require_only(cluster.trace, crash)
+    if any(event.seq > crash.seq for event in cluster.trace.of("restart", node=crash.node)):
+        raise OtherRun(f"{crash.node} was restarted")
+    later = [op for op in cluster.history if op.invoked_ms > crash.at_ms]
+    if not later:
+        raise Waiting("a search")
     values = [op.value for op in later if op.outcome == "ok"]
     if not values:
-        return "no-answers" if later else None
+        return "no-answers"
     return "partial-answers" if any(parts < of for parts, of in values) else "full-answers"
 
 

@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 02.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from typing import Any
@@ -9,7 +9,11 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Get, Put
+from clusterlab.course.described_run import (
+    require_only,
+)
 from clusterlab.experiments.clocks.bank import TOTAL_BALANCE
+from clusterlab.experiments.question import Waiting
 from clusterlab.protocols.snapshot import Balance
 
 
@@ -35,7 +39,9 @@ def late_write(cluster: BaseCluster) -> str | None:
     """Report which of the last two writes survived."""
     writes, read = _writes(cluster), _read(cluster)
     if len(writes) < 2 or not read:
-        return None
+        raise Waiting("two writes and a read")
+    skews = [event for event in cluster.trace.of("skew") if event.node == writes[0].client]
+    require_only(cluster.trace, *skews[-1:], since_ms=writes[0].invoked_ms)
     first, second = (item.call.value for item in writes)  # type: ignore[attr-defined]
     if read == {second}:
         return "second-wins"
@@ -65,7 +71,8 @@ def bank(cluster: BaseCluster) -> str | None:
     size = len(cluster.servers)
     sums = [sum(balances[at : at + size]) for at in range(0, len(balances) - size + 1, size)]
     if not sums:
-        return None
+        raise Waiting("the balances to be read")
+    require_only(cluster.trace)  # a transfer that an earlier fault has lost changes every total
     wrong = sum(item != TOTAL_BALANCE for item in sums)
     if not wrong:
         return "always-right"

@@ -1,11 +1,13 @@
 """Observations for the prediction questions in lab 03.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.trace import Trace
+from clusterlab.course.described_run import require_only
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.network_game import NetworkGame
 from clusterlab.protocols.delivery import deliveries
 
@@ -15,16 +17,17 @@ PAYMENTS_MIN = 20
 
 def one_link(cluster: BaseCluster) -> str | None:
     """Report how many times payments were processed when each request was sent only once."""
+    require_only(cluster.trace, allow=lambda event: event.kind == "link")
     seen = deliveries(cluster.trace)
     if seen["payments"] < PAYMENTS_MIN:
-        return None
+        raise Waiting(f"{PAYMENTS_MIN} payments")
     never, twice = seen["never"] > 0, seen["twice or more"] > 0
     if never and twice:
         return "lost-or-duplicated"
     if never:
         return "at-most-once"
     if twice:
-        return None
+        raise OtherRun("the network lost no payment")
     return "exactly-once"
 
 

@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 04.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Sequence
@@ -11,9 +11,19 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.faults import Link
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace_events import fault_of
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_only,
+    require_time,
+)
 from clusterlab.experiments.detection.detection_run import suspicion_events
 from clusterlab.experiments.detection.plots import wrongly_suspected
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.protocols.membership import Swim
+
+DETECTED_MS = 900
+"""By this time after a fault, every detector's timeout has expired."""
 
 
 def _suspects_by_node(cluster: BaseCluster) -> dict[NodeId, set[NodeId]]:
@@ -24,12 +34,18 @@ def _suspects_by_node(cluster: BaseCluster) -> dict[NodeId, set[NodeId]]:
 
 def slow_or_dead(cluster: BaseCluster) -> str | None:
     """Report whether the detectors suspect a paused node as well as a crashed one."""
+    crash = latest_crash(cluster.trace)
+    pause = latest(cluster.trace, "pause", "a node to be paused")
+    require_only(cluster.trace, crash, pause)
+    require_time(cluster, max(crash, pause, key=lambda event: event.seq), DETECTED_MS)
     health = {node: cluster.health(node) for node in cluster.servers}
     dead = {node for node, state in health.items() if state == "dead"}
     paused = {node for node, state in health.items() if state == "paused"}
     seen = {frozenset(suspected) for suspected in _suspects_by_node(cluster).values()}
-    if not dead or not paused or len(seen) != 1:
-        return None
+    if not dead or not paused:
+        raise OtherRun("one node should be down and another paused")
+    if len(seen) != 1:
+        raise Waiting("the other nodes to agree")
     return {
         frozenset(dead): "only-crashed",
         frozenset(dead | paused): "both",
@@ -39,14 +55,14 @@ def slow_or_dead(cluster: BaseCluster) -> str | None:
 
 def one_way(cluster: BaseCluster) -> str | None:
     """Report which node suspects the other after their link is blocked in one direction."""
-    links = (fault_of(event, Link) for event in cluster.trace.of("link"))
-    blocked = [link for link in links if link.block]
-    if not blocked:
-        return None
-    suspects, src, dst = _suspects_by_node(cluster), blocked[-1].src, blocked[-1].dst
-    if src not in suspects or dst not in suspects:
-        return None
-    suspected = (dst in suspects[src], src in suspects[dst])
+    block = latest(cluster.trace, "link", "a blocked link", lambda e: fault_of(e, Link).block)
+    require_only(cluster.trace, block)
+    if any(event.seq > block.seq for event in cluster.trace.of("heal", "link")):
+        raise OtherRun("the link was repaired")
+    link, suspects = fault_of(block, Link), _suspects_by_node(cluster)
+    suspected = (link.dst in suspects[link.src], link.src in suspects[link.dst])
+    if not any(suspected):
+        raise Waiting("a node to suspect the other")
     return {
         (True, True): "each-other",
         (False, True): "n2-suspects-n1",
@@ -56,6 +72,7 @@ def one_way(cluster: BaseCluster) -> str | None:
 
 def gossip(cluster: BaseCluster) -> str | None:
     """Report how many protocol periods it took for every node to learn of a crash."""
+    require_only(cluster.trace, latest_crash(cluster.trace), since_ms=0)
     dead = [node for node in cluster.servers if cluster.health(node) == "dead"]
     known = [
         event
@@ -63,7 +80,7 @@ def gossip(cluster: BaseCluster) -> str | None:
         if event.of in dead[:1] and event.since_ms
     ]
     if not known or len({event.by for event in known}) < len(cluster.servers) - len(dead):
-        return None
+        raise Waiting("every member to learn of the crash")
     periods = (known[-1].at_ms - known[0].at_ms) / Swim.period_ms
     return "4-periods" if periods < 12 else "25-periods" if periods < 37 else "49-periods"
 

@@ -1,25 +1,43 @@
 """Observations for the prediction questions in lab 05.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
+import math
+
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_leader,
+    require_only,
+    require_time,
+)
 from clusterlab.experiments.failover.recovery import first_note
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.experiments.services import failovers
 from clusterlab.histories.durability import lost_writes
 
+REJOINED_MS = 900
+"""By this time, a restarted server has compared its log with the primary's."""
+
 
 def how_long(cluster: BaseCluster) -> str | None:
-    """Report how long the service was unavailable after the first primary crashed."""
-    killed_ms = next((event.at_ms for event in cluster.trace.of("kill")), None)
-    if killed_ms is None:
-        return None
-    serves_ms = first_note(cluster.trace, "leader", killed_ms, float("inf"))
+    """Report how long the service was unavailable after the primary crashed."""
+    crash = latest_crash(cluster.trace, "the primary to crash")
+    require_leader(cluster.trace, crash)
+    serves_ms = first_note(cluster.trace, "leader", crash.at_ms, math.inf)
     answers = (op.returned_ms or 0.0 for op in cluster.history.ok())
-    pause_ms = min((at for at in answers if at > serves_ms), default=serves_ms) - killed_ms
-    if pause_ms == float("inf"):
-        return None
+    answered_ms = min((at for at in answers if at > serves_ms), default=math.inf)
+    require_only(cluster.trace, crash, until_ms=answered_ms)
+    if any(
+        crash.at_ms <= e.at_ms < serves_ms for e in cluster.trace.of("restart", node=crash.node)
+    ):
+        raise OtherRun(f"{crash.node} was restarted before the backup had taken over")
+    if answered_ms == math.inf:
+        raise Waiting("the new primary to answer an order")
+    pause_ms = answered_ms - crash.at_ms
     if pause_ms < 550:
         return "detection-time"
     if pause_ms < 830:
@@ -28,11 +46,24 @@ def how_long(cluster: BaseCluster) -> str | None:
 
 
 def comes_back(cluster: BaseCluster) -> str | None:
-    """Report whether a restarted server discarded any writes."""
-    back = [event.at_ms for event in cluster.trace.of("restart")]
-    if not back:
-        return None
-    return "discarded" if first_note(cluster.trace, "given up", back[-1], -1.0) > 0 else "diverge"
+    """Report whether a restarted primary discarded any writes."""
+    trace = cluster.trace
+    crash = latest_crash(trace, "the primary to crash")
+    require_leader(trace, crash)
+    require_only(trace, crash)
+    back = latest(
+        trace,
+        "restart",
+        f"{crash.node} to restart",
+        lambda e: e.node == crash.node and e.seq > crash.seq,
+    )
+    if any(note.node == back.node and note.seq > back.seq for note in trace.notes("given up")):
+        return "discarded"
+    require_time(cluster, back, REJOINED_MS)
+    logs = [cluster.state(node)["log"] for node in (crash.node, cluster.leader()) if node]
+    if any(len({*entries}) > 1 for entries in zip(*logs, strict=False)):
+        return "diverge"
+    raise OtherRun(f"{crash.node} had no writes that the other server lacked")
 
 
 def short_timeout(run: BaseCluster | tuple[int, int]) -> str:

@@ -1,18 +1,36 @@
 """Observations for the prediction questions in lab 08.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Mapping
 
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.trace import Trace
-from clusterlab.experiments.election.metrics import stale_actions
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_leader,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.election.metrics import failover_ms, stale_actions
+from clusterlab.experiments.question import OtherRun, Waiting
+
+ELECTED_MS = 800
+"""By this time after a fault, the bully algorithm has finished its election."""
 
 
-def comes_back(roles: Mapping[str, str]) -> str | None:
-    """Report which servers are leaders after n5 has restarted."""
-    leading = [node for node, role in roles.items() if role == "leader"]
+def comes_back(run: BaseCluster | Mapping[str, str]) -> str | None:
+    """Report which servers are leaders after n5 has restarted. `run` may be just their roles."""
+    if isinstance(run, BaseCluster):
+        crash = latest(run.trace, "kill", "n5 to crash", lambda event: event.node == "n5")
+        require_only(run.trace, crash)
+        back = latest(run.trace, "restart", "n5 to restart", lambda event: event.seq > crash.seq)
+        require_time(run, back, ELECTED_MS)
+        run = run.roles()
+    leading = [node for node, role in run.items() if role == "leader"]
     return {("n4",): "n4-stays", ("n5",): "n5-takes-over", ("n4", "n5"): "two-leaders"}.get(
         (*leading,)
     )
@@ -28,15 +46,35 @@ def whose_number(hops: Mapping[int, int]) -> str | None:
     return None
 
 
-def how_soon(took_ms: float) -> str:
-    return "at-once" if took_ms < 150 else "after-timeout" if took_ms < 900 else "lease-expiry"
+def how_soon(run: BaseCluster | float) -> str:
+    """Report how long a failover took. `run` may be just that time, in ms."""
+    if isinstance(run, BaseCluster):
+        crash = latest_crash(run.trace, "the leader to crash")
+        require_leader(run.trace, crash)
+        require_only(run.trace, crash)
+        if not any(note.seq > crash.seq for note in run.trace.notes("leader")):
+            raise Waiting("a new leader")
+        run = failover_ms(run.trace)
+    return "at-once" if run < 150 else "after-timeout" if run < 900 else "lease-expiry"
 
 
 def paused_leader(trace: Trace) -> str | None:
     """Report whether a replaced leader ran its task when it resumed."""
-    return "acts-anyway" if stale_actions(trace) else None
+    pause = latest(trace, "pause", "the leader to be paused")
+    require_leader(trace, pause)
+    require_only(trace, pause)
+    if not stale_actions(trace):
+        raise Waiting("a replaced leader to resume in the middle of its task")
+    return "acts-anyway"
 
 
-def partition(roles: Mapping[str, str]) -> str | None:
-    """Report how many servers are leaders during a partition."""
-    return {0: "none", 1: "one", 2: "two"}.get(list(roles.values()).count("leader"))
+def partition(run: BaseCluster | Mapping[str, str]) -> str | None:
+    """Report how many servers are leaders during a partition. `run` may be just their roles."""
+    if isinstance(run, BaseCluster):
+        split = latest(run.trace, "partition", "a partition")
+        require_only(run.trace, split)
+        if any(event.seq > split.seq for event in run.trace.of("heal")):
+            raise OtherRun("the partition was healed")
+        require_time(run, split, ELECTED_MS)
+        run = run.roles()
+    return {0: "none", 1: "one", 2: "two"}.get(list(run.values()).count("leader"))

@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 09.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Iterable
@@ -12,7 +12,14 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import Partition
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import fault_of
+from clusterlab.core.trace_events import AnyEvent, fault_of
+from clusterlab.course.described_run import (
+    REPEAT,
+    leader_before,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.histories.durability import lost_writes
 from clusterlab.views.damage import damage_in
 
@@ -26,6 +33,7 @@ CONVERGED_MS = 600
 class _Split(NamedTuple):
     """A partition between the two servers."""
 
+    event: AnyEvent
     groups: tuple[tuple[NodeId, ...], ...]
     primary: NodeId
     """The server that was the primary when the partition began."""
@@ -36,10 +44,9 @@ class _Split(NamedTuple):
 
 
 def _splits(trace: Trace) -> list[_Split]:
-    """Return the partitions that separated the two servers while both were running."""
+    """Return the partitions that separated the two servers."""
     splits: list[_Split] = []
     primary = SERVERS[0]
-    stopped: set[NodeId | None] = set()
     invoked_ms: dict[NodeId | None, float] = {}
     events = trace.events[:]
     for event in events:
@@ -52,27 +59,25 @@ def _splits(trace: Trace) -> list[_Split]:
             reply = events[event.cause or 0]
             if reply.kind == "deliver" and invoked_ms[event.node] > current.since_ms:
                 current.serving.add(reply.data["src"])
-        elif event.kind in ("restart", "resume"):
-            stopped.discard(event.node)
-        elif event.kind in ("kill", "pause") and event.node in (*SERVERS, "w"):
-            stopped.add(event.node)
-            if current and len(current.serving) < len(SERVERS):
-                splits.pop()
         elif event.kind in ("partition", "heal"):
             if current:
                 splits[-1] = current._replace(until_ms=event.at_ms)
             groups = fault_of(event, Partition).groups if event.kind == "partition" else ()
-            if groups and not stopped and not any({*SERVERS} <= {*group} for group in groups):
-                splits.append(_Split(groups, primary, event.at_ms, None, set()))
+            if groups and not any({*SERVERS} <= {*group} for group in groups):
+                splits.append(_Split(event, groups, primary, event.at_ms, None, set()))
     return splits
 
 
-def _serving_sides(split: _Split, now_ms: float) -> str | None:
-    if (
-        len(split.serving) < len(SERVERS)
-        and (split.until_ms or now_ms) < split.since_ms + DECIDED_MS
-    ):
-        return None
+def _serving_sides(split: _Split, cluster: BaseCluster) -> str:
+    decided_ms = split.since_ms + DECIDED_MS
+    until_ms = min(split.until_ms or decided_ms, decided_ms)
+    require_only(cluster.trace, split.event, until_ms=until_ms, advice=REPEAT)
+    if leader_before(cluster.trace, split.event) != split.primary:
+        raise OtherRun("there was no primary when the partition began", REPEAT)
+    if len(split.serving) < len(SERVERS):
+        if until_ms < decided_ms:
+            raise OtherRun("the partition ended too early", "Partition the network again.")
+        require_time(cluster, split.event, DECIDED_MS)
     return _sides(split.primary in split.serving, bool(split.serving - {split.primary}))
 
 
@@ -90,8 +95,9 @@ def partition(run: BaseCluster | Iterable[int]) -> str | None:
     """
     if not isinstance(run, BaseCluster):
         return _sides(*(done > 0 for done in run))
-    splits = _splits(run.trace)
-    return _serving_sides(splits[-1], run.now_ms) if splits else None
+    if not (splits := _splits(run.trace)):
+        raise Waiting("a partition between the two servers")
+    return _serving_sides(splits[-1], run)
 
 
 def with_witness(run: BaseCluster | Iterable[int]) -> str | None:
@@ -100,25 +106,27 @@ def with_witness(run: BaseCluster | Iterable[int]) -> str | None:
         return partition(run)
     for split in reversed(_splits(run.trace)):
         if not any({split.primary, "w"} <= {*group} for group in split.groups):
-            return _serving_sides(split, run.now_ms)
-    return None
+            return _serving_sides(split, run)
+    raise Waiting("a partition that separates the primary from both other nodes")
 
 
 def after_healing(cluster: BaseCluster) -> str | None:
     """Report whether any writes were lost, once a split brain has been healed."""
-    splits = _splits(cluster.trace)
-    if not any(len(split.serving) == len(SERVERS) and split.until_ms for split in splits):
-        return None
-    if any(mark.kind == "lost" for mark in damage_in(cluster.trace)):
+    trace = cluster.trace
+    splits = [split for split in _splits(trace) if len(split.serving) == len(SERVERS)]
+    if not splits:
+        raise Waiting("a partition in which both servers sell tickets")
+    since_ms = splits[-1].since_ms
+    require_only(trace, since_ms=since_ms, allow=lambda e: e.kind == "partition", advice=REPEAT)
+    change = trace.of("heal", "partition")[-1]
+    if change.kind != "heal":
+        raise Waiting("you to press Heal")
+    if any(m.kind == "lost" and m.amount > 0 and m.at_ms > since_ms for m in damage_in(trace)):
         return "writes-lost"
-    healed_ms = splits[-1].until_ms
-    if healed_ms is None or cluster.now_ms < healed_ms + CONVERGED_MS:
-        return None
-    if (
-        list(cluster.roles().values()).count("leader") != 1
-        or "backup" not in cluster.roles().values()
-    ):
-        return None
+    require_time(cluster, change, CONVERGED_MS)
+    roles = list(cluster.roles().values())
+    if roles.count("leader") != 1 or "backup" not in roles:
+        raise Waiting("one of the servers to become the backup")
     return "writes-lost" if lost_writes(cluster) else "merged"
 
 

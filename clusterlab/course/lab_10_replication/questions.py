@@ -1,13 +1,22 @@
 """Observations for the prediction questions in lab 10.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import Operation
+from clusterlab.course.described_run import (
+    latest_crash,
+    leader_before,
+    require_leader,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import OtherRun, Waiting
+from clusterlab.histories.durability import lost_writes
 from clusterlab.protocols.replication.reads import is_read
 
 WAITED_MS = 350.0
@@ -15,16 +24,21 @@ WAITED_MS = 350.0
 
 A normal write takes about 80 ms, or 240 ms with a retry.
 """
+RESUMED_MS = 1_400
+"""By this time after a crash, the manager has reacted, and writes have resumed."""
 
 
 def replica_crash(cluster: BaseCluster) -> str | None:
     """Report whether writes paused or stopped after a replica crashed."""
-    killed_ms = next((event.at_ms for event in cluster.trace.of("kill")), None)
-    if killed_ms is None:
-        return None
-    after = [op for op in cluster.history.ok() if (op.returned_ms or 0.0) > killed_ms]
-    waited_ms = max((op.latency_ms or 0.0 for op in after), default=None)
-    return "writes-stop" if waited_ms is None else "pause" if waited_ms > WAITED_MS else "no-effect"
+    crash = latest_crash(cluster.trace, "a follower to crash")
+    if crash.node in ("m", leader_before(cluster.trace, crash)):
+        raise OtherRun(f"{crash.node} wasn't a follower")
+    require_only(cluster.trace, crash)
+    require_time(cluster, crash, RESUMED_MS)
+    after = [op for op in cluster.history.ok() if (op.returned_ms or 0.0) > crash.at_ms]
+    if not any(op.invoked_ms > crash.at_ms for op in after):
+        return "writes-stop"
+    return "pause" if max(op.latency_ms or 0.0 for op in after) > WAITED_MS else "no-effect"
 
 
 def lost_token(cluster: BaseCluster) -> str | None:
@@ -39,5 +53,13 @@ def lost_token(cluster: BaseCluster) -> str | None:
     return "stale-page" if reads[0].value is None else "last-change"
 
 
-def mid_write(lost: Sequence[Operation]) -> str:
-    return "acknowledged-lost" if lost else "none-lost"
+def mid_write(run: BaseCluster | Sequence[Operation]) -> str:
+    """Report whether the primary's crash lost writes. `run` may be just the lost writes."""
+    if isinstance(run, BaseCluster):
+        crash = latest_crash(run.trace, "the primary to crash")
+        require_leader(run.trace, crash)
+        require_only(run.trace, crash, since_ms=0)
+        if not any(op.invoked_ms > crash.at_ms for op in run.history.ok()):
+            raise Waiting("the new primary to acknowledge a write")
+        run = lost_writes(run, certain=True)
+    return "acknowledged-lost" if run else "none-lost"

@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 11.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from __future__ import annotations
@@ -10,6 +10,13 @@ from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.spec import Get, Put
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import Waiting
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
@@ -23,11 +30,14 @@ A normal write takes about 80 ms, and a retry adds 200 ms.
 
 def coordinator_crash(cluster: BaseCluster) -> str | None:
     """Report whether writes continued after a server crashed."""
-    killed = cluster.trace.of("kill")
-    if not killed:
-        return None
-    later = [op for op in cluster.history if (op.returned_ms or cluster.now_ms) > killed[0].at_ms]
-    waited_ms = max(((op.returned_ms or cluster.now_ms) - op.invoked_ms for op in later), default=0)
+    crash = latest_crash(cluster.trace)
+    require_only(cluster.trace, crash)
+    require_time(cluster, crash, DETECTION_MS)
+    now_ms = cluster.now_ms
+    later = [op for op in cluster.history if (op.returned_ms or now_ms) > crash.at_ms]
+    if not later:
+        raise Waiting("a write")
+    waited_ms = max((op.returned_ms or now_ms) - max(op.invoked_ms, crash.at_ms) for op in later)
     return "writes-continue" if waited_ms < DETECTION_MS else "some-fail"
 
 
@@ -48,11 +58,12 @@ def missed(trees: Outcome) -> str | None:
 
 def sloppy(cluster: BaseCluster) -> str | None:
     """Report the outcome of a write and a later read during the partition."""
-    partitions = cluster.trace.of("partition")
-    later = [op for op in cluster.history if partitions and op.invoked_ms >= partitions[0].at_ms]
+    partition = latest(cluster.trace, "partition", "a partition")
+    require_only(cluster.trace, partition)
+    later = [op for op in cluster.history if op.invoked_ms >= partition.at_ms]
     written = [(op.outcome, op.call.value) for op in later if isinstance(op.call, Put)]
     read = [op.value for op in later if isinstance(op.call, Get)]
     if not written or not read:
-        return None
+        raise Waiting("a write and a read during the partition")
     outcome, value = written[0]
     return "no-answer" if outcome != "ok" else "fresh-read" if read[0] == value else "stale-read"

@@ -1,33 +1,53 @@
 """Observations for the prediction questions in lab 12.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Mapping, Sequence
 
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.display.tables import Table
 from clusterlab.core.history import History
+from clusterlab.course.described_run import (
+    latest,
+    require_only,
+)
 from clusterlab.course.lab_12_cap.puzzles import read_after_the_write
+from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.experiments.cap.scenarios import stored_values
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.histories.writes import value_written
 from clusterlab.notebook.network_game import NetworkGame
 
 MINORITY_AVAILABILITY = "smaller side answered, %"
 
 
-def after_healing(carts: Mapping[str, Sequence[str]]) -> str:
-    """Report whose writes survived.
+def after_healing(run: BaseCluster | Mapping[str, Sequence[str]]) -> str:
+    """Report whose writes survived for the last seat that was sold twice.
 
-    `carts` contains each replica's values. A value names its writer, as in `Ada` or `east: pen`.
+    `run` may be just each replica's values. A value names its writer, as in `Ada` or `east: pen`.
     """
+    carts = _owners_after_healing(run) if isinstance(run, BaseCluster) else run
+    if len({frozenset(cart) for cart in carts.values()}) > 1:
+        raise Waiting("the replicas to synchronize")
     whose = {item.partition(":")[0] for cart in carts.values() for item in cart}
     if len(whose) > 1:
         return "both-kept"
     if "east" in whose:
         return "majority-wins"
     return "last-write-wins"
+
+
+def _owners_after_healing(shop: BaseCluster) -> Mapping[str, Sequence[str]]:
+    partition = latest(shop.trace, "partition", "a partition")
+    require_only(shop.trace, partition, allow=lambda event: event.node in shop.clients)
+    latest(shop.trace, "heal", "the partition to heal", lambda event: event.seq > partition.seq)
+    if not (seats := count_tickets(shop).sold_twice):
+        raise OtherRun("no seat was sold on both sides")
+    return stored_values(shop, f"seat {max(seats)}")
 
 
 def comparison(table: Table) -> str:

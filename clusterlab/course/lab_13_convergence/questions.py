@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 13.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from __future__ import annotations
@@ -10,21 +10,33 @@ from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric
-from clusterlab.core.faults import Restart
-from clusterlab.core.trace_events import fault_of
+from clusterlab.course.described_run import (
+    latest,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import Waiting
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
 
+CONVERGED_MS = 900
+"""By this time after a heal, the servers have exchanged their states."""
+
 
 def after_healing(cluster: BaseCluster) -> str | None:
     """Report what the servers show after the partition has healed."""
-    emptied = any(fault_of(event, Restart).disk == "lose" for event in cluster.trace.of("restart"))
-    if emptied or not cluster.trace.of("heal"):
-        return None
+    trace = cluster.trace
+    require_only(trace, allow=lambda e: e.kind == "partition" or e.node in cluster.clients)
+    change = latest(trace, "heal", "the partition to heal")
+    if any(event.seq > change.seq for event in trace.of("partition")):
+        raise Waiting("the partition to heal")
+    require_time(cluster, change, CONVERGED_MS)
     acked = len(cluster.history.ok())  # read first, so a concurrent like doesn't seem lost
     shown = {cluster.state(server)["shown"] for server in cluster.servers}
     if len(shown) > 1:
+        if any(cluster.health(client) == "up" for client in cluster.clients):
+            raise Waiting("the clients to stop, so that the counts can settle")
         return "counts-differ"
     # An unacknowledged like may still have been counted, on one server or on two.
     return "all-counted" if shown.pop() >= acked else "one-side-lost"

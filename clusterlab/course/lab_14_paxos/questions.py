@@ -1,21 +1,36 @@
 """Observations for the prediction questions in lab 14.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from clusterlab.check.search.report import Report
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.described_run import (
+    require_intact_disks,
+)
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.network_game import NetworkGame
 
 OPTIONS = {"Ada": "red", "Bob": "green", "red": "red", "green": "green"}
 """The option for each value. Earlier copies of the lab propose the two colors."""
 
 
-def second_proposal(chosen: str) -> str | None:
-    return OPTIONS.get(chosen)
+def second_proposal(run: BaseCluster | str) -> str | None:
+    """Report which value p2 returned. `run` may be just that value."""
+    if isinstance(run, BaseCluster):
+        done = run.history.ok()
+        if (second := next((op for op in reversed(done) if op.client == "p2"), None)) is None:
+            raise Waiting("p2's result")
+        if not any(op.client == "p1" and op.invoke_seq < second.invoke_seq for op in done):
+            raise OtherRun("p1's value hadn't been chosen yet")
+        if OPTIONS.get(second.value) != "red":
+            require_intact_disks(run.trace)
+        run = str(second.value)
+    return OPTIONS.get(run)
 
 
 def ask_first(game: NetworkGame) -> str | None:

@@ -1,14 +1,26 @@
 """Observations for the prediction questions in lab 16.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Collection, Mapping
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.faults import Partition
 from clusterlab.core.node import NodeId
+from clusterlab.core.trace_events import fault_of
+from clusterlab.course.described_run import (
+    latest,
+    leader_before,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.network_game import NetworkGame
+
+REPAIRED_MS = 900
+"""By this time after a heal, there is one leader, and it has repaired the other logs."""
 
 
 def _count_writes(cluster: BaseCluster) -> dict[NodeId, int]:
@@ -20,12 +32,29 @@ def _count_writes(cluster: BaseCluster) -> dict[NodeId, int]:
     }
 
 
+def _require_healed_minority(cluster: BaseCluster) -> None:
+    trace = cluster.trace
+    writes = (event for event in trace.of("invoke") if event.node in cluster.clients[:1])
+    if (write := next(writes, None)) is None:
+        raise Waiting("a write to the old leader")
+    partition = latest(trace, "partition", "a partition", lambda event: event.seq < write.seq)
+    require_only(trace, partition)
+    side = next(
+        (group for group in fault_of(partition, Partition).groups if write.node in group), ()
+    )
+    if leader_before(trace, partition) not in side:
+        raise OtherRun("the leader wasn't on the smaller side")
+    heal = latest(trace, "heal", "the partition to heal", lambda event: event.seq > write.seq)
+    require_time(cluster, heal, REPAIRED_MS)
+
+
 def minority_leader(
     run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]] | BaseCluster,
 ) -> str | None:
     """Report which logs contain the writes after the partition has healed."""
     if isinstance(run, BaseCluster):
-        is_ready, after = bool(run.history.operations and run.trace.of("heal")), _count_writes(run)
+        _require_healed_minority(run)
+        is_ready, after = bool(run.history.operations), _count_writes(run)
     else:
         is_ready, after = any(run[0].values()), dict(run[1])
     if not is_ready:
@@ -34,6 +63,8 @@ def minority_leader(
         return "no-log"
     if all(after.values()):
         return "all-logs"
+    if isinstance(run, BaseCluster) and [*run.roles().values()].count("leader") != 1:
+        raise Waiting("the servers to agree on a leader")
     return "two-logs"
 
 

@@ -1,7 +1,7 @@
 """Observations for the prediction questions in lab 17.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections import Counter
@@ -9,20 +9,32 @@ from collections.abc import Callable, Mapping
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
+from clusterlab.course.described_run import (
+    latest,
+    require_only,
+    require_time,
+)
 from clusterlab.notebook.network_game import NetworkGame
+
+CAUGHT_UP_MS = 500
+"""By this time, the leader has found out what a restarted follower needs."""
 
 
 def lagging_follower(cluster: BaseCluster) -> str | None:
     """Report whether the restarted server was sent a snapshot."""
-    back = cluster.trace.of("restart")
-    if not back:
-        return None
+    trace = cluster.trace
+    back = latest(trace, "restart", "a server to restart", lambda e: e.node in cluster.servers)
+    crash = latest(trace, "kill", "a crash", lambda e: e.node == back.node and e.seq < back.seq)
+    require_only(trace, crash, allow=lambda e: e.kind == "kill" and e.node == crash.node)
     sent = Counter(
         type(event.data["msg"]).__name__
-        for event in cluster.trace.of("send")
-        if event.seq > back[-1].seq and event.data["dst"] == back[-1].node
+        for event in trace.of("send")
+        if event.seq > back.seq and event.data["dst"] == back.node
     )
-    return "snapshot" if sent["InstallSnapshot"] else "all-entries"
+    if sent["InstallSnapshot"]:
+        return "snapshot"
+    require_time(cluster, back, CAUGHT_UP_MS)
+    return "all-entries" if sent["AppendEntries"] else None
 
 
 def leadership_transfer(pauses_ms: Mapping[str, float]) -> str | None:

@@ -1,16 +1,25 @@
 """Observations for the prediction questions in lab 18.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Mapping
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_only,
+    require_time,
+)
+from clusterlab.experiments.question import OtherRun
 
 IN_FLIGHT_MS = 200.0
 """Replies that arrive within this time of a crash are for requests that were already in flight."""
+SERVED_MS = 800
+"""By this time after a crash, every user whose slot is available has had a reply."""
 
 
 def _split_users_by_reply(cluster: BaseCluster, dead: NodeId) -> tuple[list[NodeId], list[NodeId]]:
@@ -25,20 +34,26 @@ def _split_users_by_reply(cluster: BaseCluster, dead: NodeId) -> tuple[list[Node
 
 def server_crash(cluster: BaseCluster) -> str | None:
     """Report whose writes stopped after a server crashed."""
-    killed = [event.node for event in cluster.trace.of("kill") if event.node in cluster.servers]
-    dead = [node for node in killed if cluster.health(node) == "dead"]
-    waiting, served = _split_users_by_reply(cluster, dead[-1]) if dead else ([], [])
+    crash = latest_crash(cluster.trace)
+    require_only(cluster.trace, crash)
+    require_time(cluster, crash, SERVED_MS)
+    waiting, served = _split_users_by_reply(cluster, str(crash.node))
+    if cluster.health(str(crash.node)) != "dead":
+        raise OtherRun(f"{crash.node} was restarted")
     if not waiting:
-        return None
+        raise OtherRun(f"{crash.node} had none of the users' slots")
     return "its-users" if served else "everybody"
 
 
 def mover_dies(cluster: BaseCluster) -> str | None:
     """Report whether only some users have to wait while the mover is down."""
-    if not cluster.trace.of("kill", node="mover") or cluster.health("mover") == "up":
-        return None
+    crash = latest(cluster.trace, "kill", "the mover to crash", lambda e: e.node == "mover")
+    require_only(cluster.trace, crash)
+    require_time(cluster, crash, SERVED_MS)
     waiting, served = _split_users_by_reply(cluster, "mover")
-    return "unavailable" if waiting and served else None
+    if cluster.health("mover") == "up" or not (waiting and served):
+        raise OtherRun("the mover didn't stay down in the middle of a migration")
+    return "unavailable"
 
 
 def keys_move(shares: Mapping[str, float]) -> str | None:

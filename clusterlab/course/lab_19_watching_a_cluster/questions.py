@@ -1,11 +1,18 @@
 """Observations for the prediction questions in lab 19.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
+
+from itertools import pairwise
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.logs import Log
+from clusterlab.course.described_run import (
+    latest,
+    require_only,
+)
+from clusterlab.experiments.question import OtherRun
 from clusterlab.histories.load import ServiceStats
 
 
@@ -25,8 +32,11 @@ def order(log: Log) -> str | None:
 def restarts(cluster: BaseCluster) -> str | None:
     """Report how many requests failed during the restarts."""
     crashes = cluster.trace.of("kill")
-    if not cluster.trace.of("restart"):
-        return None
+    latest(cluster.trace, "restart", "a server to restart")
+    require_only(cluster.trace, allow=lambda e: e.kind == "kill" and str(e.node).startswith("n"))
+    kinds = [event.kind for event in cluster.trace.of("kill", "restart")]
+    if ("kill", "kill") in pairwise(kinds):
+        raise OtherRun("two servers were down at the same time")
     served = ServiceStats.of(
         cluster.history, since_ms=crashes[0].at_ms - 1_000, until_ms=cluster.now_ms - 1_000
     )

@@ -1,22 +1,22 @@
 """Observations for the prediction questions in lab 25.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.described_run import latest_crash, require_only
+from clusterlab.experiments.question import Waiting
 
 
 def dead_member(cluster: BaseCluster) -> str | None:
     """Report whether new rounds finished while a member was down."""
-    crashes = cluster.trace.of("kill")
-    if not crashes:
-        return None
-    crash = crashes[-1]
+    crash = latest_crash(cluster.trace, "a member to crash")
+    require_only(cluster.trace, crash, since_ms=0)
     back = next((event.seq for event in cluster.trace.of("restart") if event.seq > crash.seq), None)
     end = len(cluster.trace) if back is None else back
     if cluster.trace[end - 1].at_ms < crash.at_ms + 2_000:
-        return None  # too soon after the crash to tell
+        raise Waiting("a member to stay down for two seconds")
     ended = [event for event in cluster.trace.notes("task counts") if crash.seq < event.seq < end]
     rounds = {event.data["data"][0] for event in ended}
     return "all-wait" if len(rounds) < 2 else "slower"

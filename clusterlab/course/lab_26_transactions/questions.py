@@ -1,10 +1,11 @@
 """Observations for the prediction questions in lab 26.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.course.described_run import latest, require_only
 from clusterlab.experiments.transactions import Database, locked_keys
 
 
@@ -29,9 +30,8 @@ def on_call(db: Database) -> str | None:
 
 def in_doubt(cluster: BaseCluster) -> str | None:
     """Report whether the shards kept their locks for as long as the coordinator was down."""
-    crashes = [event for event in cluster.trace.of("kill") if event.node == "n1"]
-    if not crashes:
-        return None
+    latest(cluster.trace, "kill", "the coordinator to crash", lambda event: event.node == "n1")
+    require_only(cluster.trace, allow=lambda event: event.kind == "kill" and event.node == "n1")
     restarted = any(event.node == "n1" for event in cluster.trace.of("restart"))
     decided = [e for e in cluster.trace.of("deliver") if type(e.data["msg"]).__name__ == "Decision"]
     if restarted:

@@ -1,12 +1,14 @@
 """Observations for the prediction questions in lab 27.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.spec import Put
+from clusterlab.course.described_run import latest_crash, require_only
+from clusterlab.experiments.question import Waiting
 from clusterlab.experiments.storage import Stripe
 from clusterlab.experiments.storage.durability import REPORTED
 from clusterlab.experiments.storage.files import READER
@@ -17,8 +19,10 @@ IMMEDIATE_MS = 200
 def four_crashes(cluster: BaseCluster) -> str | None:
     """Report whether the latest read returned the whole file."""
     reads = [op for op in cluster.history if op.client == READER]
-    if not reads or not cluster.trace.of("kill"):
-        return None
+    latest_crash(cluster.trace)
+    if not reads:
+        raise Waiting("a read")
+    require_only(cluster.trace, allow=lambda e: e.kind == "kill" and e.node in cluster.servers[1:])
     if reads[-1].outcome == "ok":
         return "all" if reads[-1].value else None
     is_any_up = any(cluster.health(name) == "up" for name in cluster.servers[1:])
@@ -51,6 +55,7 @@ def cached_write(cluster: BaseCluster) -> str | None:
     writes = [op for op in cluster.history if op.client == "bob" and isinstance(op.call, Put)]
     if not writes:
         return None
+    require_only(cluster.trace, since_ms=writes[-1].invoked_ms, allow=lambda e: e.node == "alice")
     if writes[-1].outcome != "ok":
         return "never"
     return "at_once" if (writes[-1].latency_ms or 0) < IMMEDIATE_MS else "expiry"

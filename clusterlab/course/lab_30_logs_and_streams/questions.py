@@ -1,13 +1,19 @@
 """Observations for the prediction questions in lab 30.
 
-Each public function returns the name of the option that matches a run. A result of None means that
-the run doesn't answer the question.
+Each public function returns the name of the option that matches a run. If the run doesn't answer
+the question, it returns None or raises `NoResult`.
 """
 
 from collections.abc import Callable
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
+from clusterlab.course.described_run import (
+    latest,
+    latest_crash,
+    require_only,
+)
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.experiments.streams.jobs import jobs_in
 from clusterlab.notebook.network_game import NetworkGame
 
@@ -25,7 +31,10 @@ def more_workers(lag_plot: Callable[[int, int], Plot]) -> str | None:
 
 def commit_first(cluster: BaseCluster) -> str | None:
     """Report whether a crash lost records. A crash between two batches doesn't tell."""
-    return "lost" if cluster.trace.of("kill") and jobs_in(cluster.trace).lost else None
+    require_only(cluster.trace, latest_crash(cluster.trace, "a worker to crash"), since_ms=0)
+    if not jobs_in(cluster.trace).lost:
+        raise OtherRun("no worker crashed between committing a batch and finishing it")
+    return "lost"
 
 
 def zombie(game: NetworkGame) -> str | None:
@@ -36,8 +45,11 @@ def zombie(game: NetworkGame) -> str | None:
 
 def poison(cluster: BaseCluster) -> str | None:
     """Report whether the records behind a2 were applied, once a worker has crashed."""
-    crashes = cluster.trace.of("kill")
+    crash = latest(cluster.trace, "kill", "w1 to crash", lambda event: event.node == "w1")
+    require_only(cluster.trace, crash)
     if "a3" in jobs_in(cluster.trace).applied:
         return "skipped"
     failures = cluster.trace.notes("attempt failed")
-    return "blocked" if crashes and failures and failures[-1].seq > crashes[0].seq else None
+    if not failures or failures[-1].seq < crash.seq:
+        raise Waiting("w2 to take over")
+    return "blocked"
