@@ -7,6 +7,8 @@ that works but prints nothing for ten seconds is reported too.
 With `--engine sim`, the default, no view is open: time passes only when a cell advances it, and an
 experiment's outcome is cached after its first run. So a wait that can't succeed ends at its limit.
 With `--engine live`, each lab starts its processes about ten times, which takes a few minutes.
+
+With `--stray RUNS`, the cells stay in order, and extra buttons are pressed instead (see `stray`).
 """
 
 import argparse
@@ -181,7 +183,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="make cell-order", description=__doc__)
     parser.add_argument("labs", nargs="*", default=[name[:2] for name in NAMES])
     parser.add_argument("--engine", choices=("sim", "live"), default="sim")
+    parser.add_argument("--stray", type=int, metavar="RUNS", help="runs for each view and seed")
+    parser.add_argument("--seeds", type=int, nargs="+", default=[0], help="the seeds for --stray")
     options = parser.parse_args()
+    if options.stray is not None:
+        from tests.labs import stray  # it loads most of clusterlab
+
+        return stray.main(options.labs, options.stray, options.seeds)
     problem_count = 0
     with tempfile.TemporaryDirectory() as folder, kernel(options.engine, Path(folder)) as client:
         for lab in options.labs:
