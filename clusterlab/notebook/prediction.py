@@ -130,7 +130,9 @@ class PredictionWidget(QuestionWidget):
             prediction = self.question.options[guess]
             self._step = "explain"
             title = "Correct" if guess == answer else "The usual result"
-            self.said = self._warning + comparison_html(self.question, answer, prediction, title)
+            self.said = self._warning + comparison_html(
+                self.question, answer, prediction, title, has_run=False
+            )
 
 
 def _about_later_run(question: Question, result: int | None) -> str:

@@ -178,10 +178,13 @@ def reason_html(reason: NoResult, *, can_change: bool) -> str:
     return re.sub("`(.+?)`", r"<code>\1</code>", escape(text, quote=False))
 
 
-def comparison_html(question: Question, shown: int, guess: str | None, title: str) -> str:
+def comparison_html(
+    question: Question, shown: int, guess: str | None, title: str, *, has_run: bool = True
+) -> str:
     """Return the result of a run under a title, the prediction and the explanation, as HTML."""
     is_usual = shown == question.answer
-    lines = [f"<b>{title}:</b> {escape(observation_of(question, shown))}"]
+    result = observation_of(question, shown) if has_run else question.options[shown]
+    lines = [f"<b>{title}:</b> {escape(result)}"]
     if guess == question.options[shown]:
         lines.append("That matches your prediction.")
     elif guess is not None:
