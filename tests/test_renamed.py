@@ -73,8 +73,7 @@ def test_the_manual_lists_every_rename(name, table, example, golden):
 def test_the_page_on_upgrading_covers_every_release_in_order():
     page = (DOCS / "upgrading.md").read_text("utf-8")
     headings = re.findall(r"^## From (.+)", page, re.MULTILINE)
-    covered = tuple(release for heading in headings for release in heading.split(" or "))
-    assert covered in (RELEASES, (*RELEASES, "c7896e63"))
+    assert tuple(release for heading in headings for release in heading.split(" or ")) == RELEASES
 
 
 def test_nothing_is_renamed_any_more():

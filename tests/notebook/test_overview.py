@@ -104,7 +104,7 @@ def test_the_core_course_is_numbered_in_steps():
     assert "lab 05" in row_of("05")
 
 
-@pytest.mark.parametrize("release", ["61f692c7", "441d99c3"])
+@pytest.mark.parametrize("release", ["61f692c7", "441d99c3", "c7896e63"])
 def test_every_lab_that_was_done_in_an_earlier_release_stays_done(release):
     with solutions_of(release) as notebooks:
         for path in notebooks:

@@ -4,15 +4,24 @@ A release's own answers are stored beside its files, and the tests compare today
 leave out explanations, which any release may reword.
 """
 
+import json
 import shlex
+from collections import Counter
 
-from clusterlab import cli, lost_writes
+from clusterlab import History, cli, lost_writes
 from clusterlab.cli.play import fragment_for
 from clusterlab.course.game_levels import GAME
+from clusterlab.game.sandbox_links import DURATION_MS_MAX
 from clusterlab.histories import check_staleness
+from clusterlab.interviews.challenges.challenge import find_challenge
+from clusterlab.interviews.design_round.workbench import Workbench
 from clusterlab.interviews.incidents.play import IncidentAttempt, list_incidents, unfinished
 from clusterlab.interviews.mock import review_states
-from clusterlab.problems.exams.exam import make_exam
+from clusterlab.notebook.overview import progress as course_map
+from clusterlab.problems.exams.exam import generate, make_exam
+from clusterlab.problems.exams.exam_file import read_plan
+from clusterlab.problems.exams.markdown import markdown_html
+from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.practice import Session
 from clusterlab.workspace import progress
 
@@ -30,6 +39,28 @@ def game_link(url):
         "partition": [list(side) for side in last["partition"]],
         "in_flight": len(last["messages"]),
     }
+
+
+def sandbox_link(url):
+    """The state of the sandbox at the end of a shared run."""
+    link = fragment_for(GAME, url).removeprefix("#/sandbox/")
+    request = {"type": "sandbox", "session": "", "link": link, "seek_ms": DURATION_MS_MAX}
+    frame = GAME.respond(request)
+    servers = frame["nodes"][:5]
+    return {
+        "link": frame["link"],
+        "elapsed_ms": frame["elapsed_ms"],
+        "roles": [node["role"] for node in servers],
+        "terms_and_commits": [[value for _, value in node["facts"]] for node in servers],
+        "damage": frame["damage"] and frame["damage"]["name"],
+    }
+
+
+def challenge_link(url):
+    """The level and the number of moves that a challenge opens, and the par that it is held to."""
+    _, page, level, moves = fragment_for(GAME, url).split("/")
+    par = GAME.respond({"type": "play", "level": level})["par"]
+    return {"page": page, "level": level, "moves": int(moves), "par": par}
 
 
 def stars(page):
@@ -65,6 +96,40 @@ def practice():
     }
 
 
+def labs(names):
+    """What the course map counts for these labs, without the totals, which may grow."""
+    rows = course_map().rows
+    return {
+        name: [str(rows[name][column]).split()[0] for column in ("guessed", "exercises passed")]
+        for name in names
+    }
+
+
+def backup(path, host):
+    """What the practice page's overview and its editors show after a backup is restored."""
+    files = {name: file["content"] for name, file in json.loads(path.read_bytes()).items()}
+    request = {"type": "standing", "progress": [files["my-labs/progress-practice.jsonl"]]}
+    new = host.respond({**request, "progress": []})["standing"]
+    return {
+        "started": [
+            route for route, one in host.respond(request)["standing"].items() if one != new[route]
+        ],
+        "designs": {
+            name: saved_design(code, find_challenge(name))
+            for name, code in files["practice-designs.json"].items()
+        },
+        "levels": [level for level in files["break-the-cluster.json"] if level in GAME.levels],
+    }
+
+
+def saved_design(code, challenge=None):
+    """The parts of the design that a saved program defines, and its machines."""
+    design = Workbench(code, challenge).load(code).design
+    return {
+        part.name: [type(part).__name__, *design.machines_in(part.name)] for part in design.parts
+    }
+
+
 def exam_command(seed_file):
     """The arguments of the command in an exam's seed.txt."""
     return shlex.split(seed_file.read_text("utf-8").splitlines()[-1])[1:]
@@ -76,24 +141,49 @@ def exam(seed_file):
     made = make_exam(
         options.seed, options.topics, options.minutes, options.variants, options.difficulty
     )
-    problems = [
-        {
-            "kind": slot.kind.name,
-            "difficulty": slot.difficulty,
-            "text": problem.text,
-            "figure": problem.figure and problem.figure.text(),
-            "parts": [
-                {
-                    "prompt": part.prompt,
-                    "options": list(part.options),
-                    "answers": sorted(map(part.format, part.accepted)),
-                }
-                for part in problem.parts
-            ],
-        }
-        for slot, problem in zip(made.slots, made.variants[0], strict=True)
-    ]
+    problems = [*map(_problem, made.slots, made.variants[0])]
     return {"codes": [*map(made.code, range(options.variants))], "problems": problems}
+
+
+def exam_file(path):
+    """The codes of the variants that an exam file describes, and everything that they ask."""
+    made = generate(read_plan(path, {}))
+    items = [
+        [item.title, markdown_html(item.question), markdown_html(item.marking), item.points]
+        if isinstance(item, OpenQuestion)
+        else [list(item.shares), *(_problem(item.slot, problem) for problem in item.problems)]
+        for item in made.items
+    ]
+    return {
+        "codes": [*map(made.code, range(made.plan.variants))],
+        "head": [made.plan.title, made.plan.minutes, markdown_html(made.plan.instructions)],
+        "items": items,
+    }
+
+
+def _problem(slot, problem):
+    return {
+        "kind": slot.kind.name,
+        "difficulty": slot.difficulty,
+        "text": problem.text,
+        "figure": problem.figure and problem.figure.text(),
+        "parts": [
+            {
+                "prompt": part.prompt,
+                "options": list(part.options),
+                "answers": sorted(map(part.format, part.accepted)),
+            }
+            for part in problem.parts
+        ],
+    }
+
+
+def shop_trace(trace):
+    """The number of events of each kind in a trace, and how each of its orders ended."""
+    return {
+        "events": dict(Counter(event.kind for event in trace)),
+        "orders": [[op.call.seat, op.call.customer, op.value] for op in History.of(trace).ok()],
+    }
 
 
 def design_run(design, cluster):

@@ -1,4 +1,4 @@
-"""The game links, progress and exams of a release mean today what they meant then.
+"""The links, progress, backups, designs and exams of a release mean today what they meant then.
 
 The stored files must never be updated to match today's package.
 """
@@ -14,6 +14,13 @@ from tests.game.player import local_game, new_player
 from tests.releases import readings
 from tests.releases.test_kept import kept
 from website.game import build_page
+from website.paths import HERE
+from website.practice_worker import new_host
+
+BACKUP_PAGE = """
+<button id="backup">Download</button><input type="file" id="restore"><p id="backup-status"></p>
+<script type="module" src="backup.js"></script>
+"""
 
 
 def read(path):
@@ -24,6 +31,18 @@ def read(path):
 def test_game_links_lead_to_the_same_positions(path):
     expected = read(path)
     assert {url: readings.game_link(url) for url in expected} == expected
+
+
+@kept("game/sandbox_links.json")
+def test_sandbox_links_repeat_the_same_runs(path):
+    expected = read(path)
+    assert {url: readings.sandbox_link(url) for url in expected} == expected
+
+
+@kept("game/challenge_links.json")
+def test_challenge_links_pose_the_same_challenges(path):
+    expected = read(path)
+    assert {url: readings.challenge_link(url) for url in expected} == expected
 
 
 @pytest.mark.browser
@@ -48,6 +67,50 @@ def test_the_game_shows_the_same_stars_locally_and_on_the_site(path, tmp_path):
 def test_practice_continues_where_it_stopped(path):
     shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
     assert readings.practice() == read(path)
+
+
+@kept("practice/labs.json")
+def test_predictions_and_passed_exercises_still_count(path):
+    shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
+    assert readings.labs(read(path)) == read(path)
+
+
+@kept("practice/my-labs.json")
+def test_a_backup_has_the_same_progress_and_designs(path, tmp_path):
+    host = new_host(folder=tmp_path, challenges={})
+    assert readings.backup(path, host) == read(path.with_name("backup.json"))
+
+
+@pytest.mark.browser
+@pytest.mark.long
+@kept("practice/my-labs.json")
+def test_the_site_restores_a_whole_backup(path):
+    url, scripts = "http://localhost/", HERE / "sphinx" / "static"
+    with browser() as chromium, new_player(chromium, url) as visitor:
+        page = visitor.page
+        page.route(url, lambda route: route.fulfill(body=BACKUP_PAGE, content_type="text/html"))
+        page.route("**/*.js", lambda r: r.fulfill(path=scripts / r.request.url.removeprefix(url)))
+        stub = {"body": "export function showProgress() {}", "content_type": "text/javascript"}
+        page.route("**/progress.js", lambda route: route.fulfill(**stub))
+        page.goto(url)
+        page.locator("#restore").set_input_files(path)
+        page.get_by_text("restored").wait_for()
+        with page.expect_download() as download:
+            page.locator("#backup").click()
+        again = read(download.value.path())
+    assert {name: again[name]["content"] for name in read(path)} == {
+        name: file["content"] for name, file in read(path).items()
+    }
+
+
+@kept("design/my_*.py")
+def test_a_saved_design_has_the_same_parts(path):
+    assert readings.saved_design(path.read_text("utf-8")) == read(path.with_suffix(".json"))
+
+
+@kept("exam/*.toml")
+def test_an_exam_file_gives_the_same_problems_and_answers(path):
+    assert readings.exam_file(path) == read(path.with_suffix(".json"))
 
 
 @pytest.mark.long

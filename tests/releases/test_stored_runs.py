@@ -84,3 +84,11 @@ def test_a_design_and_its_trace_give_the_same_results(path, module_beside):
     assert readings.history(History.of(trace)).items() <= expected.items()
     replayed = replay(trace, shop.DESIGN.nodes())
     assert replayed.ok, replayed.explain()
+
+
+@kept("shop/orders.json")
+def test_a_trace_of_the_shop_has_the_same_orders_and_replays(path, module_beside):
+    trace = Trace.load(path.with_name("trace.jsonl.gz"))
+    assert readings.shop_trace(trace) == json.loads(path.read_text("utf-8"))
+    replayed = replay(trace, module_beside(path, "shop").nodes())
+    assert replayed.ok, replayed.explain()

@@ -4,7 +4,7 @@ import json
 from functools import cache
 from pathlib import Path
 
-RELEASES = ("b9e1d39", "213a389", "b263d25", "61f692c7", "441d99c3")
+RELEASES = ("b9e1d39", "213a389", "b263d25", "61f692c7", "441d99c3", "c7896e63")
 """Oldest first. Add each new release at the end."""
 
 
