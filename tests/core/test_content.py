@@ -5,7 +5,9 @@ from typing import Literal, NotRequired, TypedDict
 
 import pytest
 
+from clusterlab.core.errors import UnknownName
 from clusterlab.core.files.content import Code, ContentError, load
+from clusterlab.core.naming.lookup import check_name
 
 
 class Entry(TypedDict):
@@ -90,3 +92,40 @@ def test_a_mistake_is_reported_with_its_file_and_entry(tmp_path, text, message):
 def test_a_missing_file_is_reported(tmp_path):
     with pytest.raises(ContentError, match=r"gone\.toml: cannot read"):
         load(tmp_path / "gone.toml", Entry)
+
+
+@pytest.mark.parametrize("character", "\xa0\u2009\u202f\u3000\u200b\u200e\u2060\ufeff\xad\u202a")
+def test_invisible_characters_are_ignored_between_strings_and_kept_in_them(tmp_path, character):
+    text = "~\n~[a]~\n~# it's\ntext~=~'#'~\npoints = [~\"\\\"\",~'b']\ncode = '''\n'~'''~\n"
+    assert loaded(tmp_path, text.replace("~", character)) == {
+        "a": {"text": "#", "points": ['"', "b"], "code": f"'{character}"}
+    }
+
+
+@pytest.mark.parametrize("character", "\u2028\u2029\x85")
+def test_unusual_line_breaks_end_settings_and_comments(tmp_path, character):
+    text = "# a comment~[a]~text = 'b' # one~more~level = 'easy'".replace("~", character)
+    assert loaded(tmp_path, text) == {"a": {"text": "b", "level": "easy"}}
+
+
+@pytest.mark.parametrize(
+    ("line", "named"),
+    [
+        ("code = \u201ca\u201d", r'U\+201D \(right double quotation mark\). Type a plain "'),
+        ('code = "it\u2019s\u201d', r"U\+201D"),
+        ("code = '''\na\u2019\u2019\u2019\n\nlevel = 1", r"U\+2019"),
+        ("code \uff1d '\u2013'", r"U\+FF1D .* Type a plain ="),
+        ("code = \u22121", r"U\+2212"),
+        ("code = 'a\vb'", r"U\+000B .* a line break"),
+        ("level = 'easy\u200b'", r"U\+200B \(zero width space\). It is invisible"),
+        ("'code\xa0' = 'a'", r"U\+00A0"),
+    ],
+)
+def test_an_error_names_a_pasted_character(tmp_path, line, named):
+    with pytest.raises(ContentError, match=named):
+        loaded(tmp_path, f'[a]\ntext = "a"\n{line}')
+
+
+def test_an_unknown_name_gets_the_same_advice():
+    with pytest.raises(UnknownName, match=r"U\+2011 \(non-breaking hyphen\). Type a plain -"):
+        check_name("split\u2011brain", ["split-brain"], "experiment")

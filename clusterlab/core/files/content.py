@@ -7,6 +7,9 @@ slow to import and unavailable in the browser.)
 
 A `str` is prose. Authors may wrap it freely, because line breaks and indentation become single
 spaces. A `Code` string is kept exactly as written.
+
+Outside strings, no-break spaces and other invisible characters count as what they look like. An
+error names any other character that was probably pasted, such as a curly quote.
 """
 
 import re
@@ -32,11 +35,21 @@ from typing import (
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text
+from clusterlab.core.naming.pasted import pasted_hint, visible_form
 
 Code = NewType("Code", str)
 """A string whose whitespace matters."""
 Schema = TypeVar("Schema")
 _WITHOUT_SECONDS = re.compile(r"(=\s*\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d)(?![:\d])")
+_STRING_OR_COMMENT = re.compile(
+    r'''("""(?:\\.|[^\\])*?"{3,5}|"(?:\\.|[^\\"\n])*"'''
+    r"""|'''.*?'{3,5}|'[^'\n]*'"""
+    # An unusual line break ends a comment if a setting follows.
+    r"|#(?:(?![\v\f\x85\u2028\u2029]\s*(?:\[|[\w-]+\s*=))[^\n])*)",
+    re.DOTALL,
+)
+"""Splits TOML so that the strings and comments have odd indexes."""
+_UNUSUAL = re.compile(r"[^\t\n -~]")
 _TOML_TYPES: dict[type, str] = {str: "a string", list: "an array", dict: "a table"}
 _QUOTING = (
     "Write each setting as name = value. Put text in straight quotes, or between ''' and ''' if it "
@@ -92,7 +105,7 @@ def _line_of(path: Path, entry: str) -> int:
     ]
     found = 1
     for number, line in enumerate(lines, 1):
-        if line.strip()[:1] in ("", "#"):
+        if _without_invisible(line).strip()[:1] in ("", "#"):
             continue
         with suppress(tomllib.TOMLDecodeError):
             value: Any = _parse("\n".join(lines[: number - 1]))
@@ -123,7 +136,7 @@ def load(path: Path, schema: type[Schema]) -> Schema:
 
 def _parse(text: str) -> dict[str, Any]:
     """Parse TOML. As in TOML 1.1, a date and time may omit the seconds."""
-    lines = text.split("\n")
+    lines = _without_invisible(text).split("\n")
     while True:
         try:
             return tomllib.loads("\n".join(lines))
@@ -135,10 +148,27 @@ def _parse(text: str) -> dict[str, Any]:
                 raise
 
 
+def _without_invisible(text: str) -> str:
+    """Replace the invisible characters between strings, where TOML allows none of them."""
+    if not _UNUSUAL.search(text):
+        return text
+    pieces = _STRING_OR_COMMENT.split(text)
+    pieces[::2] = [_UNUSUAL.sub(lambda m: visible_form(m[0]), piece) for piece in pieces[::2]]
+    return "".join(pieces)
+
+
+def double_quoted(text: str) -> Iterator[tuple[int, str]]:
+    """Yield each TOML string in which backslashes are escapes, as typed, after its line number."""
+    for found in _STRING_OR_COMMENT.finditer(text):
+        if found[0].startswith('"'):
+            yield text.count("\n", 0, found.start()) + 1, found[0]
+
+
 def require_one_of(name: str, names: Collection[str], path: Path, entry: str) -> None:
     """Raise ContentError unless `name` is one of `names`. `entry` is where the name appears."""
     if name not in names:
-        raise content_error(path, entry, f"{name!r} does not exist. Use one of {_quoted(names)}.")
+        problem = f"{name!r} does not exist.{pasted_hint(str(name))} Use one of {_quoted(names)}."
+        raise content_error(path, entry, problem)
 
 
 def _syntax_error(path: Path, text: str, error: tomllib.TOMLDecodeError) -> ContentError:
@@ -147,11 +177,21 @@ def _syntax_error(path: Path, text: str, error: tomllib.TOMLDecodeError) -> Cont
     The error from tomllib gives only a position.
     """
     position = re.search(r"at line (\d+)", str(error))
+    text = _without_invisible(text)
     lines = text.rstrip().split("\n")[: int(position[1]) if position else None]
     table = next((line for line in reversed(lines) if line.startswith("[")), "")
     is_duplicate = str(error).startswith(("Cannot overwrite", "Cannot declare", "Duplicate"))
     problem = "duplicate name" if is_duplicate else "invalid TOML"
-    return content_error(path, table.strip("[] "), f"{problem}: {error}: {lines[-1].strip()}")
+    problem += f": {error}: {lines[-1].strip()}"
+    if not position and (closing := re.search(r".*[\u2018-\u201d]{3}.*", text)):
+        problem += f". A string doesn't end at this line: {closing[0].strip()}"
+        lines.append(closing[0])
+    between_strings = "".join(_STRING_OR_COMMENT.split(lines[-1])[::2])
+    controls = "".join(re.findall(r"[\0-\x1f\x7f]", lines[-1]))
+    # The last quote of a string that doesn't end is likelier to be wrong than its apostrophes.
+    if hint := pasted_hint(controls + between_strings[::-1]):
+        problem += f".{hint}"
+    return content_error(path, table.strip("[] "), problem)
 
 
 def _validate(value: Any, schema: Any, path: Path, entry: str) -> Any:
@@ -198,7 +238,8 @@ def _require_type(value: Any, expected: type, path: Path, entry: str) -> None:
 
 def _require_keys(table: dict[str, Any], schema: Any, path: Path, entry: str) -> None:
     if unknown := sorted(table.keys() - _fields(schema).keys()):
-        problem = f"unknown key {_quoted(unknown)}. The keys are {_quoted(_fields(schema))}."
+        hint = pasted_hint("".join(unknown))
+        problem = f"unknown key {_quoted(unknown)}.{hint} The keys are {_quoted(_fields(schema))}."
         raise content_error(path, entry, problem)
     if missing := [key for key in _required_keys(schema) if key not in table]:
         raise content_error(path, entry, f"missing key {_quoted(missing)}.")

@@ -6,6 +6,7 @@ from typing import TypeVar
 
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.pasted import pasted_hint
 
 T = TypeVar("T")
 
@@ -22,7 +23,8 @@ def check_name(name: str, known: Iterable[str], description: str = "node") -> No
         hint = f" Did you mean {matches[0]}?" if matches else ""
         listed = known if len(known) <= LISTED_NAMES_MAX else [*known[:5], f"{len(known) - 5} more"]
         raise UnknownName(
-            f"There is no {description} {name!r}. Choose from: {', '.join(listed)}.{hint}"
+            f"There is no {description} {name!r}.{pasted_hint(str(name))} "
+            f"Choose from: {', '.join(listed)}.{hint}"
         )
 
 
