@@ -86,7 +86,7 @@ def run(options: argparse.Namespace) -> int:
     from clusterlab._runtime.waiting import ProgressLine
     from clusterlab.problems.exams.exam import generate
     from clusterlab.problems.exams.exam_file import read_plan
-    from clusterlab.problems.exams.folder import require_new, write_exam
+    from clusterlab.problems.exams.folder import EXAM_FILE, require_new, write_exam
 
     console, line = (
         Console(highlight=False, markup=False, emoji=False, soft_wrap=True),
@@ -107,6 +107,11 @@ def run(options: argparse.Namespace) -> int:
     line.clear()
     write_exam(exam, options.folder, _command(options, exam))
     console.print("\n".join(_report(options, exam)))
+    if options.file and plan.problems != exam.plan.problems:
+        console.print(
+            f"Another edit to {options.file} could also change problems that you didn't touch. "
+            f"That can't happen in a copy of {options.folder / EXAM_FILE}."
+        )
     return 0
 
 
@@ -124,6 +129,7 @@ def _command(options: argparse.Namespace, exam: Exam) -> str:
 
 def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
     from clusterlab.core.display.words import pluralize
+    from clusterlab.core.naming.pasted import pasted_hint
     from clusterlab.problems.exams.folder import EXAM_FILE, STUDENTS, TEACHERS
     from clusterlab.problems.kinds import EDITION
 
@@ -149,5 +155,7 @@ def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
             f"These problems are from edition {plan.edition}. For a new exam with every kind of "
             f"problem, add --edition {EDITION}."
         )
+    if hint := pasted_hint(plan.seed):
+        yield f"If you meant to repeat an earlier exam, check the seed.{hint}"
     if len(plan.seed) < SEED_LENGTH_MIN:
         yield "This seed is short enough to guess. For a real exam, leave out the seed."

@@ -1,15 +1,21 @@
 """A teacher edits the exam's file, and checks students' answers."""
 
 import re
+from html import unescape
+from io import BytesIO
+from xml.etree.ElementTree import fromstring
+from zipfile import ZipFile
 
 import pytest
 
 from clusterlab.cli import USAGE, main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.interviews.questions import questions
+from clusterlab.problems.exams.canvas import canvas_zip
 from clusterlab.problems.exams.exam import generate
 from clusterlab.problems.exams.exam_file import exam_toml, read_plan
 from clusterlab.problems.exams.markdown import markdown_html
+from clusterlab.problems.exams.moodle import moodle_xml
 from clusterlab.problems.exams.pages import exam_page, key_page
 from tests.problems.test_exams import files_in
 
@@ -130,6 +136,8 @@ def test_a_file_from_windows_gives_the_same_plan(plan_of, encoding):
         ("points = 3\n'''", "points = 3", 16, "between ''' and '''"),
         ("**<b>bold</b>**", "![a](https://example.org/a.png)", 16, "code block"),
         ("It's '''not'''.", "\\beta", 22, "backslashes"),
+        ("**<b>bold</b>**", "\n\n  |a|\n  |-|\n  |x|y|", 16, "more cells"),
+        ("points = 10", 'pin = "12"', 7, "delete the line"),
         ("points = 6\n", "", 14, "points = 10"),
         ("points = 6", "pionts = 6", 23, "The keys are"),
         ('interview = "fencing"', 'interview = "fenceing"', 26, "Did you mean fencing"),
@@ -163,3 +171,174 @@ def test_a_students_run_is_checked_against_the_exam_that_was_printed(tmp_path, p
     saved.write_text(saved.read_text("utf-8").replace("draw = 1", "draw = 2"), "utf-8")
     assert main([*exam, "--check", "2", "2", *run]) == USAGE
     assert "has been edited" in " ".join(capsys.readouterr().err.split())
+
+
+# --- Editing one problem changes no other ---
+
+CROWDED = 'seed = "crowded"\nedition = 2\nvariants = 6\n' + '[[problems]]\nkind = "quorums"\n' * 5
+"""Its entries are equal, so all but the first must skip problems that have appeared before."""
+NEW = '[[problems]]\nkind = "quorums"\n'
+
+
+def problems_of(exam):
+    return [item.problems for item in exam.items]
+
+
+@pytest.mark.parametrize(
+    ("edit", "origins"),
+    [
+        pytest.param(lambda t: t[1:], [1, 2, 3, 4], id="delete"),
+        pytest.param(lambda t: t[::-1], [4, 3, 2, 1, 0], id="reorder"),
+        pytest.param(lambda t: [NEW, *t], [None, 0, 1, 2, 3, 4], id="insert"),
+        pytest.param(lambda t: [t[0], *t], [0, None, 1, 2, 3, 4], id="copy"),
+        *(
+            pytest.param(
+                lambda t, change=change: [t[0].replace(*change), *t[1:]],
+                [first, 1, 2, 3, 4],
+                id=change[1],
+            )
+            for *change, first in [
+                ("draw = 1", "draw = 2", None),
+                ('"medium"', '"hard"', None),
+                ('"quorums"', '"majority"', None),
+                ("points = 6", "points = 60", 0),
+            ]
+        ),
+    ],
+)
+def test_an_edit_changes_no_other_problem_and_repeats_none(plan_of, edit, origins):
+    exam = generate(plan_of(CROWDED))
+    head, *tables = re.split(r"(?m)^(?=\[\[problems]])", exam_toml(exam))
+    assert edit(tables) != tables
+    edited = generate(plan_of("".join([head, *edit(tables)])))
+    before = problems_of(exam)
+    assert [before.index(p) if p in before else None for p in problems_of(edited)] == origins
+    for variant in edited.variants:
+        assert all(variant.count(problem) == 1 for problem in variant)
+    assert generate(plan_of(exam_toml(edited))).variants == edited.variants
+
+
+@pytest.mark.parametrize("options", [{"variants": 2}, {"variants": 9}, {"seed": "next year"}])
+def test_pins_make_no_difference_to_other_options(plan_of, options):
+    written = exam_toml(generate(plan_of(CROWDED)))
+    pinned, unpinned = (generate(plan_of(text, **options)) for text in (written, CROWDED))
+    assert pinned.variants == unpinned.variants
+
+
+def test_the_command_says_if_a_file_has_problems_without_pins(tmp_path, monkeypatch, command):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "own.toml").write_text(f'seed = "pasted\u200b"\n{NEW}', "utf-8")
+    printed = command("exam", "first", "--from", "own.toml")
+    assert "Another edit to own.toml" in printed
+    assert "check the seed. It contains the character U+200B" in printed
+    assert "Another edit" not in command("exam", "second", "--from", "first/teachers/exam.toml")
+
+
+# --- The exam prints what was typed ---
+
+FORMULAS = r"""
+\(R + W > N\)
+\[ \sum_{i} a_{i} * b_{i} \]
+$Q = \{a, b\}$ and $a\_b \, c\%$
+$\mathit{log}_{i} = \mathit{log}_{j}$
+$ \mathit{log}_{i} = \mathit{log}_{j} $
+$$x^* \\ *y* `z` $$
+\begin{align*} a &= b \\ c &= *d* \end{align*}
+2*f+1 or 3*f+1
+2**n or 3**n
+(a+b)*(c+d)*(e+f)
+(a)*-1 and (b)*-1
+COUNT(*) and COUNT(*)
+N'*x and y*-z
+a.*, b.*, *.txt and (*.py)
+x^* and y^*
+f(*args, **kwargs) and g(*args, **kwargs)
+(x)_i + (y)_j and __init__
+a~~b~~c
+\{n1, n2\}, 99\%, \|x\|, a\.b and \\server\share
+log[i](x) and n![k](x)
+&lt; &#42; and a&b;
+<term:3> and <n1@t3>
+``one'' and ``two''
+http://a.org/_b_/c
+""".strip().splitlines()
+
+
+def text_of(html):
+    return unescape(re.sub("<[^>]+>", "", html))
+
+
+@pytest.mark.parametrize("around", ["{}", "Is **{} true** *now*?", "- a\n- {}", "|a|\n|-|\n|{}|"])
+def test_a_formula_is_printed_as_typed(around):
+    for formula in FORMULAS:
+        html = markdown_html(around.format(formula))
+        wanted = formula.replace(r"\|", "|") if "|" in around else formula
+        assert wanted in text_of(html)
+        assert ("<strong>" in html) == ("<em>" in html) == ("**" in around), html
+
+
+@pytest.mark.parametrize(
+    "text", ["R + W\n> N", "n = 2f\n+ 1", ">= 3", "# of nodes", "[x]: 5", "[1]: https://a.org"]
+)
+def test_the_start_of_a_line_is_kept(text):
+    assert text_of(markdown_html(text)) == text.replace("\n", " ")
+
+
+@pytest.mark.parametrize(
+    ("text", "html"),
+    [
+        ("$5 or **more**, not $6", "$5 or <strong>more</strong>, not $6"),
+        ("***a** b* (_c d_)", "<em><strong>a</strong> b</em> (<em>c d</em>)"),
+        ("the *n*th, non-*empty*", "the <em>n</em>th, non-<em>empty</em>"),
+        ("3*f* + 1 '*a*'", "3<em>f</em> + 1 &#x27;<em>a</em>&#x27;"),
+        ("|a|*b*|\n|-|-|", "<th><em>b</em></th>"),
+        ("*is 2*f+1 odd*", "<em>is 2*f+1 odd</em>"),
+        ("**$a*b$**: ~~no~~", "<strong>$a*b$</strong>: <s>no</s>"),
+        ("これは**重要 1**です", "これは<strong>重要 1</strong>です"),
+        (r"\*a\* \\(b\\) \$", r"*a* \(b\) $"),
+        ("`$a` *b* `c$`", "<code>$a</code> <em>b</em> <code>c$</code>"),
+        ("$$\na\n- b\n$$", "$$<br>a<br>- b<br>$$"),
+        ("Note:\n- a", "<li>a</li>"),
+        ("-\xa0a\n-\xa0b", "<li>a</li><li>b</li>"),
+        ("1. a\n1. b\n5. c", '<li>a</li><li>b</li><li value="5">c</li>'),
+        ("|a|b|\n|-|-|\n|$|S|$|`x|y`|", "<td>$|S|$</td><td><code>x|y</code></td>"),
+        ("```\n$$a\n\\b$$ *c*\n```", "<pre>$$a\n\\b$$ *c*\n</pre>"),
+    ],
+)
+def test_markdown_works_beside_formulas(text, html):
+    assert html in markdown_html(text)
+
+
+def test_every_field_keeps_its_formulas_in_every_format(plan_of):
+    line = " ".join(FORMULAS)
+    keys = ("title", "instructions", "[[problems]]\ntitle", "question", "marking")
+    text = "".join(f"{key} = '''{n} {line}'''\n" for n, key in enumerate(keys)) + "points = 2"
+    exam = generate(plan_of(exam_toml(generate(plan_of(text)))))
+    quiz = fromstring(ZipFile(BytesIO(canvas_zip(exam))).read("quiz.xml"))
+    canvas = [text_of(e.text or "") + e.get("title", "") for e in quiz.iter()]
+    for printed, fields in [
+        (text_of(exam_page(exam, 0)), "0123"),
+        (text_of(key_page(exam, 0)), "0234"),
+        (text_of("".join(fromstring(moodle_xml(exam)).itertext())), "134"),  # it shortens titles
+        ("".join(canvas), "01234"),
+    ]:
+        assert "".join(n for n in "01234" if f"{n} {line}" in printed) == fields
+
+
+@pytest.mark.parametrize("text", [r"2 \times f", r"a \neq b", r"$\nu$", r"$a \to b$", r"\frac12"])
+def test_latex_in_double_quotes_is_refused(plan_of, text):
+    with pytest.raises(ScenarioError, match=r"line 1: In double quotes, \\[a-z]+ would lose"):
+        plan_of(EXAM.replace("Final", text))
+
+
+def test_escapes_in_double_quotes_still_work(plan_of):
+    plan = plan_of(r'instructions = "d) $2 \\times f$\ne) none\nnu"' + f"\n{NEW}")
+    assert plan.instructions == "d) $2 \\times f$\ne) none\nnu"
+
+
+def test_names_may_have_pasted_characters(plan_of):
+    text = f'topics = ["split-brain"]\ndifficulty = "easy"\n{EXAM}'
+    pasted = (
+        text.replace("-", "\u2011").replace('easy"', 'easy\u200b"').replace('"fen', '"\ufefffen')
+    )
+    assert plan_of(pasted) == plan_of(text)

@@ -19,7 +19,10 @@ from clusterlab.problems.kinds import edition_for
 from clusterlab.problems.problem import Problem
 
 ATTEMPTS_FOR_NEW_PROBLEM = 10
-"""How often a problem that has appeared before is replaced. Small kinds run out of new ones."""
+"""How often a problem that has appeared before is replaced. Small kinds run out of new ones.
+
+An exam file stores each attempt as one digit.
+"""
 
 
 class Pool(NamedTuple):
@@ -78,16 +81,20 @@ class Exam:
 def generate(plan: Plan, on_progress: Callable[[int], None] = lambda _: None) -> Exam:
     """Generate an exam. Asking for more variants leaves the earlier ones unchanged.
 
-    `on_progress` receives the number of finished variants.
+    A slot avoids the problems that have appeared before, unless it is pinned. In the exam's own
+    plan, every slot is pinned. `on_progress` receives the number of finished variants.
     """
-    slots = [entry for entry in plan.problems if isinstance(entry, Slot)]
+    slots = {at: entry for at, entry in enumerate(plan.problems) if isinstance(entry, Slot)}
     seen: set[str] = set()
     finished = []
     for variant in range(plan.variants):
-        seed = f"{plan.seed}/{variant}"
-        finished.append(tuple(_new_problem(s, f"{seed}/{s.draw - 1}", seen) for s in slots))
+        problems = {}
+        for at in sorted(slots, key=lambda at: len(slots[at].attempts) <= variant):  # pinned first
+            slots[at], problems[at] = _new_problem(slots[at], plan.seed, variant, seen)
+        finished.append(tuple(problems[at] for at in slots))
         on_progress(len(finished))
-    return Exam(plan, tuple(finished))
+    pinned = tuple(slots.get(at, entry) for at, entry in enumerate(plan.problems))
+    return Exam(plan._replace(problems=pinned), tuple(finished))
 
 
 def make_exam(
@@ -105,13 +112,15 @@ def make_exam(
     return generate(Plan(seed, edition, slots, title, minutes, variants))
 
 
-def _new_problem(slot: Slot, seed: str, seen: set[str]) -> Problem:
-    for attempt in range(ATTEMPTS_FOR_NEW_PROBLEM):
-        problem = slot.kind.generate(slot.difficulty, f"{seed}/{attempt}")
+def _new_problem(slot: Slot, seed: str, variant: int, seen: set[str]) -> tuple[Slot, Problem]:
+    """Return a slot that is pinned in this variant, and its problem there."""
+    pinned = slot.attempts[variant : variant + 1]
+    for attempt in pinned or range(ATTEMPTS_FOR_NEW_PROBLEM):
+        problem = slot.kind.generate(slot.difficulty, f"{seed}/{variant}/{slot.draw - 1}/{attempt}")
         if _statement(problem) not in seen:
             break
     seen.add(_statement(problem))
-    return problem
+    return slot if pinned else slot._replace(attempts=(*slot.attempts, attempt)), problem
 
 
 def _statement(problem: Problem) -> str:

@@ -6,12 +6,22 @@ import secrets
 import textwrap
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from hashlib import sha256
 from pathlib import Path
 from typing import Any, NotRequired, TypedDict
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.content import Code, content_error, errors_with_lines, load
+from clusterlab.core.files.content import (
+    Code,
+    ContentError,
+    content_error,
+    double_quoted,
+    errors_with_lines,
+    load,
+)
+from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.pasted import plain_text
 from clusterlab.interviews.questions import questions
 from clusterlab.problems.exams.exam import Exam, Pool
 from clusterlab.problems.exams.markdown import markdown_html
@@ -33,6 +43,12 @@ from clusterlab.problems.problem import DIFFICULTIES
 POINTS_MAX = 100
 PROBLEMS_MAX = 100
 _OPEN_TITLE = "Open question"
+_LATEX = re.compile(
+    r"(?<!\\)(?:\\\\)*(\\(?:[bfr][a-z]+|(?:times|theta|tau|text[a-z]*|tilde|triangle[a-z]*|tfrac"
+    r"|therefore|neq|neg|notin|nabla|nleq|ngeq|nexists|nmid|newline|noindent|(?P<short>n[eiu]|not"
+    r"|to|top|tan|tag|tt))(?![a-zA-Z])))"
+)
+"""The commands that TOML would read as an escape and a word. The short ones need a formula."""
 
 
 class Entry(TypedDict):
@@ -41,6 +57,7 @@ class Entry(TypedDict):
     kind: NotRequired[str]
     difficulty: NotRequired[str]
     draw: NotRequired[int]
+    pin: NotRequired[str]
     interview: NotRequired[str]
     title: NotRequired[str]
     question: NotRequired[Code]
@@ -64,7 +81,7 @@ class ExamFile(TypedDict):
 
 
 _KEYS = {
-    "kind": ("difficulty", "draw", "points"),
+    "kind": ("difficulty", "draw", "points", "pin"),
     "question": ("title", "marking", "points", "minutes"),
     "interview": ("title", "marking", "points", "minutes"),
 }
@@ -84,6 +101,9 @@ class _Reader:
     def __init__(self, path: Path | None, options: Mapping[str, Any]) -> None:
         self.path, self.options = path, options
         self.values: dict[str, Any] = {**(load(path, ExamFile) if path else {}), **options}
+        self.pins: set[str] = set()
+        if path:
+            _check_backslashes(path)
 
     @contextmanager
     def at(self, entry: str) -> Iterator[None]:
@@ -117,9 +137,9 @@ class _Reader:
             if len(entries) > PROBLEMS_MAX:
                 raise ScenarioError(f"An exam can list at most {PROBLEMS_MAX} problems.")
         seed = seed or secrets.token_hex(12)
-        listed = [self.entry(f"problems #{n}", e, edition) for n, e in enumerate(entries, 1)]
+        listed = [self.entry(f"problems #{n}", e, edition, seed) for n, e in enumerate(entries, 1)]
         with self.at("difficulty"):
-            difficulty = values.get("difficulty", MIXED).lower()
+            difficulty = _name(values.get("difficulty", MIXED))
             check_name(difficulty, (*DIFFICULTIES, MIXED), "difficulty")
             if "difficulty" in values and listed and not topics:
                 raise ScenarioError("This applies only to topics. Set each problem's difficulty.")
@@ -136,7 +156,7 @@ class _Reader:
                 listed[:0] = fill(minutes - taken, topics, difficulty, seed, edition)
         return Plan(seed, edition, tuple(listed), title, minutes, variants, instructions)
 
-    def entry(self, where: str, entry: Entry, edition: int) -> Slot | OpenQuestion:
+    def entry(self, where: str, entry: Entry, edition: int, seed: str) -> Slot | OpenQuestion:
         source = next((key for key in _KEYS if key in entry), None)
         if source is None:
             with self.at(where):
@@ -148,9 +168,11 @@ class _Reader:
                         f"A problem with `{source}` can also have {', '.join(_KEYS[source])}. "
                         f"Remove `{key}`, or start another problem with a [[problems]] line."
                     )
-        return self.slot(where, entry, edition) if source == "kind" else self.open(where, entry)
+        if source == "kind":
+            return self.slot(where, entry, edition, seed)
+        return self.open(where, entry)
 
-    def slot(self, where: str, entry: Entry, edition: int) -> Slot:
+    def slot(self, where: str, entry: Entry, edition: int, seed: str) -> Slot:
         with self.at(f"{where}.kind"):
             name = _name(entry["kind"])
             if name not in KINDS:
@@ -161,6 +183,9 @@ class _Reader:
                 difficulty := _name(entry.get("difficulty", "medium")), DIFFICULTIES, "difficulty"
             )
         slot = Slot(EDITIONS[edition][name], DIFFICULTIES.index(difficulty), entry.get("draw", 1))
+        if "pin" in entry:
+            with self.at(f"{where}.pin"):
+                slot = self.with_pin(slot, plain_text(entry["pin"]).strip(), seed)
         if (points := entry.get("points")) is not None:
             with self.at(f"{where}.points"):
                 if isinstance(points, list):
@@ -169,6 +194,16 @@ class _Reader:
                     slot = slot._replace(points=_number(points, POINTS_MAX))
                 slot.points_for(slot.kind.generate(0, "sample"))
         return slot
+
+    def with_pin(self, slot: Slot, pin: str, seed: str) -> Slot:
+        """Apply a pin, unless the entry or the seed has changed, or the entry is a copy."""
+        if not re.fullmatch("[0-9a-f]+:[0-9]+", pin):
+            raise ScenarioError("This pin is damaged. Undo your change to it, or delete the line.")
+        pinned = slot._replace(attempts=tuple(map(int, pin.partition(":")[2])))
+        if _pin(pinned, seed) != pin or pin in self.pins:
+            return slot
+        self.pins.add(pin)
+        return pinned
 
     def open(self, where: str, entry: Entry) -> OpenQuestion:
         values: dict[str, Any] = dict(entry)
@@ -193,7 +228,25 @@ class _Reader:
 
 
 def _name(text: str) -> str:
-    return re.sub("[ _]", "-", text.lower())
+    return re.sub("[ _]", "-", plain_text(text).strip().lower())
+
+
+def _pin(slot: Slot, seed: str) -> str:
+    """Return a checksum of everything else that selects a slot's problems, and its attempts."""
+    selection = f"{seed}/{slot.kind.name}/{slot.kind.edition}/{slot.difficulty}/{slot.draw}"
+    return f"{sha256(selection.encode()).hexdigest()[:6]}:{''.join(map(str, slot.attempts))}"
+
+
+def _check_backslashes(path: Path) -> None:
+    r"""Refuse LaTeX in double quotes, where `\times` would become a tab followed by "imes"."""
+    for first, text in double_quoted(read_text(path)):
+        for found in _LATEX.finditer(text):
+            if not found["short"] or text.count("$", 0, found.start()) % 2:
+                line = first + text.count("\n", 0, found.start())
+                raise ContentError(
+                    f"{path}, line {line}: In double quotes, {found[1]} would lose its first "
+                    "letter. Put text that has backslashes between ''' and '''."
+                )
 
 
 def _reject_kind(name: str) -> None:
@@ -235,7 +288,7 @@ def _interview_question(name: str) -> dict[str, Any]:
     question = questions()[name]
 
     def literal(text: str) -> str:
-        return re.sub(r"[*\\]", r"\\\g<0>", text)
+        return text.replace("*", r"\*")
 
     points = question.points[:-1]
     marking = [
@@ -256,6 +309,7 @@ _HEAD = """\
 # To change the exam, edit a copy and run: clusterlab exam NEW-FOLDER --from COPY.toml
 # Reorder or delete problems, or change their kind, difficulty or points. For another problem of
 # the same kind, change its draw to any other number. The other problems stay as they are.
+# Leave each pin line with its problem, because it keeps your other edits from changing the problem.
 """
 _TAIL = """
 # To add a question of your own, in Markdown, remove the # from these lines:
@@ -289,9 +343,10 @@ def exam_toml(exam: Exam) -> str:
     tables = [_table(settings | ({"instructions": plan.instructions} if plan.instructions else {}))]
     for number, item in enumerate(exam.items, 1):
         if isinstance(item, Pool):
-            kind, difficulty, draw, points = item.slot
+            kind, difficulty, draw, points, _ = item.slot
             entry = {"kind": kind.name, "difficulty": DIFFICULTIES[difficulty], "draw": draw}
             entry["points"] = list(points) if isinstance(points, tuple) else item.points
+            entry["pin"] = _pin(item.slot, plan.seed)
         else:
             entry = item._asdict()
         tables.append(f"[[problems]]  # {number}\n{_table(entry)}")

@@ -1,5 +1,6 @@
-"""Convert a teacher's Markdown to HTML, in which any HTML that they typed stays text."""
+"""Convert a teacher's Markdown to HTML, in which their formulas and HTML are printed as typed."""
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from html import escape
 from typing import Any
@@ -7,6 +8,7 @@ from typing import Any
 from rich.markdown import Markdown
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.problems.exams.formulas import hide, reveal
 
 _HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
 
@@ -14,13 +16,44 @@ _HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
 def markdown_html(text: str, quote: Callable[[str], str] = escape) -> str:
     """Return the HTML for CommonMark with tables. `quote` escapes each piece of text.
 
-    >>> markdown_html("Is *a* <b>?")
-    '<p>Is <em>a</em> &lt;b&gt;?</p>'
+    >>> markdown_html("Is *a* <b> or 2*f*g?")
+    '<p>Is <em>a</em> &lt;b&gt; or 2*f*g?</p>'
 
     Raises:
-        ScenarioError: The text includes an image, which a page would have to fetch.
+        ScenarioError: The text includes an image, which a page would have to fetch, or a row of a
+            table has more cells than its header.
     """
-    return "".join(_render(Markdown(text).parsed, quote))
+    source = hide(text)
+    tokens = Markdown(source).parsed
+    _check_tables(tokens, source.split("\n"))
+    return "".join(_render(tokens, lambda piece: quote(reveal(piece))))
+
+
+def _check_tables(tokens: Sequence[Any], lines: Sequence[str]) -> None:
+    """Refuse a row whose last cells Markdown would drop."""
+    columns = 0
+    for token in tokens:
+        columns = 0 if token.type == "table_open" else columns + (token.type == "th_open")
+        if token.type == "tr_open" and columns:
+            row = lines[token.map[0]].strip()
+            cells = re.split(r"(?<!\\)\|", row.lstrip("> \t").removeprefix("|"))
+            if "".join(cells[columns:]).strip():
+                raise ScenarioError(
+                    f"This row has more cells than its table's header: {reveal(row)} Add a column, "
+                    "or write \\| for a bar that belongs to the text."
+                )
+
+
+def _own_number(tokens: Sequence[Any], position: int) -> str:
+    """Return an attribute that keeps an item's number, unless the item before it has the same."""
+    item = tokens[position]
+    for earlier in reversed(tokens[:position]):
+        if earlier.level < item.level:
+            break
+        if earlier.level == item.level and earlier.type == item.type:
+            is_usual = not item.info or int(item.info) - int(earlier.info) in (0, 1)
+            return "" if is_usual else f' value="{int(item.info)}"'
+    return ""
 
 
 def _render(tokens: Sequence[Any], quote: Callable[[str], str]) -> Iterator[str]:
@@ -49,6 +82,8 @@ def _render(tokens: Sequence[Any], quote: Callable[[str], str]) -> Iterator[str]
                 yield "" if token.markup == "autolink" else quote(f" ({opening.attrs['href']})")
             case "ordered_list_open":
                 yield f'<ol start="{token.attrs.get("start", 1)}">'
+            case "list_item_open":
+                yield f"<li{_own_number(tokens, position)}>"
             case _ if not token.hidden:
                 tag = "h4" if token.tag in _HEADINGS else token.tag
                 yield f"</{tag}>" if token.nesting < 0 else f"<{tag}>"

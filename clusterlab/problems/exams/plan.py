@@ -20,14 +20,17 @@ class Slot(NamedTuple):
     """A position in the exam. Every variant has a problem of this kind and difficulty there.
 
     Attributes:
-        draw: Selects the problems, together with the seed. Other slots don't affect them.
+        draw: Selects the problems, together with the seed.
         points: The total, or the points for each part and the reasoning. None means the kind's.
+        attempts: Pins the problems of the first variants, so that no other slot affects them. Each
+            number says how many problems were skipped there, because they had appeared before.
     """
 
     kind: Kind
     difficulty: int
     draw: int = 1
     points: int | tuple[int, ...] | None = None
+    attempts: tuple[int, ...] = ()
 
     @property
     def minutes(self) -> int:

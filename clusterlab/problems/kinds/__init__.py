@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.pasted import plain_text
 from clusterlab.problems.kinds import (
     cap,
     clocks,
@@ -54,7 +55,7 @@ def _selects(name: str, kind: Kind) -> bool:
 
 
 def _normalized(names: Iterable[str]) -> list[str]:
-    text = " ".join(map(str, names)).lower().replace(",", " ").replace("_", "-")
+    text = plain_text(" ".join(map(str, names))).lower().replace(",", " ").replace("_", "-")
     for phrase in ("split brain", "two phase commit", "two-phase commit"):
         text = text.replace(phrase, phrase.replace(" ", "-"))
     return [w.zfill(2) if w.isdecimal() else _OTHER_NAMES.get(w, w) for w in text.split()]
