@@ -301,7 +301,7 @@ BUGGY_NODES: list[tuple[str, Any, str]] = [
     ("view-service", ReadsWithoutItsBackup, "AckedIsKept"),
     ("scatter-gather", CountsDuplicateReplies, "AnswersAreWhole"),
     ("ring", NeverSkipsCrashedNodes, "TheHighestLeads"),
-    ("paxos-distinguished", SkipsPhaseOne, "linearizable"),
+    ("paxos-distinguished", SkipsPhaseOne, "ChosenValueIsKept"),
     ("raft-snapshots", ForgetsSessions, "StateIsFoldOfLog"),
     ("dynamo", KeepsOneSibling, "AcknowledgedIsKept"),
     ("replicated-log", TrustsItsHighWatermark, "AckedIsKept"),

@@ -11,13 +11,13 @@ from clusterlab.check.model.model import Clients, Model, NodeFactory
 from clusterlab.check.properties import PredicateResult, Property, always, sometimes
 from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause, Restart
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node import Deliver, Node, NodeId, step
 from clusterlab.core.spec import KeyValue, Spec
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED, client, store_clients
 from clusterlab.protocols.asynchronous import AsynchronousPair
 from clusterlab.protocols.client import Client, RoundRobinClient, mixed_workload
-from clusterlab.protocols.failover import DiskManager, Managed
+from clusterlab.protocols.failover import DiskManager, FailoverManager, Managed
 from clusterlab.protocols.failover.cold_cache import Busy
 from clusterlab.protocols.failover.discovery import (
     Address,
@@ -30,13 +30,15 @@ from clusterlab.protocols.failover.discovery import (
 from clusterlab.protocols.failover.raft_managers import Leased as LeasedStore
 from clusterlab.protocols.failover.raft_managers import behind_managers
 from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
+from clusterlab.protocols.lock_service import LockService
+from clusterlab.protocols.primary_backup import PrimaryBackup, Witness, Witnessed
+from clusterlab.protocols.records import Record
 from clusterlab.protocols.replicated_log import Replica
 from clusterlab.protocols.replication import Asynchronous, SemiSynchronous, Synchronous
 from clusterlab.protocols.replication.chain import Chain
 from clusterlab.protocols.replication.reads import ReadReplicas, WithToken
 from clusterlab.protocols.replication.store import Store
-from clusterlab.protocols.shared_storage import DiskPair, FencedStorage
+from clusterlab.protocols.shared_storage import DiskPair, FencedStorage, Storage, WriteBlock
 from clusterlab.protocols.view_service import ViewServer
 
 FAILOVER_HAPPENS = sometimes(
@@ -89,11 +91,20 @@ def replicated_log_model(node: type[Any], size: int) -> Model:
     return _key_value_model(partial(node.group, size))
 
 
+def _replacing(nodes: NodeFactory, role: type[Node], replacement: type[Node]) -> list[Node]:
+    """Create a cluster with another class for its witness, its disk or its lock service."""
+    return [replacement(node.id) if isinstance(node, role) else node for node in nodes()]
+
+
 @target("primary-backup", Witnessed, sizes=())
 def witness_models(node: type[Any], _: None) -> Models:
     """A primary, a backup and a witness lose no acknowledged writes."""
-    return _key_value_model(node.with_witness), _key_value_model(
-        node.with_witness, clients=partial(_two_clients, RoundRobinClient)
+    if issubclass(node, Witness):
+        nodes = partial(_replacing, Witnessed.with_witness, Witness, node)
+    else:
+        nodes = node.with_witness
+    return _key_value_model(nodes), _key_value_model(
+        nodes, clients=partial(_two_clients, RoundRobinClient)
     )
 
 
@@ -167,6 +178,10 @@ def replication_model(node: type[Any], size: int) -> Model:
     The manager can crash too. The manager always restarts, because it is needed to promote a
     standby.
     """
+    if issubclass(node, FailoverManager):
+        nodes = partial(SemiSynchronous.group, size, manager_class=node)
+    else:
+        nodes = partial(node.group, size)
     may_lose_writes = issubclass(node, Asynchronous)
     clients = partial(_two_clients, WithToken) if issubclass(node, ReadReplicas) else store_clients
     properties = (
@@ -174,7 +189,7 @@ def replication_model(node: type[Any], size: int) -> Model:
         *(() if may_lose_writes else (invariants.ACKED_IS_KEPT,)),
     )
     return _key_value_model(
-        partial(node.group, size),
+        nodes,
         clients=clients,
         properties=(*properties, ANSWERED),
         spec=None if may_lose_writes else KeyValue(),
@@ -212,6 +227,31 @@ def ONE_HOLDER(state: GlobalState) -> PredicateResult:
     return len(holding) <= 1 or f"{' and '.join(holding)} hold the lock at the same time"
 
 
+@always("MountingFences", reads=("image",))
+def MOUNTING_FENCES(state: GlobalState) -> PredicateResult:
+    """Once a server has read the disk, a write with a lower token must leave the disk unchanged.
+
+    A late write seldom arrives before the new holder's first one, so this tries one on a copy.
+    """
+    disk: Any = state["disk"]._node
+    for server in state.having("image"):
+        if server.image > 1:
+            old = server.image - 1
+            late = WriteBlock(len(disk.blocks), Record(old, "c1", 1), old)
+            after: Any = step(disk, Deliver(server.partner, late)).node
+            if after.blocks != disk.blocks:
+                return (
+                    f"{server.id} has read the disk with token {server.image}, but the disk would "
+                    f"still accept a late write from {server.partner} with token {old}"
+                )
+    return True
+
+
+def _disk_properties(node: type[Any]) -> tuple[Property, ...]:
+    """Return the further properties to check if the class under test is the disk."""
+    return (MOUNTING_FENCES,) if issubclass(node, Storage) else ()
+
+
 DISK_TIMEOUT_MS = 200
 """The timeout for disk requests, which is much shorter than the fault phase."""
 
@@ -226,11 +266,14 @@ def lease_model(node: type[Any], _: None) -> Model:
     A paused process can't know that its lease has expired, which is why fencing exists. `OneHolder`
     is therefore checked only without pauses.
     """
+    role = next((role for role in (Storage, LockService) if issubclass(node, role)), None)
+    server = Leased if role else node
+    nodes = partial(server.with_disk, FencedStorage, disk_ms=DISK_TIMEOUT_MS, drift=DRIFT)
     return _key_value_model(
-        partial(node.with_disk, FencedStorage, disk_ms=DISK_TIMEOUT_MS, drift=DRIFT),
+        partial(_replacing, nodes, role, node) if role else nodes,
         properties=(
             *(ONE_HOLDER, invariants.GRANTS_GROW, invariants.FENCING, invariants.EPOCHS_GROW),
-            *(FAILOVER_HAPPENS, ANSWERED),
+            *(*_disk_properties(node), FAILOVER_HAPPENS, ANSWERED),
         ),
         faults=Faults(clock_ratio=1 / (1 - DRIFT), without=(Pause,)),
     )
@@ -239,15 +282,14 @@ def lease_model(node: type[Any], _: None) -> Model:
 @target("shared-disk", DiskPair, DiskPair, Managed, sizes=())
 def shared_disk_model(node: type[Any], _: None) -> Model:
     """Fencing keeps a deposed primary from corrupting the shared disk."""
-    nodes: Callable[[], Sequence[Node]] = partial(
-        node.with_disk, FencedStorage, disk_ms=DISK_TIMEOUT_MS
-    )
+    server, disk = (DiskPair, node) if issubclass(node, Storage) else (node, FencedStorage)
+    nodes: Callable[[], Sequence[Node]] = partial(server.with_disk, disk, disk_ms=DISK_TIMEOUT_MS)
     if issubclass(node, Managed):
         nodes = partial(
             node.with_disk, DiskManager("m"), storage=FencedStorage, disk_ms=DISK_TIMEOUT_MS
         )
     properties = (invariants.FENCING, NEW_EPOCH_AFTER_RESTART, FAILOVER_HAPPENS, ANSWERED)
-    return _key_value_model(nodes, properties=properties)
+    return _key_value_model(nodes, properties=(*properties, *_disk_properties(node)))
 
 
 @target("failover-elected", LeasedStore)

@@ -1,17 +1,22 @@
 """Fuzz targets for single-decree Paxos and Multi-Paxos."""
 
+from contextlib import suppress
 from functools import partial
+from itertools import product
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState
+from clusterlab.check.global_state import GlobalState, NodeView, read_field
 from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import PredicateResult, eventually
+from clusterlab.check.properties import PredicateResult, always, always_step, eventually
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.errors import NodeError
+from clusterlab.core.history import Invoke
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Message
+from clusterlab.core.node import WORLD, Deliver, Message, Node, Send, Start, restart, step
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.raft import sole_leader
@@ -23,7 +28,16 @@ from clusterlab.fuzz.builtin_models.workloads import (
 )
 from clusterlab.protocols.distinguished_proposer import Distinguished
 from clusterlab.protocols.multi_paxos import MultiPaxos
-from clusterlab.protocols.paxos import Paxos, Propose
+from clusterlab.protocols.paxos import (
+    Accept,
+    Acceptor,
+    Learner,
+    Paxos,
+    Prepare,
+    Promise,
+    Propose,
+    Proposer,
+)
 
 
 class Decision(Register):
@@ -50,6 +64,73 @@ def DECIDES(state: GlobalState) -> PredicateResult:
     return True
 
 
+@always("ChosenValueIsKept", reads=("accepted", "promised"), messages=("Accept",))
+def CHOSEN_VALUE_IS_KEPT(state: GlobalState) -> PredicateResult:
+    """§2.2, P2b: once a value is chosen, every proposal in a higher ballot has that value."""
+    votes = [(node.id, node.accepted) for node in state.having("promised", "accepted")]
+    requests: list[Any] = [(envelope.src, envelope.msg) for envelope in state.messages]
+    for (proposer, request), (_, vote) in product(requests, votes):
+        if vote is not None and request.ballot > vote.ballot and request.value != vote.value:
+            voters = [name for name, other in votes if other == vote]
+            rule = getattr(state[proposer]._node, "has_quorum", None)  # it may be a flexible one
+            if rule is not None and rule(set(voters)):
+                quorum = join_with_and(voters)
+                return (
+                    f"{vote.value!r} was chosen in ballot {vote.ballot} by {quorum}, but "
+                    f"{proposer} proposes {request.value!r} in ballot {request.ballot}"
+                )
+    return True
+
+
+_ANOTHER_VALUE = "another value"
+
+
+@always_step("BallotsAreNotReused", across_crashes=True)
+def BALLOTS_ARE_NOT_REUSED(before: NodeView, after: NodeView) -> PredicateResult:
+    """§2.5: not even a restart makes a proposer propose a second value in the same ballot.
+
+    Random faults almost never cause that, because a quorum's old promises must arrive again just
+    after the restart. So when a proposer forgets a proposal, this tries those steps on a copy.
+    """
+    proposed = read_field(before, "proposed", None)
+    if not hasattr(proposed, "ballot") or after.proposed == proposed:
+        return True
+    with suppress(NodeError):  # its promises have further fields, so ours prove nothing
+        if _proposes_after_restart(after._node, proposed.ballot):
+            return (
+                f"{after.id} has proposed {proposed.value!r} in ballot {proposed.ballot}, and "
+                "starts that ballot again after a restart. If duplicates of the old promises then "
+                "arrive, it proposes a second value in the same ballot, and both can be chosen"
+            )
+    return True
+
+
+def _proposes_after_restart(proposer: Node, ballot: Any) -> bool:
+    """Whether a restart, a new request and old promises make it propose in an earlier ballot."""
+    node = step(restart(proposer), Start()).node
+    node, effects = step(node, Deliver(WORLD, Invoke(Propose(_ANOTHER_VALUE))))
+    prepares = (e for e in effects if isinstance(e, Send) and e.msg == Prepare(ballot))
+    for prepare in prepares:
+        node, answers = step(node, Deliver(prepare.dst, Promise(ballot, None)))
+        if any(isinstance(e, Send) and e.msg == Accept(ballot, _ANOTHER_VALUE) for e in answers):
+            return True
+    return False
+
+
+def _separate_roles(role: type[Any], size: int) -> list[Node]:
+    """Create three proposers, `size` acceptors and a learner, with `role` in its proper place."""
+    proposer = role if issubclass(role, Proposer) else Proposer
+    acceptor = role if issubclass(role, Acceptor) else Acceptor
+    learner = Learner if issubclass(role, Proposer | Acceptor) else role
+    acceptors = tuple(f"a{number}" for number in range(1, size + 1))
+    return [
+        *(proposer(name, acceptors=acceptors) for name in _PROPOSERS),
+        *(acceptor(name, learners=(*_PROPOSERS, "l1")) for name in acceptors),
+        learner("l1", acceptors=acceptors),
+    ]
+
+
+_PROPOSERS = ("p1", "p2", "p3")
 SLOW_NETWORK = Network(delay_ms=(5, 120))
 """A slow network. On a fast network, the decision would be made before the first fault."""
 
@@ -58,15 +139,21 @@ SLOW_NETWORK = Network(delay_ms=(5, 120))
 @target("paxos", Paxos, sizes=(3, 4))
 def paxos_model(node: type[Any], size: int) -> Model:
     """Exactly one value is chosen, and every proposer learns it."""
+    has_one_role = issubclass(node, Acceptor | Learner) and not hasattr(node, "group")
+    proposers = _PROPOSERS if has_one_role else [f"n{number}" for number in range(1, size + 1)]
     proposals = tuple(
-        (f"n{number}", Propose(f"{color} of n{number}"))
-        for color in ("red", "green")
-        for number in range(1, size + 1)
+        (name, Propose(f"{color} of {name}")) for color in ("red", "green") for name in proposers
     )
     return Model(
-        partial(node.group, size),
+        partial(_separate_roles, node, size) if has_one_role else partial(node.group, size),
         invoke=proposals,
-        properties=(*invariants.SAFETY, invariants.VALUE_CHOSEN, DECIDES),
+        properties=(
+            *invariants.SAFETY,
+            CHOSEN_VALUE_IS_KEPT,
+            BALLOTS_ARE_NOT_REUSED,
+            invariants.VALUE_CHOSEN,
+            DECIDES,
+        ),
         spec=Decision(),
         network=SLOW_NETWORK,
         faults=Faults(fault_phase_ms=1_500, tolerated_failures=(size - 1) // 2),

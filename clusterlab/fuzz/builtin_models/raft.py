@@ -8,10 +8,16 @@ from typing import Any, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
-from clusterlab.check.invariants.raft_logs import first_difference, last_index
+from clusterlab.check.invariants.raft_logs import (
+    LOG_FIELDS,
+    first_difference,
+    format_log,
+    last_index,
+    last_term,
+)
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import PredicateResult, eventually, sometimes
+from clusterlab.check.properties import PredicateResult, always, eventually, sometimes
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
@@ -79,9 +85,42 @@ PROPERTIES = (
 )
 
 
+@always(
+    "ElectionRestriction",
+    ghost=invariants.LEADERS,
+    reads=(*LOG_FIELDS, "role", "current_term", "voted_for"),
+)
+def ELECTION_RESTRICTION(state: GlobalState) -> PredicateResult:
+    """§5.4.1: a server never votes for a candidate whose log is less up-to-date than its own.
+
+    A wrong vote is far more common than the loss of a committed entry that it can lead to.
+    """
+    servers = state.having("current_term", "voted_for", "log")
+    for candidate in (server for server in servers if server.role == "candidate"):
+        term, end = candidate.current_term, (last_term(candidate), last_index(candidate))
+        if not state.ghost or any(led.term == term for led in state.ghost):
+            continue  # a leader may have changed the logs since the votes
+        for voter in servers:
+            has_voted = (voter.current_term, voter.voted_for) == (term, candidate.id)
+            if has_voted and (last_term(voter), last_index(voter)) > end:
+                return (
+                    f"{voter.id} has voted for {candidate.id} in term {term}, but its own log "
+                    f"{format_log(voter)} is more up-to-date than {format_log(candidate)}"
+                )
+    return True
+
+
 @target("raft", Raft, sizes=(None,))
-def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
+def basic_raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
     """The paper's five safety properties, linearizability and liveness."""
+    return tuple(
+        replace(model, properties=(*model.properties, ELECTION_RESTRICTION))
+        for model in raft_models(node, size, **options)
+    )
+
+
+def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
+    """Return the models that the targets for Raft and its extensions start from."""
 
     def model(default_size: int, clients: Clients, spec: Spec, **more: Any) -> Model:
         servers = default_size if size is None else size
