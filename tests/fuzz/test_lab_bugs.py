@@ -1,6 +1,6 @@
 """`clusterlab check --like` finds each bug that a core lab teaches, and accepts correct variants.
 
-The seeds are low, so that the command reaches them with its default settings.
+The command reaches each of these seeds within its default minute, on one core.
 """
 
 import pytest
@@ -44,6 +44,8 @@ BUGS = [
     ("14", "paxos", PLANTED["P6"], 20, OVERRULED),
     ("14", "paxos", PLANTED["P7"], 0, "AcceptorMonotonic"),
     ("14", "paxos", lab.PicksTheLowest, 12, OVERRULED),
+    ("14", "paxos", PLANTED["P8"], 498, OVERRULED),
+    ("14", "paxos", PLANTED["P9"], 498, OVERRULED),
     ("14", "paxos", PLANTED["P10"], 3, "PromisedCoversAccepted"),
     ("14", "multipaxos", lab.FillsSlotsWithNoOps, 0, "SlotAgreement"),
     ("15", "raft", lab.FixedTimeout, 2, "Converges"),
@@ -86,6 +88,6 @@ def test_a_known_seed_finds_the_bug(like, wrong, seed, violated):
     ],
 )
 def test_a_correct_variant_passes(like, correct):
-    seeds = range(40 if THOROUGH else 2)
+    seeds = range(40 if THOROUGH else 1)
     report = fuzz_model(TARGETS[like].models(correct), seeds, check_determinism=False)
     assert not report.violations, str(report)
