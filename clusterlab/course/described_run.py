@@ -30,10 +30,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, EventKind
 from clusterlab.experiments.question import START_OVER, OtherRun, Waiting
 
-REPEAT = (
-    "Restart or resume any client that has stopped, call `recover()` on the cluster, and repeat "
-    "the experiment."
-)
+REPEAT = "Call `recover()` on the cluster, and repeat the experiment."
 """The advice for an experiment that works just as well the second time, on the same cluster."""
 
 
@@ -108,10 +105,20 @@ def require_only(
         if event.at_ms < until_ms and (end_ms > since_ms or event.at_ms >= since_ms)
     ]
     if others:
-        skewed = dict.fromkeys(fault.node for fault in others if isinstance(fault, Skew))
-        resets = [f"Reset the clock of {node} in its menu." for node in skewed if advice == REPEAT]
         differences = list(dict.fromkeys(map(_describe, others)))
-        raise OtherRun(join_with_and(differences), " ".join([*resets, advice]))
+        first = _not_repaired_by_recover(trace) if advice == REPEAT else ()
+        raise OtherRun(join_with_and(differences), " ".join([*first, advice]))
+
+
+def _not_repaired_by_recover(trace: Trace) -> Iterator[str]:
+    """Yield an instruction for each active fault that `recover` leaves as it is."""
+    for event, fault, end_ms in _spans(trace):
+        if end_ms < math.inf:
+            continue
+        if isinstance(fault, Skew):
+            yield f"Reset the clock of {event.node} in its menu."
+        elif isinstance(fault, Kill | Pause) and event.node in trace.meta["clients"]:
+            yield f"{'Restart' if isinstance(fault, Kill) else 'Resume'} {event.node} with a click."
 
 
 def require_intact_disks(trace: Trace) -> None:

@@ -71,8 +71,6 @@ def advised_in(message: str, cluster: BaseCluster) -> list[Button]:
     nodes = [*cluster.servers, *cluster.clients]
     named = re.findall(r"(?:Restart|Resume|Bring back) ((?:[\w-]+(?:, | and )?)+)", message)
     buttons = _repairs(cluster, [n for n in nodes if n in re.findall(r"[\w-]+", " ".join(named))])
-    if "any client" in message:
-        buttons += _repairs(cluster, cluster.clients)
     if "up and connected" in message:
         buttons += [*_repairs(cluster, cluster.servers), HEAL]
     if re.search("[Hh]eal the network", message):
