@@ -95,14 +95,18 @@ def require_only(
         allow: Whether a further fault is part of the experiment, or can't affect it.
         advice: What the learner should do if there was another fault.
     """
-    if since_ms is None:
-        since_ms = min((event.at_ms for event in described), default=0)
     expected = {event.seq for event in described}
+
+    def lasts_into_experiment(end: AnyEvent | None) -> bool:
+        if end is None:
+            return True
+        return end.seq > min(expected, default=0) if since_ms is None else end.at_ms > since_ms
+
     others = [
         fault
-        for event, fault, end_ms in _spans(trace)
+        for event, fault, end in _spans(trace)
         if event.seq not in expected and not allow(event)
-        if event.at_ms < until_ms and (end_ms > since_ms or event.at_ms >= since_ms)
+        if event.at_ms < until_ms and lasts_into_experiment(end)
     ]
     if others:
         differences = list(dict.fromkeys(map(_describe, others)))
@@ -112,8 +116,8 @@ def require_only(
 
 def _not_repaired_by_recover(trace: Trace) -> Iterator[str]:
     """Yield an instruction for each active fault that `recover` leaves as it is."""
-    for event, fault, end_ms in _spans(trace):
-        if end_ms < math.inf:
+    for event, fault, end in _spans(trace):
+        if end is not None:
             continue
         if isinstance(fault, Skew):
             yield f"Reset the clock of {event.node} in its menu."
@@ -126,8 +130,8 @@ def require_intact_disks(trace: Trace) -> None:
     require_only(trace, allow=lambda event: not isinstance(event.fault, DiskFault | Restart))
 
 
-def _spans(trace: Trace) -> Iterator[tuple[AnyEvent, Fault, float]]:
-    """Yield each fault that disturbs a cluster, with its event and the time at which it ended."""
+def _spans(trace: Trace) -> Iterator[tuple[AnyEvent, Fault, AnyEvent | None]]:
+    """Yield each fault that disturbs a cluster, with the events that began and ended it."""
     active: dict[Hashable, tuple[AnyEvent, Fault]] = {}
     for event in trace._select(frozenset(FAULT_CLASSES)):
         if (fault := event.fault) is None:
@@ -135,15 +139,15 @@ def _spans(trace: Trace) -> Iterator[tuple[AnyEvent, Fault, float]]:
         for key, (start, earlier) in list(active.items()):
             if _ends(fault, earlier):
                 del active[key]
-                yield start, earlier, event.at_ms
+                yield start, earlier, event
         if _is_repair(fault):
             continue
         if isinstance(fault, Kill | Pause | LinkFault | Skew | DiskLies):
             active[event.seq] = event, fault
         else:
-            yield event, fault, event.at_ms
+            yield event, fault, event
     for event, fault in active.values():
-        yield event, fault, math.inf
+        yield event, fault, None
 
 
 def _ends(fault: Fault, earlier: Fault) -> bool:
