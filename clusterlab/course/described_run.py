@@ -98,7 +98,7 @@ def require_only(
     expected = {event.seq for event in described}
 
     def lasts_into_experiment(end: AnyEvent | None) -> bool:
-        if end is None:
+        if end is None or (end.kind == "kill" and end.seq in expected):  # it was paused before
             return True
         return end.seq > min(expected, default=0) if since_ms is None else end.at_ms > since_ms
 
