@@ -121,10 +121,10 @@ def evaluate(
     if verdict["passed"]:
         message = message or recorder.disturbed or redeclared_fields(exercise, answer)
         message = message or forgotten(exercise, answer, recorder)
-    elif completed and not message:
-        # Skip this after an exception, because the few calls recorded up to that point could match
-        # any known mistake.
-        if "property" not in verdict:
+    elif (completed or recorder.has_raised) and not message:
+        # After an exception, the few calls recorded up to that point could match any known mistake,
+        # unless the mistake has to raise that exception too.
+        if completed and "property" not in verdict:
             try:
                 _run_all_tests(exercise, answer)
             except HandlerTimeout as error:  # every remaining test could hang as well
@@ -162,9 +162,7 @@ def _run_checks(
             where = f"Test {number} of {len(exercise.tests)} (“{description_of(test)}”) failed"
             return failed(f"{where}: {problem}")
     covered = [pluralize(number, "unit test")] if number else []
-    found: dict[ExerciseCheck, CheckResult] = {
-        check: check(answer, say) for check in exercise.checks if isinstance(check, GeneratedTests)
-    }
+    found = _run_generated_tests(exercise, answer, say)
     failure = next((tested for tested in found.values() if not tested.ok), None)
     # If a unit test has failed, search briefly for a counterexample to show the learner.
     end = time.process_time() + search_s
@@ -190,6 +188,21 @@ def _run_checks(
     if failure is not None:
         return _failure_from(exercise, failure)
     return {"passed": True, "sentence": "", "covered": covered}
+
+
+def _run_generated_tests(
+    exercise: Exercise, answer: Answer, say: ProgressCallback
+) -> dict[ExerciseCheck, CheckResult]:
+    found: dict[ExerciseCheck, CheckResult] = {}
+    for check in exercise.checks:
+        if isinstance(check, GeneratedTests):
+            try:
+                found[check] = check(answer, say)
+            except NodeError:
+                if all(result.ok for result in found.values()):
+                    raise
+                found[check] = CheckResult()  # the earlier failure probably caused this error
+    return found
 
 
 def describe_impure_call(cause: str, call: str) -> str:

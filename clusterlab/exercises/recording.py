@@ -14,6 +14,7 @@ from random import Random
 from typing import Any, NamedTuple, TypeVar
 
 from clusterlab.core.effects import CancelTimer, Effect, Note, Send, SetTimer
+from clusterlab.core.errors import NodeError
 from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, as_effects, restart
 from clusterlab.core.values import canonical_key, copy_value
@@ -130,10 +131,15 @@ class Recorder:
         self._inside = True  # avoids recording the replay if `other` is the recorded class
         try:
             return bool(self.calls) and all(
-                _replay(other, call) == call.outcome for call in self.calls.values()
+                _is_same_outcome(_replay(other, call), call) for call in self.calls.values()
             )
         finally:
             self._inside = False
+
+    @property
+    def has_raised(self) -> bool:
+        """Whether any recorded call raised an exception."""
+        return any(map(_has_raised, self.calls.values()))
 
     def depends_on(
         self, values: Mapping[str, Sequence[Any]], but_for: Collection[str] = ()
@@ -186,6 +192,17 @@ class Recorder:
         finally:
             self._inside = False
         return None
+
+
+def _has_raised(call: Call) -> bool:
+    return call.node is not None and isinstance(call.outcome, str)
+
+
+def _is_same_outcome(outcome: Any, call: Call) -> bool:
+    """Compare an outcome with a recorded one. A sandbox reports every exception as a NodeError."""
+    if _has_raised(call) and call.outcome == NodeError.__name__:
+        return isinstance(outcome, str)
+    return bool(outcome == call.outcome)
 
 
 def does(before: Node, node: Node, effects: Sequence[Effect]) -> str:

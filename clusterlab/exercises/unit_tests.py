@@ -16,7 +16,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.naming.own_names import override_name
-from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
+from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, run_in_place, step
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.assertions import (
     Assertion,
@@ -101,16 +101,17 @@ class UnitTest:
             if reference is None:
                 return None
             assertions = tuple(assertions(*reference))
-        node = self.node(answer)
+        node = self.node(answer).copy()
         effects: Sequence[Effect] = ()
         for number, event in enumerate(self.events):
             if isinstance(event, Crash):
                 node, effects = restart(node), ()
                 continue
             try:
-                node, effects = step(node, event)
+                effects = run_in_place(node, event, Env())
             except (HandlerRaised, BadValue) as error:
-                before = self._describe_setup(self.events[:number], answer) if number else ""
+                has_setup = number or self.initial_state
+                before = self._describe_setup(self.events[:number], answer) if has_setup else ""
                 raise type(error)(f"{before}{error}") from error
         for assertion in assertions:
             problem = assertion(node, effects)
@@ -122,7 +123,7 @@ class UnitTest:
     def _describe_setup(self, events: Sequence[Event | Crash], answer: Answer) -> str:
         """Describe the initial state and the events so far, as the start of a failure message."""
         happened = [
-            text for event in events if (text := _describe_event(event, self.event_descriptions))
+            text for event in events if (text := describe_event(event, self.event_descriptions))
         ]
         if len(happened) > EVENTS_MAX:
             happened[3:-3] = [f"{len(happened) - 6} more events"]
@@ -170,11 +171,14 @@ def _run_reference(
     already fired or been canceled.
     """
     effects: Sequence[Effect] = ()
-    inactive = set[Timer]()
+    node, inactive = node.copy(), set[Timer]()
     for event in events:
         if isinstance(event, Fire) and event.timer in inactive:
             return None
-        node, effects = (restart(node), ()) if isinstance(event, Crash) else step(node, event)
+        if isinstance(event, Crash):
+            node, effects = restart(node), ()
+        else:
+            effects = run_in_place(node, event, Env())
         for item in (event, *effects):
             if isinstance(item, Fire | CancelTimer):
                 inactive.add(item.timer)
@@ -325,7 +329,8 @@ def _describe_initial_state(make: Callable[[Answer], Node], answer: Answer) -> s
     return f"{node.id} starts with {join_with_and(changed)}. " if changed else ""
 
 
-def _describe_event(event: Event | Crash, words: EventDescriptions | None) -> str:
+def describe_event(event: Event | Crash, words: EventDescriptions | None) -> str:
+    """Describe an event. Return "" if `words` is given but has no description for it."""
     if words is not None:
         subject: Any = getattr(event, "msg", getattr(event, "timer", event))
         subject = subject.operation if isinstance(subject, Invoke) else subject

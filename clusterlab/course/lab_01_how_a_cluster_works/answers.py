@@ -25,7 +25,7 @@ class TracksReceivedParts(Coordinator):
 
     def on_done(self, src, m):
         number = m.request.number
-        if number not in self.told:
+        if number in self.missing and number not in self.told:
             self.come.setdefault(number, set()).add(m.request.key)
             self.missing[number] = set(range(len(self.workers))) - self.come[number]
             if not self.missing[number]:

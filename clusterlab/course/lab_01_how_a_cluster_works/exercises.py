@@ -5,14 +5,23 @@ from functools import partial
 from itertools import combinations
 from typing import Any
 
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node
-from clusterlab.exercises.assertions import same_result
+from clusterlab.exercises.assertions import (
+    AssertionsFromReference,
+    all_of,
+    keeps,
+    same,
+    same_result,
+)
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import (
     Case,
+    Crash,
     GeneratedTests,
     UnitTest,
     in_every_case,
@@ -31,6 +40,7 @@ They catch answers that assume there are three workers, or that the workers are 
 EVENT_LABELS = {
     Done: "part {m.request.key} of request {m.request.number} from {src}",
     DeadlineOver: "the deadline for request {m.number}",
+    Crash: "a restart",
     HedgeDue: "the hedging delay for request {m.number}",
 }
 
@@ -72,6 +82,29 @@ def _describe_responses(_: Any, effects: Sequence[Effect]) -> str:
 
 SAME_RESPONSES = same_result("send the client", "it sends", _describe_responses)
 
+
+def _run(workers: tuple[str, ...], seed: int) -> Run:
+    """Return a run with overlapping requests, in which the leader hedges and has a deadline."""
+
+    def nodes(answer: Answer) -> list[Node]:
+        leader = answer("leader", workers=workers, hedge_ms=120, deadline_ms=300)
+        return [leader, *(Server(name, service_ms=(20, 200), slots=8) for name in workers)]
+
+    return Run(nodes, seed, [Users("users", to=("leader",), requests_per_s=10)], faults=12)
+
+
+RUNS = (_run(WORKERS[:2], 1), _run(("n3", "n1", "n4", "n2"), 2))
+
+
+def _describe_leader(leader: Any) -> str:
+    waits = [
+        f"part{'s' * (len(parts) > 1)} {join_with_and(sorted(parts))} of request {number}"
+        for number, parts in leader.missing.items()
+    ]
+    state = f"is waiting for {', and for '.join(waits)}" if waits else "has no open request"
+    return f"has the workers {join_with_and(leader.workers)}, and {state}"
+
+
 # --- scatter-gather with a deadline --------------------------------------------------------------
 
 PARTS_AND_DEADLINES = (
@@ -95,6 +128,26 @@ def _other_sizes() -> Iterator[UnitTest]:
             yield UnitTest(
                 "", node, events, SAME_RESPONSES, f"The number of workers is {size}.", EVENT_LABELS
             )
+
+
+def _after_a_restart() -> Iterator[Case]:
+    """Yield cases in which the parts of a request arrive after a crash has erased the request."""
+    parts = [_part_reply(1, part) for part in range(len(WORKERS))]
+    for arrived in range(len(parts)):
+        yield (*_scatter_events(1), *parts[:arrived], Crash(), *parts), SAME_RESPONSES
+
+
+RESPONSE_RULE = (
+    "Respond to each open request exactly once, either when all its parts have arrived or at its "
+    "deadline."
+)
+
+
+def _expect_response(_: Any, event: Event) -> AssertionsFromReference | None:
+    subject = getattr(event, "msg", getattr(event, "timer", None))
+    if not isinstance(subject, Done | DeadlineOver):
+        return None
+    return all_of(SAME_RESPONSES, same(may_send=("Work",)))
 
 
 def _four_workers(answer: Answer, **options: Any) -> list[Node]:
@@ -152,11 +205,22 @@ DEADLINE = Exercise(
             "parts of two requests arrive in any order, including duplicates and late arrivals",
             _leader(deadline_ms=50),
             lambda: in_every_order(PARTS_AND_DEADLINES, 4, SAME_RESPONSES, _scatter_events(2)),
-            "Respond to each request exactly once, either when all its parts have arrived or at "
-            "its deadline.",
+            RESPONSE_RULE,
             EVENT_LABELS,
         ),
         GeneratedTests("the leader handles any number of workers", _other_sizes),
+        in_every_case(
+            "the leader ignores the parts of a request from before its restart",
+            _leader(deadline_ms=50),
+            _after_a_restart,
+            RESPONSE_RULE,
+            EVENT_LABELS,
+        ),
+        in_simulated_runs(
+            "the leader responds correctly despite hedged requests and restarts",
+            StepRule(_expect_response, ("origins",), _describe_leader, EVENT_LABELS, RESPONSE_RULE),
+            RUNS,
+        ),
     ),
 )
 
@@ -184,6 +248,17 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
             parts = [_part_reply(number, part, workers[part]) for part in arrived]
             others = [_part_reply(other, part, workers[part]) for part in (0, 1)]
             yield (*_scatter_events(2), *parts, *others, Fire(HedgeDue(number))), SAME_REQUESTS
+
+
+def _expect_hedges(_: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Fire) or not isinstance(event.timer, HedgeDue):
+        return None
+    return all_of(SAME_REQUESTS, SAME_RESPONSES, lambda *_: (keeps("DeadlineOver"),))
+
+
+REPLICA_RULE = (
+    "Each worker's data is replicated on the next worker, and the last worker's data on the first."
+)
 
 
 def _hedge_demo(answer: Answer) -> Demo:
@@ -222,11 +297,15 @@ HEDGE = Exercise(
                 "that holds its replica",
                 _leader(workers, hedge_ms=20),
                 partial(_missing_part_cases, workers),
-                f"The workers are {', '.join(workers)}. Each worker's data is replicated on the "
-                "next worker, and the last worker's data on the first.",
+                f"The workers are {', '.join(workers)}. {REPLICA_RULE}",
                 EVENT_LABELS,
             )
             for workers in (FIVE_WORKERS, WORKERS)
+        ),
+        in_simulated_runs(
+            "the leader hedges each of many requests, with two and with four workers",
+            StepRule(_expect_hedges, ("missing",), _describe_leader, EVENT_LABELS, REPLICA_RULE),
+            RUNS,
         ),
     ),
 )

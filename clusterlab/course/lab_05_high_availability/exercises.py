@@ -1,6 +1,6 @@
 """Exercises for lab 05: choosing a backup to promote, and catching up after a failover."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations, product
 from typing import Any
@@ -9,10 +9,11 @@ from clusterlab.check.model.model import Model
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Node, NodeId, restart
+from clusterlab.core.node import Deliver, Event, Node, NodeId, restart
 from clusterlab.core.spec import Buy
 from clusterlab.exercises.assertions import (
     Assertion,
+    AssertionsFromReference,
     all_of,
     format_value,
     has,
@@ -24,6 +25,7 @@ from clusterlab.exercises.assertions import (
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
+from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import (
     Case,
     GeneratedTests,
@@ -47,29 +49,48 @@ from clusterlab.protocols.ticket_shop import BoxOffice
 
 ORDER = (("Ada", Buy(7, "Ada")),)
 FIVE_SERVERS = ("n1", "n2", "n3", "n4", "n5")
+EPOCH = 11
+"""The epoch for which the manager needs a primary. It is later than that of any log."""
 
 
 def _manager(members: Sequence[NodeId], complete: Sequence[NodeId]) -> Callable[[Answer], Node]:
-    """Return a factory for a manager whose first epoch has ended.
+    """Return a factory for a manager that has just closed an epoch.
 
     The primary of that epoch was `complete[0]`.
     """
-    fields = {"epoch": 2, "complete": tuple(complete), "last": complete[0]}
+    fields = {"epoch": EPOCH, "complete": tuple(complete), "last": complete[0]}
     return lambda answer: restart(answer("m", members=tuple(members)), fields)
 
 
 def _log_end_replies(ends: Sequence[tuple[NodeId, tuple[int, int]]]) -> tuple[Deliver, ...]:
-    return tuple(Deliver(node, LogEnd(2, *end)) for node, end in ends)
+    return tuple(Deliver(node, LogEnd(EPOCH, *end)) for node, end in ends)
 
 
 def _chooses_leader(node: Any, _: Sequence[Effect]) -> str:
     return "" if node.leader else f"{node.id} should promote a server, but it keeps waiting"
 
 
-SAME_CHOICE = all_of(
+SAME_SERVER = all_of(
     same_result("promote", "it promotes", lambda m, _: f"{m.leader or 'no server yet'}"),
     same("leader"),
 )
+
+
+def same_choice(reference: Any, effects: Sequence[Effect]) -> Iterable[Assertion]:
+    """Require that the manager promotes when the reference does. It may break a tie either way."""
+    ends = reference.ends
+    best = [node for node in ends if reference.leader and ends[node] == ends[reference.leader]]
+    if len(best) < 2:
+        return SAME_SERVER(reference, effects)
+
+    def assertion(node: Any, _: Sequence[Effect]) -> str:
+        found = node.leader or "no server yet"
+        wrong = f"{node.id} should promote {' or '.join(best)}, but it promotes {found}"
+        return "" if found in best else wrong
+
+    return (assertion,)
+
+
 REPLIES = {LogEnd: "{src}'s reply (last epoch {m.last}, length {m.length})"}
 
 
@@ -79,7 +100,7 @@ def _manager_test(
     complete: Sequence[NodeId],
     ends: Sequence[tuple[NodeId, tuple[int, int]]],
     explanation: str,
-    assertions: Any = SAME_CHOICE,
+    assertions: Any = same_choice,
 ) -> UnitTest:
     """Build a test in which servers tell the manager where their logs end."""
     state = f"There are {len(members)} servers, and `self.complete` has {join_with_and(complete)}"
@@ -118,6 +139,36 @@ def _every_size() -> Iterator[UnitTest]:
                 for replies in (answers[:-1], answers):
                     explanation = "The manager asks only the servers in `self.complete`."
                     yield _manager_test("", members, complete, replies, explanation)
+
+
+def _every_pair_of_logs() -> Iterator[UnitTest]:
+    """Yield tests in which two of three servers reply, with empty, equal and very long logs."""
+    ends = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4))
+    three = FIVE_SERVERS[:3]
+    for servers, pair in product((("n2", "n3"), ("n1", "n3"), ("n3", "n1")), product(ends, ends)):
+        yield _manager_test("", three, three, [*zip(servers, pair, strict=True)], PROMOTION_RULE)
+
+
+def _store_run(servers: Callable[[Answer], list[Node]], size: int, seed: int) -> Run:
+    office = BoxOffice("office", servers=FIVE_SERVERS[:size], every_ms=(0, 700), operations=8)
+    return Run(servers, seed, [office])
+
+
+def _manager_run(size: int, seed: int) -> Run:
+    return _store_run(lambda manager: SemiSynchronous.group(size, manager, RARE_CHECKS), size, seed)
+
+
+RARE_CHECKS = {"heartbeat_ms": 120}
+"""Settings for a manager that causes more failovers, and fewer steps in which nothing changes."""
+
+
+def _expect_choice(manager: Any, event: Event) -> AssertionsFromReference | None:
+    is_reply = isinstance(event, Deliver) and isinstance(event.msg, LogEnd)
+    return same_choice if is_reply and manager.leader is None else None
+
+
+def _describe_manager(manager: Any) -> str:
+    return f"has `self.complete`={manager.complete} and `self.ends`={manager.ends}"
 
 
 def three_server_cluster(answer: Answer) -> list[Node]:
@@ -177,6 +228,20 @@ MANAGER = Exercise(
                 "no other server to wait for.",
             )
         ),
+        GeneratedTests(
+            "logs are compared by last epoch first, and then by length", _every_pair_of_logs
+        ),
+        in_simulated_runs(
+            "the manager promotes the correct server in one failover after another",
+            StepRule(
+                _expect_choice,
+                ("epoch", "leader", "complete", "ends"),
+                _describe_manager,
+                REPLIES,
+                PROMOTION_RULE,
+            ),
+            (_manager_run(2, 1), _manager_run(3, 1), _manager_run(4, 1)),
+        ),
     ),
 )
 
@@ -224,21 +289,21 @@ def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator
     """
     yield from SAME_RECORDS(kit, expected_effects)
     yield has(log=kit.log)
-    (answer,) = (effect for effect in expected_effects if isinstance(effect, Send))
+    *_, answer = (effect for effect in expected_effects if isinstance(effect, Send))
     if not isinstance(answer.msg, ReplicateAck):
         yield from (sends(*answer), sends_no("ReplicateAck"))
         return
     epoch, least = answer.msg.epoch, answer.msg.length
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        sent = [effect.msg for effect in effects if isinstance(effect, Send)]
+        sent = [e.msg for e in effects if isinstance(e, Send) and e.dst == answer.dst]
         lengths = [
             msg.length for msg in sent if isinstance(msg, ReplicateAck) and msg.epoch == epoch
         ]
         if lengths and all(least <= length <= len(kit.log) for length in lengths):
             return ""
         actual = f"acknowledges length {lengths[-1]}" if lengths else "doesn't"
-        return f"{node.id} should send ReplicateAck(epoch={epoch}, length={least}), but it {actual}"
+        return f"{node.id} should send {answer.msg} to {answer.dst}, but it {actual}"
 
     yield from (want, sends_no("LogGap"))
 
@@ -281,6 +346,28 @@ def _old_primary_tests(
             for events, assertions in cases()
         ),
     )
+
+
+def _expect_records(server: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver) or not isinstance(event.msg, Replicate):
+        return None
+    return same_log_and_reply if event.msg.epoch >= server.epoch else None
+
+
+def _backup_run(size: int, seed: int) -> Run:
+    return _store_run(
+        lambda server: server.group(size, manager_options=RARE_CHECKS, lag_ms=80), size, seed
+    )
+
+
+BACKUP_STEPS = StepRule(
+    _expect_records,
+    ("epoch", "log"),
+    lambda server: f"has the log {_records(server.log)}",
+    MESSAGES,
+    "A backup replaces a log that may have diverged, never shortens a prefix of the primary's "
+    "log, and replies to every message.",
+)
 
 
 def _old_primary_returns(answer: Answer) -> Model:
@@ -346,6 +433,11 @@ CATCH_UP = Exercise(
             "the server follows a different primary in a later epoch",
             _every_leader,
             "Reply to the sender, with the epoch of its message.",
+        ),
+        in_simulated_runs(
+            "backups catch up in every state that they reach",
+            BACKUP_STEPS,
+            (_backup_run(2, 1), _backup_run(2, 2), _backup_run(3, 1), _backup_run(4, 1)),
         ),
     ),
 )

@@ -1,7 +1,7 @@
 """Exercises for lab 09: fencing tokens, and a witness that votes but stores no data."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import combinations_with_replacement, product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
@@ -15,18 +15,20 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.display.sentences import name_operation
-from clusterlab.core.effects import Send
+from clusterlab.core.effects import Effect, Send, Start
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId
 from clusterlab.core.spec import Buy
-from clusterlab.exercises.assertions import has, same, sends, sends_only
+from clusterlab.exercises.assertions import AssertionsFromReference, has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
+from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
+    GeneratedTests,
     UnitTest,
     in_every_case,
     prepared_node,
@@ -68,6 +70,7 @@ EPOCH_1_RECORD, EPOCH_2_RECORD = Record(1, "Ada", 1, ADA), Record(2, "Bob", 1, B
 DISK_EVENTS = {
     ReadAll: "{src}'s mount with token {m.token}",
     WriteBlock: "{src}'s write to block {m.block} with token {m.token}",
+    Crash: "a restart",
 }
 
 
@@ -88,6 +91,36 @@ def _every_token() -> Iterator[Case]:
         yield (*mounted, late, late), (*refuses, has(blocks=()))
         yield (*mounted, written), (*writes, after)
         yield (*mounted, written, late), (*refuses, after)
+
+
+def _every_history() -> Iterator[Case]:
+    """Yield every run in which the servers mount the disk three times and write two records.
+
+    A write can be late or duplicated, so it may have the token of any earlier mount.
+    """
+    for owners, tokens in ((("n1", "n2", "n1"), (1, 2, 3)), (("n2", "n2", "n1"), (2, 9, 10))):
+        mounts = [Deliver(src, ReadAll(token)) for src, token in zip(owners, tokens, strict=True)]
+        # Each write is a number of mounts so far, the mount whose token it has, and a block.
+        writes = [(n, own, block) for n in (1, 2, 3) for own in range(n) for block in (0, 1)]
+        for pair, restarts in product(combinations_with_replacement(writes, 2), (False, True)):
+            events, blocks, mounted = list[Event | Crash](), dict[int, Record](), 0
+            for count, own, block in pair:
+                src, token = owners[own], tokens[own]
+                record = Record(token, "Ada", 1 + block, ADA)
+                events += mounts[mounted:count]
+                events += (Crash(), Start()) if restarts else ()
+                events.append(Deliver(src, WriteBlock(block, record, token)))
+                mounted, newest = count, tokens[count - 1]
+                blocks |= {block: record} if token == newest else {}
+            reply = Send(src, BlockWritten(block, token) if token == newest else Fenced(newest))
+            stored = tuple(map(blocks.get, range(max(blocks, default=-1) + 1)))
+            yield events, (sends(*reply), sends_only(reply), has(blocks=stored, newest=newest))
+
+
+FENCING_RULE = (
+    "The disk performs a write only if its token is at least `self.newest`. Otherwise it replies "
+    "`Fenced`, so that the old primary stops."
+)
 
 
 def _leased_disk(answer: Answer) -> Demo:
@@ -134,8 +167,14 @@ FENCING_TOKEN = Exercise(
             "only the server with the newest token can write",
             _disk,
             _every_token,
-            "The disk performs a write only if its token is at least `self.newest`. Otherwise it "
-            "replies `Fenced`, so that the old primary stops.",
+            FENCING_RULE,
+            DISK_EVENTS,
+        ),
+        in_every_case(
+            "the disk handles late and duplicate writes while the servers take turns",
+            _disk,
+            _every_history,
+            FENCING_RULE,
             DISK_EVENTS,
         ),
     ),
@@ -288,12 +327,60 @@ def _every_claim() -> Iterator[Case]:
     claims = [
         Claim(*claim, n) for n, claim in product((1, 2, 3, 4), product((1, 2, 3, 9), (1, 2, 3)))
     ]
-    like_reference = same("epoch", "last", "length")
+    like_reference = same(*WITNESS_FIELDS)
     for claim in claims:
         yield (Deliver("n2", claim),), like_reference
         if (claim.last, claim.length) == (2, 3):
             for later in claims:
                 yield (Deliver("n2", claim), Deliver("n1", later)), like_reference
+
+
+def _every_position() -> Iterator[UnitTest]:
+    """Yield claims to a witness whose latest epoch has had no confirmed writes yet."""
+    positions = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4))
+    for stored, claimed in product(positions, positions):
+        claim = Deliver("n1", Claim(12, *claimed))
+        yield UnitTest(
+            "", _witness(11, *stored), (claim,), same(*WITNESS_FIELDS), CLAIM_RULE, WITNESS_EVENTS
+        )
+
+
+WITNESS_FIELDS = ("epoch", "last", "length")
+CLAIM_RULE = (
+    "A claim of an epoch that is taken gets `Deposed`. Any other claim is granted, or ignored if "
+    "its log is behind. Only `self.epoch` changes."
+)
+
+
+def _expect_decision(witness: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver) or not isinstance(event.msg, Claim):
+        return None
+    if event.msg.epoch != witness.epoch:
+        return same(*WITNESS_FIELDS)
+    # An answer may remember which server got the epoch, and repeat its grant to that server. The
+    # model checker finds an answer that grants it to the other one.
+    replies = [Send(event.src, reply(witness.epoch)) for reply in (Deposed, Granted)]
+    unchanged = has(**{name: getattr(witness, name) for name in WITNESS_FIELDS})
+    is_behind = (event.msg.last, event.msg.length) < (witness.last, witness.length)
+
+    def replies_somehow(node: Node, effects: Sequence[Effect]) -> str:
+        deposed, granted = (sends(*reply)(node, effects) for reply in replies)
+        return deposed if granted and not is_behind else ""
+
+    return lambda *_: (replies_somehow, sends_only(*replies), unchanged)
+
+
+def _witness_run(seed: int) -> Run:
+    return Run(pair_with_witness, seed, [_shop()], faults=16)
+
+
+WITNESS_STEPS = StepRule(
+    _expect_decision,
+    WITNESS_FIELDS,
+    lambda w: f"has `epoch`={w.epoch}, `last`={w.last} and `length`={w.length}",
+    WITNESS_EVENTS,
+    CLAIM_RULE,
+)
 
 
 def _witnessed_pair(answer: Answer) -> Demo:
@@ -396,9 +483,16 @@ WITNESS = Exercise(
             "an epoch is granted only once, and only to a server with an up-to-date log",
             _witness(epoch=2, last=2, length=3),
             _every_claim,
-            "A claim of an epoch that is taken gets `Deposed`. Any other claim is granted, or "
-            "ignored if its log is behind. Only `self.epoch` changes.",
+            CLAIM_RULE,
             WITNESS_EVENTS,
+        ),
+        GeneratedTests(
+            "logs are compared by last epoch first, and then by length", _every_position
+        ),
+        in_simulated_runs(
+            "the witness decides correctly in one failover after another",
+            WITNESS_STEPS,
+            [_witness_run(seed) for seed in range(3)],
         ),
     ),
 )

@@ -83,10 +83,16 @@ Their counters equal NEW's, so the rest of the tag breaks the tie.
 """
 
 
-def _newest_test(r: int, *answers: tuple[NodeId, Version], explanation: str = "") -> MethodTest:
+EMPTIED = Version("", (10, "c1", 3))
+"""The newest version. Its value is falsy, and as a string, its counter is below NEW's."""
+
+
+def _newest_test(
+    r: int, *answers: tuple[NodeId, Version], n: int = 3, explanation: str = ""
+) -> MethodTest:
     return MethodTest(
         "a read returns the newest version among the replies from r replicas",
-        _server(r=r),
+        _server(r, min(2, n), n),
         "newest_version",
         (answers,),
         explanation
@@ -94,7 +100,7 @@ def _newest_test(r: int, *answers: tuple[NodeId, Version], explanation: str = ""
             f"The number of distinct replicas that replied is {len(dict(answers))}, and `self.r` "
             f"is {r}."
         ),
-        f"a read waits for {r} of 3 replicas",
+        f"a read waits for {r} of {n} replicas",
     )
 
 
@@ -111,32 +117,50 @@ def _arrivals(enough: int, n: int = 3) -> Iterator[tuple[NodeId, ...]]:
                 yield replicas
 
 
+SIZES = ((2, 3), (3, 3), (1, 1), (2, 2), (2, 4), (3, 4), (4, 5))
+"""Pairs of a quorum size and a number of replicas."""
+
+
 def _every_answer() -> Iterator[MethodTest]:
     """Yield a test for every order of replies from replicas that hold different versions."""
-    held = ((OLD, NEW, RIVAL), (NO_VERSION, NEW, AGAIN), (OLD, OLD, NEW))
+    held = (
+        (OLD, NEW, RIVAL),
+        (NO_VERSION, NEW, AGAIN),
+        (OLD, OLD, NEW),
+        (NO_VERSION, NO_VERSION, EMPTIED),
+    )
     for r in (2, 1, 3):
         for versions in dict.fromkeys(order for some in held for order in permutations(some)):
             has = dict(zip(REPLICAS, versions, strict=True))
             for order in _arrivals(r):
                 yield _newest_test(r, *((replica, has[replica]) for replica in order))
+    for r, n in SIZES:
+        first, *others = REPLY_ORDER[:r]
+        # A replica may store a write between its replies to a request and to that request's
+        # duplicate. Either reply may count, so the last replica has a version newer than both.
+        for versions in permutations((OLD, NEW)):
+            replies = [(first, version) for version in versions[: 2 if others else 1]]
+            replies += [(replica, EMPTIED if replica == others[-1] else OLD) for replica in others]
+            for count in range(1, len(replies) + 1):
+                yield _newest_test(r, *replies[:count], n=n)
 
 
-def _write_quorum_test(w: int, *replicas: NodeId) -> MethodTest:
+def _write_quorum_test(w: int, *replicas: NodeId, n: int = 3) -> MethodTest:
     return MethodTest(
         "a write is acknowledged when w replicas have it",
-        _server(w=w),
+        _server(min(2, n), w, n),
         "has_write_quorum",
         (replicas,),
         f"The number of distinct replicas that have the write is {len(set(replicas))}, and "
         f"`self.w` is {w}.",
-        f"a write waits for {w} of 3 replicas",
+        f"a write waits for {w} of {n} replicas",
     )
 
 
 def _every_confirmation() -> Iterator[MethodTest]:
-    for w in (2, 1, 3):
-        for replicas in _arrivals(w):
-            yield _write_quorum_test(w, *replicas)
+    for w, n in (*SIZES, (1, 3)):
+        for replicas in _arrivals(w, n):
+            yield _write_quorum_test(w, *replicas, n=n)
 
 
 def _write_then_read(r: int, w: int) -> ExerciseCheck:

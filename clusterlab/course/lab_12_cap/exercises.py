@@ -13,15 +13,17 @@ from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.message import Message
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node import Deliver, Event, Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.course.lab_12_cap.histories import QUIZ
+from clusterlab.exercises.assertions import AssertionsFromReference, same_result
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
+from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import GeneratedTests, with_handler_context
-from clusterlab.protocols.client import Client
-from clusterlab.protocols.convergent import ConvergentStore, Registers
+from clusterlab.protocols.client import Client, Request
+from clusterlab.protocols.convergent import Compare, ConvergentStore, Registers, Rumor
 from clusterlab.protocols.dynamo import Version
 from clusterlab.protocols.dynamo.versions import descends, latest_versions
 from clusterlab.replay.changes import abbreviate
@@ -44,6 +46,16 @@ NOT_SUPERSEDED = partial(latest_versions, order="vector")
 """A reference to `latest_versions` that keeps working while the exercise hides that function."""
 
 
+class _CorrectStore(ConvergentStore):
+    @staticmethod
+    def merge(mine: Registers, theirs: Registers) -> Registers:
+        first, second = dict(mine), dict(theirs)
+        return tuple(
+            (key, NOT_SUPERSEDED((*first.get(key, ()), *second.get(key, ()))))
+            for key in sorted({*first, *second})
+        )
+
+
 @dataclass(frozen=True)
 class MergeTest:
     """A test of the result of `merge` for two replica states."""
@@ -59,11 +71,7 @@ class MergeTest:
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
         """Run the test. Return a description of the failure, or "" if the test passed."""
         found = with_handler_context(answer("n1", members=("n1", "n2"))).merge(self.one, self.other)
-        first, second = dict(self.one), dict(self.other)
-        held = {
-            key: (*first.get(key, ()), *second.get(key, ())) for key in sorted({*first, *second})
-        }
-        expected = tuple((key, NOT_SUPERSEDED(versions)) for key, versions in held.items())
+        expected = _CorrectStore.merge(self.one, self.other)
         if found == expected:
             return ""
         setup = (
@@ -212,6 +220,44 @@ def _registers(**keys: tuple[Version, ...]) -> Registers:
 MERGE_RULE = "each key keeps every version that isn't superseded, sorted by tag"
 
 
+def _write_any_key(who: NodeId, serial: int) -> Put:
+    return Put(("x", "x", "cart", "x", "y")[serial % 5], f"{who}:{serial}")
+
+
+def _run(size: int, seed: int, writes: int) -> Run:
+    """Return a run in which each replica has its own client, and the clients share three keys."""
+    clients = [
+        Client(
+            f"c{n}",
+            servers=(f"n{n}",),
+            workload=partial(_write_any_key, f"c{n}"),
+            every_ms=(0, 100),
+            operations=writes,
+        )
+        for n in range(1, size + 1)
+    ]
+    return Run(lambda store: store.group(size, gossip_ms=400), seed, clients, faults=2)
+
+
+def _expect_merge(_: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver):
+        return None
+    return same_result("have", "it has", lambda store, _: _describe(store.payload), "payload")
+
+
+REPLICA_STEPS = StepRule(
+    _expect_merge,
+    ("payload",),
+    lambda store: f"has {_describe(store.payload)}",
+    {
+        Request: "a write of {m.operation.key}=[{m.operation.value}]",
+        **dict.fromkeys((Rumor, Compare), lambda m: f"merging {_describe(m.registers)}"),
+    },
+    "Keep each version that no other version of the same key supersedes, and sort by `tag`.",
+    reference=_CorrectStore,
+)
+
+
 def _write_cart(who: NodeId, serial: int) -> Put:
     return Put("cart", f"{who}:{serial}")
 
@@ -269,6 +315,11 @@ MERGE = Exercise(
             "later.",
         ),
         GeneratedTests(MERGE_RULE, _every_pair),
+        in_simulated_runs(
+            "one, two and four replicas merge every state that they reach",
+            REPLICA_STEPS,
+            (_run(1, 1, writes=3), _run(2, 1, writes=12), _run(4, 1, writes=3)),
+        ),
     ),
 )
 

@@ -12,15 +12,17 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Invocation, Model
 from clusterlab.check.properties import sometimes
+from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, Node, NodeId, restart
+from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import learner_agreement
 from clusterlab.exercises.assertions import (
     Assertion,
+    AssertionsFromReference,
     all_of,
     format_value,
     has,
@@ -40,6 +42,7 @@ from clusterlab.exercises.exercise import (
     ProgressCallback,
 )
 from clusterlab.exercises.searches import STATES_MAX, to_check_result, without_messages
+from clusterlab.exercises.simulated_runs import UNRELIABLE, Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import Case, Crash, EventDescriptions, GeneratedTests, UnitTest
 from clusterlab.experiments.paxos.models import duel, has_no_votes
 from clusterlab.protocols.paxos import (
@@ -214,6 +217,42 @@ def _every_request() -> Iterator[UnitTest]:
             yield _acceptor_test("", sequence, same_state_and_replies)
 
 
+def _run(size: int, seed: int) -> Run:
+    """Return a run in which three proposers compete for `size` acceptors, and retry early."""
+    names, acceptors = (*PROPOSERS, "p3"), FIVE_ACCEPTORS[:size]
+
+    def nodes(answer: Answer) -> list[Node]:
+        is_acceptor = issubclass(answer, Acceptor)
+        proposer, acceptor = (Proposer, answer) if is_acceptor else (answer, Acceptor)
+        return [
+            *(proposer(name, acceptors=acceptors, retry_ms=(60, 200)) for name in names),
+            *(acceptor(name, learners=names, nacks=not is_acceptor) for name in acceptors),
+        ]
+
+    # The empty string is a valid value.
+    orders = (*ORDERS, ("p3", Propose("")))
+    return Run(
+        nodes, seed, faults=4, network=replace(UNRELIABLE, loss=0.2, duplicate=0.3), invoke=orders
+    )
+
+
+RUNS = tuple(_run(size, seed) for size in (1, 2, 3, 4) for seed in (1, 2))
+
+
+def _expect_vote(_: Any, event: Event) -> AssertionsFromReference | None:
+    return same_state_and_replies if isinstance(event, Deliver) else None
+
+
+ACCEPTOR_STEPS = StepRule(
+    _expect_vote,
+    ("promised", "accepted"),
+    lambda a: f"has promised ballot {a.promised} and accepted {_proposal(a.accepted)}",
+    ACCEPTOR_EVENTS,
+    "An acceptor promises only a ballot that is higher than `self.promised`, and accepts any "
+    "ballot that is at least as high.",
+)
+
+
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
     """Return a slow cluster in which two proposers keep asking for the last seat."""
     proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in PROPOSERS]
@@ -286,6 +325,7 @@ ACCEPTOR = Exercise(
             crashable=("a1",),
         ),
         GeneratedTests("the acceptor handles requests in any order", _every_request),
+        in_simulated_runs("acceptors serve three competing proposers", ACCEPTOR_STEPS, RUNS),
     ),
 )
 
@@ -355,6 +395,37 @@ def _every_report() -> Iterator[Case]:
             yield from (((*propose, *some), SAME_PROPOSAL) for some in (arrive[:2], arrive))
 
 
+def _expect_proposal(_: Any, event: Event) -> AssertionsFromReference | None:
+    is_promise = isinstance(event, Deliver) and isinstance(event.msg, Promise)
+    return SAME_PROPOSAL if is_promise else None
+
+
+def _describe_proposer(proposer: Any) -> str:
+    if proposer.ballot is None:
+        return "has no ballot in progress, so `self.ballot` is None"
+    if proposer.proposed is not None:
+        return f"has already proposed {_proposal(proposer.proposed)}"
+    reports = [f"{src} (reporting {_proposal(p)})" for src, p in proposer.promises.items()]
+    promises = f"promises from {join_with_and(reports)}" if reports else "no promises yet"
+    return (
+        f"has asked {pluralize(len(proposer.acceptors), 'acceptor')} for ballot {proposer.ballot}, "
+        f"and has {promises}"
+    )
+
+
+PROPOSAL_RULE = (
+    "A proposer waits for a majority of promises for its current ballot, uses its own value only "
+    "if none reports one, and leaves its timer running."
+)
+PROPOSER_STEPS = StepRule(
+    _expect_proposal,
+    ("ballot", "proposed"),
+    _describe_proposer,
+    {Promise: lambda m: f"a promise for ballot {m.ballot} that reports {_proposal(m.accepted)}"},
+    PROPOSAL_RULE,
+)
+
+
 def _proposer_demo(answer: Answer) -> Demo:
     return _contest(
         answer,
@@ -419,13 +490,17 @@ PROPOSER = Exercise(
                     _proposer_with_five_acceptors,
                     (*events,),
                     assertions,
-                    "A proposer waits for a majority of promises for its current ballot, uses its "
-                    "own value only if none reports one, and leaves its timer running.",
+                    PROPOSAL_RULE,
                     PROPOSER_EVENTS,
                     "There are five acceptors",
                 )
                 for events, assertions in _every_report()
             ),
+        ),
+        in_simulated_runs(
+            "proposers handle late and duplicate promises from one to four acceptors",
+            PROPOSER_STEPS,
+            RUNS,
         ),
     ),
 )

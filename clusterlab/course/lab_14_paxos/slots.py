@@ -1,23 +1,25 @@
 """The third exercise of lab 14: how a new Multi-Paxos leader fills unfinished log slots."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
-from itertools import product
+from itertools import permutations, product
 from typing import Any
 
 from clusterlab.check.invariants import multi_paxos as promises
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, Node, restart
+from clusterlab.core.node import Deliver, Event, Fire, Node, restart
 from clusterlab.core.spec import Buy
-from clusterlab.exercises.assertions import sends, sends_no
+from clusterlab.exercises.assertions import AssertionsFromReference, same_result, sends, sends_no
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, after_searches
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
@@ -107,12 +109,55 @@ def _every_slot() -> Iterator[MethodTest]:
         for combination in product(possible, repeat=3):
             reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
             yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
+    # Clusters of one to seven replicas have majorities of one to four. As strings, 10 is below 9.
+    proposals = map(Proposal, (Ballot(n, "n2") for n in (10, 9, 2, 1)), ("Bob", "Cy", "Ada", "Ada"))
+    late = [Promise(Ballot(11, "n1"), 7, (None, proposal)) for proposal in proposals]
+    for size in (1, 2, 4):
+        for order in permutations(late, size):
+            yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (8, [*order]), SLOT_EXPLANATION)
 
 
 SLOT_RULE = "a slot gets the command with the highest reported ballot, or None"
 SLOT_EXPLANATION = (
     "In each slot, the leader must adopt the value with the highest ballot. Return None if no "
     "proposal was reported for the slot."
+)
+
+
+def _run(size: int, seed: int) -> Run:
+    servers = tuple(f"n{number}" for number in range(1, size + 1))
+    offices = [
+        BoxOffice(name, servers=servers, every_ms=(0, 700), operations=6)
+        for name in ("west", "east")
+    ]
+    return Run(lambda replica: replica.group(size, heartbeat_ms=120), seed, offices)
+
+
+def _describe_slots(log: Iterable[Proposal | None]) -> str:
+    """Describe the commands in the slots of a log, as in `[Ada, a no-op]`."""
+    commands = (proposal and proposal.value for proposal in log)
+    names = (
+        name_operation(c.operation) if isinstance(c, Command) else c or "a no-op" for c in commands
+    )
+    return f"[{', '.join(map(str, names))}]"
+
+
+def _expect_slots(_: Any, event: Event) -> AssertionsFromReference | None:
+    subject = getattr(event, "msg", getattr(event, "timer", None))
+    if not isinstance(subject, Promise | ElectionTimeout):
+        return None
+    return same_result("have the log", "it has", lambda node, _: _describe_slots(node.log), "log")
+
+
+LEADER_STEPS = StepRule(
+    _expect_slots,
+    ("promised", "role", "log"),
+    lambda node: f"has the log {_describe_slots(node.log)}, and has executed {node.executed} slots",
+    {
+        Promise: lambda m: f"a report of {_describe_slots(m.accepted)} from slot {m.first} on",
+        ElectionTimeout: "an election timeout",
+    },
+    SLOT_EXPLANATION,
 )
 
 
@@ -171,6 +216,11 @@ SLOTS = Exercise(
             )
         ),
         GeneratedTests(SLOT_RULE, _every_slot),
+        in_simulated_runs(
+            "new leaders of one to four replicas fill their slots",
+            LEADER_STEPS,
+            (_run(1, 1), _run(2, 1), _run(3, 1), _run(4, 1)),
+        ),
         FuzzCheck(
             "random faults on three replicas with three clients",
             lambda answer: TARGETS["multipaxos"].models(answer, 3)[0],

@@ -1,6 +1,7 @@
 """Exercises for lab 15: stepping down, granting votes and the election restriction."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from itertools import product
 from typing import Any
 
@@ -11,13 +12,25 @@ from clusterlab.check.search.moves import Move, delivery_move, invoke_move, time
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, NodeId
+from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId
 from clusterlab.core.spec import Buy
+from clusterlab.course.lab_15_raft_election.runs import describe_log, raft_run
 from clusterlab.course.planted_bugs.raft_election import COMPLETENESS_PROPERTIES
-from clusterlab.exercises.assertions import all_of, has, keeps, same, same_result, sends, sets
+from clusterlab.exercises.assertions import (
+    Assertion,
+    AssertionsFromReference,
+    all_of,
+    has,
+    keeps,
+    same,
+    same_result,
+    sends,
+    sets,
+)
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.simulated_runs import StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
@@ -37,6 +50,7 @@ from clusterlab.experiments.raft.models import (
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Reply, Request
 from clusterlab.protocols.raft import (
+    LEADER,
     AppendEntries,
     AppendReply,
     Command,
@@ -115,6 +129,7 @@ def _log(terms: Sequence[int]) -> str:
 
 EVENTS: EventDescriptions = {
     RequestVote: "{src}'s RequestVote for term {m.term}",
+    AppendEntries: "{src}'s AppendEntries for term {m.term}",
     VoteReply: "{src}'s VoteReply in term {m.term}",
     AppendReply: "{src}'s reply to a heartbeat in term {m.term}",
     ElectionTimeout: "an election timeout",
@@ -156,12 +171,14 @@ def _every_request() -> Iterator[Case]:
     times_out, rival = Fire(ElectionTimeout()), Deliver("n2", RequestVote(3, 9, 2))
     yield (times_out, rival), votes
     yield (times_out, Deliver("n3", VoteReply(3, True)), rival), votes
+    for last, index in product((1, 2, 3), (1, 2, 3, 10)):
+        yield (Deliver("n2", RequestVote(4, index, last)),), votes
 
 
 def _every_log() -> Iterator[MethodTest]:
     """Yield a test for every pair of logs, described by their last terms and lengths."""
     ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1)]
-    for (term, length), (last, index) in product(ends, ends):
+    for (term, length), (last, index) in product(ends, (*ends, (1, 2_000_000))):
         log = (1,) * (length - 1) + (term,) * bool(length)
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
@@ -197,6 +214,78 @@ def _every_role() -> Iterator[Case]:
             yield events, same(*VOTE_FIELDS, "log", "commit_index", also=(timer,))
             yield (*events, Crash()), follows
             yield (*events, Deliver("n3", RequestVote(4, 9, 3))), follows
+
+
+# --- the steps of simulated runs -----------------------------------------------------------------
+
+RUNS = (raft_run(2, 1), raft_run(3, 1), raft_run(3, 2), raft_run(4, 1), raft_run(5, 1))
+STATE_FIELDS = (*VOTE_FIELDS, "log", "commit_index")
+
+
+def _describe_server(server: Any) -> str:
+    if server.role == LEADER:
+        return f"leads term {server.current_term}, and {describe_log(server)}"
+    role = f"follows {server.leader_id}" if server.leader_id else f"is a {server.role}"
+    vote = f"has voted for {server.voted_for}" if server.voted_for else "hasn't voted"
+    return f"{role} in term {server.current_term} and {vote}, and {describe_log(server)}"
+
+
+def _expect_step_down(server: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver) or getattr(event.msg, "term", 0) <= server.current_term:
+        return None
+    timer = sets("ElectionTimeout") if server.role == LEADER else keeps("ElectionTimeout")
+    # A former leader may still answer the clients that were waiting for it.
+    return same(
+        *STATE_FIELDS,
+        *("last_applied", "machine", "sessions"),
+        may_send=("Reply", "NotLeader", "Refused"),
+        also=(timer,),
+    )
+
+
+def _late_vote(
+    voted_for: NodeId | None, candidate: NodeId, reference: Any, expected: Sequence[Effect]
+) -> Iterator[Assertion]:
+    """Require a valid vote in a term that already has a leader.
+
+    The vote decides nothing, so a server may refuse it, or repeat it without comparing the logs.
+    """
+    may_grant = voted_for == candidate or _describe_vote(reference, expected) == "yes"
+
+    def assertion(node: Node, effects: Sequence[Effect]) -> str:
+        grants = may_grant and _describe_vote(node, effects) == "yes"
+        reply = sends(candidate, VoteReply(reference.current_term, grants))
+        vote = has(voted_for=candidate if grants else voted_for)
+        return reply(node, effects) or vote(node, effects)
+
+    yield assertion
+    yield has(role=reference.role, leader_id=reference.leader_id, log=reference.log)
+    yield keeps("ElectionTimeout")
+
+
+def _expect_vote(server: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver) or not isinstance(event.msg, RequestVote):
+        return None
+    if event.msg.term == server.current_term:
+        if server.leader_id is not None and server.voted_for in (None, event.src):
+            return partial(_late_vote, server.voted_for, event.src)
+        if server.voted_for == event.src:  # resetting the timer again is optional
+            return all_of(SAME_VOTE, same(*STATE_FIELDS, also=(keeps("ElectionTimeout"),)))
+    return all_of(SAME_VOTE, same(*STATE_FIELDS, timers=("ElectionTimeout",)))
+
+
+def _expect_comparison(_: Any, event: Event) -> AssertionsFromReference | None:
+    is_request = isinstance(event, Deliver) and isinstance(event.msg, RequestVote)
+    return SAME_VOTE if is_request else None
+
+
+STEP_DOWN_EXPLANATION = (
+    "A server's vote, its role and the leader that it knows are valid for only one term. "
+    "Nothing else changes, and a follower's election timer must be running."
+)
+VOTE_EXPLANATION = (
+    "Granting a vote records it and resets the election timer. Rejecting a request changes nothing."
+)
 
 
 def _five_servers(answer: Answer) -> Demo:
@@ -240,9 +329,15 @@ STEP_DOWN = Exercise(
             "a server that sees a higher term becomes a follower and can vote again",
             server_with(),
             _every_role,
-            "A server's vote, its role and the leader that it knows are valid for only one term. "
-            "Nothing else changes, and a follower's election timer must be running.",
+            STEP_DOWN_EXPLANATION,
             EVENTS,
+        ),
+        in_simulated_runs(
+            "servers step down in every state that they reach",
+            StepRule(
+                _expect_step_down, STATE_FIELDS, _describe_server, EVENTS, STEP_DOWN_EXPLANATION
+            ),
+            RUNS,
         ),
     ),
 )
@@ -344,13 +439,17 @@ REQUEST_VOTE = Exercise(
                     server_with((1, 2)),
                     (*events,),
                     assertions,
-                    "Granting a vote records it and resets the election timer. Rejecting a "
-                    "request changes nothing.",
+                    VOTE_EXPLANATION,
                     WITH_LOGS,
                     f"n1 is in term 2, with {_log((1, 2))}",
                 )
                 for events, assertions in _every_request()
             ),
+        ),
+        in_simulated_runs(
+            "servers vote correctly in every state that they reach",
+            StepRule(_expect_vote, STATE_FIELDS, _describe_server, WITH_LOGS, VOTE_EXPLANATION),
+            RUNS,
         ),
     ),
 )
@@ -405,6 +504,17 @@ RESTRICTION = Exercise(
             "elections in which two logs end in the same term", SAME_TERM, {ADA: "n1"}, 2
         ),
         GeneratedTests(UP_TO_DATE_RULE, _every_log),
+        in_simulated_runs(
+            "servers compare logs correctly in every state that they reach",
+            StepRule(
+                _expect_comparison,
+                STATE_FIELDS,
+                _describe_server,
+                WITH_LOGS,
+                UP_TO_DATE_EXPLANATION,
+            ),
+            RUNS,
+        ),
     ),
 )
 

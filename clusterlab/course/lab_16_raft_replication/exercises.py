@@ -1,6 +1,6 @@
 """Exercises for lab 16: handling AppendEntries, and advancing the commit index."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations_with_replacement, product
 from typing import Any
 
@@ -17,13 +17,15 @@ from clusterlab.check.search.moves import Move, delivery_move, invoke_move, time
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, NodeId
+from clusterlab.core.node import Deliver, Event, Fire, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Buy
-from clusterlab.exercises.assertions import all_of, has, same, same_result
+from clusterlab.course.lab_15_raft_election.runs import describe_log, format_terms, raft_run
+from clusterlab.exercises.assertions import AssertionsFromReference, all_of, has, same, same_result
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.simulated_runs import StepRule, in_simulated_runs
 from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
 from clusterlab.experiments.raft.models import (
     append_exchange,
@@ -87,13 +89,8 @@ FUZZ_CHECKS = (
 TERM = 3
 
 
-def _terms(log: Iterable[Any]) -> str:
-    """Format a log as the terms of its entries."""
-    return f"[{', '.join(str(getattr(entry, 'term', entry)) for entry in log)}]"
-
-
 def _describe_append(m: AppendEntries) -> str:
-    sent = f"the entries {_terms(m.entries)}" if m.entries else "no entries"
+    sent = f"the entries {format_terms(m.entries)}" if m.entries else "no entries"
     previous = f" (term {m.prev_log_term})" if m.prev_log_index else ""
     return f"an AppendEntries with {sent} to follow index {m.prev_log_index}{previous}"
 
@@ -106,37 +103,48 @@ def _describe_verdict(_: Any, effects: Sequence[Effect]) -> str:
 
 SAME_LOG = all_of(
     same_result("reply with", "it replies with", _describe_verdict),
-    same_result("have the log", "it has", lambda server, _: _terms(server.log)),
-    same("log"),
+    same_result("have the log", "it has", lambda server, _: format_terms(server.log)),
+    same("log", "commit_index"),
 )
 
 
-def _append_test(log: Terms, prev: int, leaders: Terms, description: str = "") -> UnitTest:
+def _append_test(
+    log: Terms, prev: int, leaders: Terms, committed: int = 0, description: str = ""
+) -> UnitTest:
     """Build a test in which a follower receives the leader's entries after index `prev`."""
     before = leaders[:prev]
     m = AppendEntries(TERM, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
+    state = (
+        f"n1's log has entries from the terms {format_terms(log)}" if log else "n1's log is empty"
+    )
     return UnitTest(
         description,
-        server_with(log, term=TERM),
+        server_with(log, term=TERM, commit_index=committed, last_applied=committed),
         (Deliver("n2", m),),
         SAME_LOG,
         MERGE_RULE if log[:prev] == before else CONSISTENCY_CHECK,
         {AppendEntries: _describe_append},
-        f"n1's log has entries from the terms {_terms(log)}" if log else "n1's log is empty",
+        f"{state}, and its commit index is {committed}" if committed else state,
     )
 
 
 def _every_pair() -> Iterator[UnitTest]:
-    """Yield a test for every valid pair of follower and leader logs of up to three entries."""
+    """Yield a test for every valid pair of follower and leader logs of up to three entries.
+
+    The last tests repeat entries that the follower has already committed.
+    """
     logs = [terms for size in range(4) for terms in combinations_with_replacement((1, 2, 3), size)]
-    seen = set()
-    for log, leaders in product(logs, logs):
-        if TERM in leaders and _logs_are_compatible(log, leaders):
-            for prev, last in combinations_with_replacement(range(len(leaders) + 1), 2):
-                sent = (log, prev, leaders[:last])
-                if sent not in seen:
-                    seen.add(sent)
-                    yield _append_test(*sent)
+    messages = dict.fromkeys(
+        (log, prev, leaders[:last])
+        for log, leaders in product(logs, logs)
+        if TERM in leaders and _logs_are_compatible(log, leaders)
+        for prev, last in combinations_with_replacement(range(len(leaders) + 1), 2)
+    )
+    yield from (_append_test(*sent) for sent in messages)
+    for log, prev, leaders in messages:
+        shared = sum(term == other for term, other in zip(log, leaders, strict=False))
+        if prev < shared:
+            yield _append_test(log, prev, leaders, committed=shared)
 
 
 def _logs_are_compatible(log: Terms, leaders: Terms) -> bool:
@@ -155,6 +163,24 @@ MERGE_RULE = (
     "deletes entries only from the first conflict on (same index, different term)."
 )
 
+
+STATE_FIELDS = ("current_term", "role", "log", "commit_index")
+
+
+def _expect_merge(server: Any, event: Event) -> AssertionsFromReference | None:
+    if not isinstance(event, Deliver) or not isinstance(event.msg, AppendEntries):
+        return None
+    return SAME_LOG if event.msg.term >= server.current_term else None
+
+
+FOLLOWER_STEPS = StepRule(
+    _expect_merge,
+    STATE_FIELDS,
+    lambda server: f"is in term {server.current_term}, and {describe_log(server)}",
+    {AppendEntries: _describe_append},
+    "A follower that passes the consistency check adds the entries that it lacks, and deletes "
+    "entries only from the first conflict on.",
+)
 
 CONFLICT = (
     # n1 leads term 1 and has Bob's order. n2 leads term 2 and has Ada's.
@@ -199,11 +225,18 @@ APPEND_ENTRIES = Exercise(
     requires_durability=True,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.3",
     tests=(
-        _append_test((), 0, (1, 3), "an empty log accepts the first entries"),
-        _append_test((1,), 1, (1, 3), "new entries are appended after the existing ones"),
+        _append_test((), 0, (1, 3), description="an empty log accepts the first entries"),
+        _append_test(
+            (1,), 1, (1, 3), description="new entries are appended after the existing ones"
+        ),
     ),
     checks=(
         GeneratedTests(LOGS_MATCH, _every_pair),
+        in_simulated_runs(
+            "followers handle AppendEntries in every state that they reach",
+            FOLLOWER_STEPS,
+            (raft_run(2, 1), raft_run(3, 1), raft_run(3, 2, entries_max=2), raft_run(4, 1)),
+        ),
         ModelCheck(
             "runs in which Ada's order conflicts with Bob's in an old leader's log",
             lambda answer: Model(
@@ -261,18 +294,21 @@ def _describe_applied(leader: Any, _: Sequence[Effect]) -> str:
     return f"the log up to index {leader.last_applied}"
 
 
+SAME_COMMIT = all_of(
+    lambda reference, _: (has(commit_index=reference.commit_index),),
+    same_result("have applied", "it has applied", _describe_applied, "last_applied"),
+)
+
+
 def _every_count() -> Iterator[UnitTest]:
     """Yield tests in which n2 acknowledges entries.
 
     The tests cover every combination of the other followers' match indices.
     """
     # A leader is allowed to send the new commit index immediately.
-    assertions = all_of(
-        lambda reference, _: (has(commit_index=reference.commit_index),),
-        same_result("have applied", "it has applied", _describe_applied),
-        same("last_applied", may_send=("AppendEntries",)),
-    )
-    for size, held in ((3, (0, 2, 3, 5)), (5, (0, 2, 3, 5)), (4, (0, 3, 5)), (7, (2, 5))):
+    assertions = all_of(SAME_COMMIT, same(may_send=("AppendEntries",)))
+    few, many = (2, 5), (0, 2, 3, 5)
+    for size, held in ((3, many), (5, many), (4, (0, 3, 5)), (2, ()), (6, few), (7, few)):
         for others, match in product(product(held, repeat=size - 2), (2, 3, 5)):
             reply = (Deliver("n2", AppendReply(max(LOG), True, match)),)
             # The answer must commit all eligible entries in one call, whatever the previous commit
@@ -286,15 +322,42 @@ def _every_count() -> Iterator[UnitTest]:
                     COMMIT_EXPLANATION,
                     {AppendReply: "n2's acknowledgment up to index {m.match_index}"},
                     f"n1 leads term {max(LOG)}, and its log has entries from the terms "
-                    f"{_terms(LOG)}. Its commit index is {before}, and the match indexes of its "
-                    f"followers are {join_with_and((0, *others))}",
+                    f"{format_terms(LOG)}. Its commit index is {before}, and the match indexes of "
+                    f"its followers are {join_with_and((0, *others))}",
                 )
 
 
-COMMIT_INDEX_IS_CORRECT = "the commit index is correct in clusters of three to seven servers"
+COMMIT_INDEX_IS_CORRECT = "the commit index is correct in clusters of two to seven servers"
 COMMIT_EXPLANATION = (
     "The leader commits up to the highest entry that is stored on a majority and is from its "
     "current term."
+)
+
+
+def _expect_commit(server: Any, event: Event) -> AssertionsFromReference | None:
+    """Check each step in which a leader appends entries, or a follower acknowledges them."""
+    if isinstance(event, Deliver) and isinstance(event.msg, AppendReply):
+        return SAME_COMMIT if server.role == LEADER else None
+    return None if server.peers else SAME_COMMIT
+
+
+def _describe_leader(server: Any) -> str:
+    if not server.peers:
+        return f"is the only server in its cluster, and {describe_log(server)}"
+    matches = join_with_and(f"{index} for {peer}" for peer, index in server.match_index.items())
+    role = f"leads term {server.current_term} with the match indexes {matches}"
+    return f"{role}, and {describe_log(server)}"
+
+
+LEADER_STEPS = StepRule(
+    _expect_commit,
+    STATE_FIELDS,
+    _describe_leader,
+    {
+        AppendReply: "{src}'s acknowledgment up to index {m.match_index}",
+        ElectionTimeout: "it elects itself and appends a no-op",
+    },
+    COMMIT_EXPLANATION,
 )
 
 NO_OP = AppendEntries(1, 0, 0, (Entry(1),), 0)
@@ -345,6 +408,17 @@ COMMIT_RULE = Exercise(
     ),
     checks=(
         GeneratedTests(COMMIT_INDEX_IS_CORRECT, _every_count),
+        in_simulated_runs(
+            "leaders of one to four servers commit in every state that they reach",
+            LEADER_STEPS,
+            (
+                raft_run(1, 1),
+                raft_run(2, 1),
+                raft_run(3, 1),
+                raft_run(3, 2, entries_max=1),
+                raft_run(4, 1),
+            ),
+        ),
         ModelCheck(
             "runs in which an entry from an earlier term has reached a majority (Figure 8)",
             lambda answer: Model(

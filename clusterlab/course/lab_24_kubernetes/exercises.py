@@ -1,6 +1,6 @@
 """Lab 24's exercise: writing a controller's reconciliation loop."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, combinations
 from typing import Any
 
@@ -8,10 +8,11 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, sometimes
-from clusterlab.core.effects import Send
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node
-from clusterlab.exercises.assertions import sends, sends_only
+from clusterlab.exercises.assertions import Assertion, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
@@ -70,6 +71,18 @@ def _converges(state: GlobalState) -> bool | str:
     )
 
 
+def _makes_progress(changes: Sequence[Create | Delete]) -> Assertion:
+    """Require at least one of these changes. The others can wait for the next watch event."""
+
+    def assertion(node: Node, effects: Sequence[Effect]) -> str:
+        if any(not sends(API, change)(node, effects) for change in changes):
+            return ""
+        verbs = [f"{type(change).__name__.lower()} {change.pod}" for change in changes]
+        return f"{node.id} should {join_with_and(verbs)}, but it makes none of these changes"
+
+    return assertion
+
+
 def _case(wanted: int, pods: tuple[str, ...]) -> Case:
     """Build a case with the requests that the controller should send when these pods exist."""
     desired = _desired(wanted, "db")
@@ -78,9 +91,10 @@ def _case(wanted: int, pods: tuple[str, ...]) -> Case:
     # Creating a pod that already exists is harmless, because the API server rejects it.
     allowed = (*map(Create, desired), *surplus)
     assertions = [sends_only(*(Send(API, request) for request in allowed))]
-    if len(changes := [*missing, *surplus]) == 1:  # if there are several, some can wait
-        assertions.append(sends(API, changes[0]))
-    return (Deliver(API, Pods(wanted, pods)),), assertions
+    changes: list[Create | Delete] = [*missing, *surplus]
+    if changes:
+        assertions.append(sends(API, changes[0]) if len(changes) == 1 else _makes_progress(changes))
+    return (Deliver(API, Pods(wanted, tuple(sorted(pods)))),), assertions
 
 
 def _every_state() -> Iterator[Case]:
@@ -96,16 +110,18 @@ def _every_state() -> Iterator[Case]:
     many = _desired(12, "db")
     yield from (_case(12, tuple(pod for pod in many if pod != lost)) for lost in many)
     yield from (_case(wanted, (*many[:wanted], many[-1])) for wanted in range(1, 12))
+    yield from (_case(wanted, many[:count]) for count in range(13) for wanted in range(13))
 
 
 def _repeated_changes() -> Iterator[Case]:
     """Yield cases in which the same pod must be created or deleted two or three times."""
-    one, two = _desired(1, "db"), _desired(2, "db")
+    one, two, six = (_desired(count, "db") for count in (1, 2, 6))
     cycles = (
         (Pods(1, ()), Pods(1, one)),  # the only pod keeps failing
         (Pods(2, one), Pods(2, two)),  # one of two pods keeps failing
         (Pods(1, two), Pods(1, one)),  # a surplus pod keeps coming back
         (Pods(2, one), Pods(2, two), Pods(1, two), Pods(1, one)),  # scaling up and down
+        (Pods(6, two), Pods(6, six), Pods(2, six), Pods(2, two)),  # by several pods at once
     )
     for cycle in cycles:
         seen = 3 * cycle
@@ -161,7 +177,7 @@ CONTROLLER = Exercise(
     ),
     checks=(
         in_every_case(
-            "only desired pods are created, and only surplus pods are deleted",
+            "missing pods are created, and only surplus pods are deleted",
             _controller("db"),
             _every_state,
             "Here `self.app` is `db`, so the names are `db-0`, `db-1`, ... up to `replicas - 1`.",
