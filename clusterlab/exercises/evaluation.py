@@ -44,6 +44,7 @@ from clusterlab.exercises.searches import (
     with_state_limit,
 )
 from clusterlab.exercises.state_outside_nodes import SharedState
+from clusterlab.exercises.stubs import CALLS_THE_SOLUTION
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
@@ -131,7 +132,7 @@ def evaluate(
                 return _timed_out(error)
         known = (mistake for mistake in mistakes(exercise.name) if recorder.same(mistake.answer))
         verdict["mistake"] = next((mistake.feedback for mistake in known), "")
-    if not verdict["passed"]:
+    if not verdict["passed"] and CALLS_THE_SOLUTION not in verdict["sentence"]:
         message = message or taken or misused_view_method(exercise, answer)
         if not message and not verdict.get("mistake"):
             message = redeclared_fields(exercise, answer, also_alike=True)

@@ -13,6 +13,9 @@ from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 
+CALLS_THE_SOLUTION = "Your answer can't call"
+"""How the error of a stub begins. Only the error's text comes back from the grader's sandbox."""
+
 
 def is_empty(function: Any) -> bool:
     """Whether a function's body contains nothing but a docstring, `...` or `pass`."""
@@ -54,7 +57,7 @@ def replace_with_stubs(
         @functools.wraps(part)
         def stub(*_: Any) -> None:
             raise NodeError(
-                f"Your answer can't call {owner}.{name}, because it is part of what this exercise "
+                f"{CALLS_THE_SOLUTION} {owner}.{name}, because it is part of what this exercise "
                 "asks you to write. Implement that logic yourself."
             )
 

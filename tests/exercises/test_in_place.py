@@ -7,6 +7,7 @@ from clusterlab.exercises import in_place
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
 from clusterlab.exercises.stubs import reference_class
 from clusterlab.protocols import convergent
+from clusterlab.protocols.shared_storage import Storage
 from clusterlab.runner import timeouts
 from tests.exercises.answers import acceptor, acceptor_that_accepts
 
@@ -21,6 +22,18 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     assert wrong["trace"]
     assert {cls: dict(vars(cls)) for cls in before} == before
     assert reference_class(answer) is Acceptor
+
+
+def test_calling_the_solution_is_reported_before_an_overridden_name():
+    class UsesTheHook(Storage):
+        def accepts_token(self, src, token):
+            return token >= self.newest
+
+        def on_write_block(self, src, m):
+            super().on_write_block(src, m)
+
+    verdict = in_place.check_in_place(find_exercise("09/fencing"), UsesTheHook)
+    assert "can't call Storage.on_write_block" in verdict["sentence"]
 
 
 def test_a_hidden_function_is_restored():

@@ -16,6 +16,19 @@ class FencingSolution(Storage):
         self.write(src, m)
 
 
+class AlsoFencesMounts(Storage):
+    """Refuses to be mounted with an old token, too."""
+
+    def accepts_token(self, src, token):
+        return token >= self.newest
+
+    def on_write_block(self, src, m):
+        if self.accepts_token(src, m.token):
+            self.write(src, m)
+        else:
+            self.send(src, Fenced(self.newest))
+
+
 # --- the witness ---------------------------------------------------------------------------------
 
 
@@ -43,6 +56,6 @@ class RepeatsGrant(Witness):
 
 
 RIGHT = {
-    "09/fencing": (FencingSolution,),
+    "09/fencing": (FencingSolution, AlsoFencesMounts),
     "09/witness": (WitnessSolution, RepeatsGrant),
 }

@@ -36,8 +36,11 @@ def _version(value: str, client: NodeId, *vector: tuple[NodeId, int]) -> Version
 VERSION_A, VERSION_B = _version("a", "c2", ("n1", 1)), _version("b", "c1", ("n2", 1))
 SAME_VALUE = _version("a", "c3", ("n3", 1))
 """A write of the same value, made separately by another client."""
-EMPTY_VALUE = _version("", "c4", ("n4", 1))
-"""A write of the empty string, which is a valid value."""
+EMPTY_VALUE = _version("", "c4", ("n4", 10))
+"""A write of the empty string, which is a valid value.
+
+It has the highest tag, although it supersedes no other version.
+"""
 AFTER_A_AND_B = _version("c, after a and b", "c1", ("n1", 1), ("n2", 2))
 AFTER_A = _version("d, after a", "c2", ("n1", 2))
 
