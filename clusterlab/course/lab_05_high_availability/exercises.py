@@ -435,7 +435,7 @@ CATCH_UP = Exercise(
             "Reply to the sender, with the epoch of its message.",
         ),
         in_simulated_runs(
-            "backups catch up in every state that they reach",
+            "backups catch up despite crashes and duplicates",
             BACKUP_STEPS,
             (_backup_run(2, 1), _backup_run(2, 2), _backup_run(3, 1), _backup_run(4, 1)),
         ),

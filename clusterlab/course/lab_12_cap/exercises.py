@@ -319,7 +319,7 @@ MERGE = Exercise(
         ),
         GeneratedTests(MERGE_RULE, _every_pair),
         in_simulated_runs(
-            "one, two and four replicas merge every state that they reach",
+            "one, two and four replicas merge despite crashes and duplicates",
             REPLICA_STEPS,
             (_run(1, 1, writes=3), _run(2, 1, writes=12), _run(4, 1, writes=3)),
         ),

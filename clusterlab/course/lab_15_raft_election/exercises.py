@@ -333,7 +333,7 @@ STEP_DOWN = Exercise(
             EVENTS,
         ),
         in_simulated_runs(
-            "servers step down in every state that they reach",
+            "servers step down despite crashes and duplicates",
             StepRule(
                 _expect_step_down, STATE_FIELDS, _describe_server, EVENTS, STEP_DOWN_EXPLANATION
             ),
@@ -447,7 +447,7 @@ REQUEST_VOTE = Exercise(
             ),
         ),
         in_simulated_runs(
-            "servers vote correctly in every state that they reach",
+            "servers vote correctly despite crashes and duplicates",
             StepRule(_expect_vote, STATE_FIELDS, _describe_server, WITH_LOGS, VOTE_EXPLANATION),
             RUNS,
         ),
@@ -505,7 +505,7 @@ RESTRICTION = Exercise(
         ),
         GeneratedTests(UP_TO_DATE_RULE, _every_log),
         in_simulated_runs(
-            "servers compare logs correctly in every state that they reach",
+            "servers compare logs correctly despite crashes and duplicates",
             StepRule(
                 _expect_comparison,
                 STATE_FIELDS,

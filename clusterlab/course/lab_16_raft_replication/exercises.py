@@ -233,7 +233,7 @@ APPEND_ENTRIES = Exercise(
     checks=(
         GeneratedTests(LOGS_MATCH, _every_pair),
         in_simulated_runs(
-            "followers handle AppendEntries in every state that they reach",
+            "followers handle AppendEntries despite crashes and duplicates",
             FOLLOWER_STEPS,
             (raft_run(2, 1), raft_run(3, 1), raft_run(3, 2, entries_max=2), raft_run(4, 1)),
         ),
@@ -409,7 +409,7 @@ COMMIT_RULE = Exercise(
     checks=(
         GeneratedTests(COMMIT_INDEX_IS_CORRECT, _every_count),
         in_simulated_runs(
-            "leaders of one to four servers commit in every state that they reach",
+            "leaders of one to four servers commit despite crashes and duplicates",
             LEADER_STEPS,
             (
                 raft_run(1, 1),
