@@ -45,6 +45,9 @@ def _require_healed_minority(cluster: BaseCluster) -> None:
     if leader_before(trace, partition) not in side:
         raise OtherRun("the leader wasn't on the smaller side")
     heal = latest(trace, "heal", "the partition to heal", lambda event: event.seq > write.seq)
+    sent = (entry for e in trace.of("send") for entry in getattr(e.data["msg"], "entries", ()))
+    if not any(getattr(entry.command, "client", None) == write.node for entry in sent):
+        raise OtherRun("the old leader had stepped down before the writes arrived")
     require_time(cluster, heal, REPAIRED_MS)
 
 
