@@ -336,13 +336,18 @@ class BaseCluster(ABC):
     def recover(self) -> None:
         """Heal the network, resume every paused server and restart every crashed one.
 
-        This also cancels any `kill(node, effects=...)` that hasn't taken effect yet.
+        The crashed servers start together. This also cancels any `kill(node, effects=...)` that
+        hasn't taken effect yet.
         """
         self._cancel_pending_kills()
         with self._marked_as_starting([n for n in self.servers if self.health(n) == "dead"]):
-            for repair in repairs(self.servers, self.health, self.trace):
-                self.apply(repair)
+            self._apply_repairs(repairs(self.servers, self.health, self.trace))
         self._recovered_at = len(self.trace.events)
+
+    def _apply_repairs(self, needed: Iterable[Fault]) -> None:
+        """Inject the faults that heal the cluster. An engine may save the restarts for last."""
+        for repair in needed:
+            self.apply(repair)
 
     def _cancel_pending_kills(self) -> None:  # noqa: B027 - most engines refuse such kills
         """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""

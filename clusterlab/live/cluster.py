@@ -68,6 +68,7 @@ from clusterlab.live.disk import change_disk, delete_disk, newest_frame, read_di
 from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
 from clusterlab.live.merge import DRIVER, Crash
 from clusterlab.live.processes import CLIENTS, Process, Processes
+from clusterlab.live.remains import Memory, Remains
 from clusterlab.live.remote import Machines
 from clusterlab.live.session import PREFIX, Progress, session
 from clusterlab.live.wire import Wire, vocabulary
@@ -151,6 +152,8 @@ class LiveCluster(BaseCluster):
         self._pending_kills: set[NodeId] = set()  # nodes that were told to crash in their next step
         self._lost: set[str] = set()  # machines whose loss was reported
         self._ticked = threading.Condition()
+        self._end_ms: float | None = None
+        self._remains = Remains()
         self._stopped = False
         is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
         try:
@@ -249,18 +252,23 @@ class LiveCluster(BaseCluster):
         return "; ".join(f"{name}: {', '.join(nodes)}" for name, nodes in self.regions.items())
 
     def stop(self) -> None:
-        """Stop all nodes. The trace and the history remain readable."""
+        """Stop all nodes. The trace, the history and the nodes' last states remain readable."""
         with self._control_lock:
             if self._stopped:
                 return
             processes = getattr(self, "_processes", None)
             self._ended_by_shutdown = processes is not None and not processes.connection.is_open
             self._stopped = True
-        thread = getattr(self, "_thread", None)
-        if thread is not None and thread is not threading.current_thread():
-            thread.join(5.0)
+        try:
+            thread = getattr(self, "_thread", None)
+            if thread is not None and thread is not threading.current_thread():
+                thread.join(5.0)
+            if processes is not None:
+                self._remains.keep(processes.stop(), processes)
+        finally:
+            self._end_ms = self.now_ms
+            self._remains.close()
         if processes is not None:
-            processes.stop()
             self._collector.finish()
             self._process_crashes()
             processes.leave()
@@ -309,8 +317,11 @@ class LiveCluster(BaseCluster):
 
     @property
     def now_ms(self) -> float:
-        """The cluster time in ms: the real time since startup, multiplied by `speed`."""
-        return self._clock.now_ms()
+        """The cluster time in ms: the real time since startup, multiplied by `speed`.
+
+        It stops when the cluster stops.
+        """
+        return self._clock.now_ms() if self._end_ms is None else self._end_ms
 
     def _run_to(self, until_ms: float) -> None:
         """Wait until `until_ms`. If a node fails with an error, raise that error."""
@@ -434,25 +445,38 @@ class LiveCluster(BaseCluster):
             saved = process.machine.call(newest_frame, process.disk, process.incarnation)
         self._collector.close(process.name, process.incarnation, at_ms, saved, process.nodes)
         self._process_crashes()
+        classes = {cls for node in [*self._initial_nodes.values()] for cls in type(node).__mro__}
+        ours = {cls.__module__ for cls in classes if cls.__module__.startswith("clusterlab.")}
+        self._processes.prepare_replacements(sorted(ours))
 
     # --- inspection ---
 
     def state(self, node: NodeId) -> dict[str, Any]:
         """Return a node's declared fields.
 
-        If the node has crashed or is paused, return its saved fields.
+        If the node has crashed or is paused, return its saved fields. After `stop`, return the
+        fields that it had at the end.
         """
         check_name(node, self._health)
-        process = self._processes.of(node)
-        if not self._stopped and process.alive and not process.paused:
-            result = self._processes.query(process, "state", node)
-            if result is not None:
-                return with_old_keys(dict(result[0]), type(self._initial_nodes[node]))
+        if (memory := self._read_memory(node)) is not None:
+            return with_old_keys(dict(memory[0]), type(self._initial_nodes[node]))
         # The disk holds only the fields that changed. The others keep their initial values.
-        return {
-            **self._initial_nodes[node].saved(),
-            **read_disk(process.disk, node, self._wire, process.machine.call),
-        }
+        return {**self._initial_nodes[node].saved(), **self._read_disk(node)}
+
+    def _read_memory(self, node: NodeId) -> Memory | None:
+        """Return a node's fields and timers, or None if its process can't report them."""
+        process, memory = self._processes.of(node), None
+        is_launching = self._is_dead(node) and not process.has_started
+        if not self._stopped and process.alive and not process.paused and not is_launching:
+            memory = self._processes.query(process, "state", node)
+        # A stopped cluster's process may already belong to the next cluster.
+        return self._remains.memory(node, self._wire) if self._stopped else memory
+
+    def _read_disk(self, node: NodeId) -> dict[str, Any]:
+        process, saved = self._processes.of(node), {}
+        if not self._stopped:
+            saved = read_disk(process.disk, node, self._wire, process.machine.call)
+        return self._remains.disk(node, self._wire) if self._stopped else saved
 
     def health(self, node: NodeId) -> Health:
         """Return the node's health: `up`, `paused` or `dead`."""
@@ -466,7 +490,7 @@ class LiveCluster(BaseCluster):
 
     def _server_pids(self) -> dict[NodeId, int]:
         running = (node for node in self.servers if self._health[node] != "dead")
-        return {node: self.pid(node) for node in running}
+        return {} if self._stopped else {node: self.pid(node) for node in running}
 
     def _process_details(self) -> dict[NodeId, dict[str, str]]:
         return {node: self._processes.describe(node) for node in self.servers}
@@ -484,10 +508,9 @@ class LiveCluster(BaseCluster):
         in_flight = self._collector.in_flight()
         nodes, timers = {}, []
         for name in names:
-            process = self._processes.of(name)
             node = self._initial_nodes[name].copy()
             if self._health[name] == "up":
-                result = self._processes.query(process, "state", name)
+                result = self._read_memory(name)
                 if result is None:
                     return None
                 state, pending = result
@@ -612,11 +635,8 @@ class LiveCluster(BaseCluster):
         with self._locks[self._processes.where[node]]:
             if not has_effect(fault, self._health[node]):
                 return False
+            self._finish_crash(node)
             process = self._processes.of(node)
-            if self._is_dead(node) and process.alive and process.name != CLIENTS:
-                # The node has recorded its crash, but its process hasn't been seen to exit yet.
-                self._processes.kill(process)
-                self._on_crash(process, self.now_ms)
             if isinstance(fault, DiskFault):
                 return self._apply_disk_fault(process, node, fault)
             if isinstance(fault, Skew):
@@ -632,6 +652,13 @@ class LiveCluster(BaseCluster):
             else:
                 self._apply_server_fault(process, fault)
             return True
+
+    def _finish_crash(self, node: NodeId) -> None:
+        """End the process of a server that has recorded its crash, but wasn't seen to exit yet."""
+        process = self._processes.of(node)
+        if self._is_dead(node) and process.alive and process.name != CLIENTS:
+            self._processes.kill(process)
+            self._on_crash(process, self.now_ms)
 
     def _cancel_pending_kills(self) -> None:
         while self._pending_kills:
@@ -712,8 +739,8 @@ class LiveCluster(BaseCluster):
                 killed_ms = self.now_ms  # on a busy machine, a process exits long after it stops
                 self._processes.kill(process)
                 self._on_crash(process, killed_ms)
-            case Restart(disk=disk):
-                self._restart(process, fault, lost=disk == "lose")
+            case Restart():
+                self._restart([fault])
             case Pause():
                 self._processes.pause(process)
                 self._health[node] = "paused"
@@ -724,31 +751,70 @@ class LiveCluster(BaseCluster):
                 self._processes.resume(process)
                 self._processes.control([process], "set_network_faults", tuple(self._faults))
 
-    def _restart(self, old: Process, fault: Fault, *, lost: bool) -> None:
-        machine = old.machine
-        if machine.gone and not lost:
+    def _apply_repairs(self, needed: Iterable[Fault]) -> None:
+        """Restart the servers together, so that none runs for long without the others."""
+        restarts: list[Restart] = []
+        for repair in needed:
+            if isinstance(repair, Restart):
+                restarts.append(repair)
+            else:
+                self.apply(repair)
+        with contextlib.ExitStack() as locks:
+            for node in sorted(fault.node for fault in restarts):
+                locks.enter_context(self._locks[node])
+                self._finish_crash(node)
+            self._restart([fault for fault in restarts if self._is_dead(fault.node)])
+
+    def _restart(self, restarts: list[Restart]) -> None:
+        """Restart crashed servers, whose locks the caller holds. Raise if one of them can't."""
+        stranded = [
+            fault
+            for fault in restarts
+            if self._processes.of(fault.node).machine.gone and fault.disk != "lose"
+        ]
+        if possible := [fault for fault in restarts if fault not in stranded]:
+            self._begin_again(possible, self._replace_processes(possible))
+        if stranded:
+            old = self._processes.of(stranded[0].node)
             raise ScenarioError(
-                f"{old.name} can't restart because its disk is on {machine.name}, and that "
+                f"{old.name} can't restart because its disk is on {old.machine.name}, and that "
                 f"machine is gone. Continue without it, or use restart({old.name!r}, disk='lose') "
                 "to start it on another machine with an empty disk, which loses everything it "
                 "had saved."
             )
-        if lost and not machine.gone:
-            machine.call(delete_disk, old.disk)
-        node = old.name
-        process = self._create(node)
-        with Wait(self, f"{node} to start") as wait:
-            self._processes.wait_until_ready((node,), wait.poll)
-        self._collector.open(node, process.incarnation, process.journal, self.now_ms)
-        self._log(process.name, fault)
-        self._health[node] = "up"
-        starts = NodeStart(
-            self._initial_nodes[node], self._clocks.get(node, ACCURATE_CLOCK), again=True
-        )
-        self._processes.begin({node: [starts]})
-        self._processes.introduce(process)
+
+    def _replace_processes(self, restarts: list[Restart]) -> list[Process]:
+        """Launch new processes, and wait for them. If that fails, the servers remain crashed."""
+        names = [fault.node for fault in restarts]
+        crashed, context = [*map(self._processes.of, names)], self._processes.capture()
+        try:
+            for old, fault in zip(crashed, restarts, strict=True):
+                if fault.disk == "lose" and not old.machine.gone:
+                    old.machine.call(delete_disk, old.disk)
+                self._create(old.name, context)
+            with Wait(self, f"{', '.join(names)} to start") as wait:
+                self._processes.wait_until_ready(names, wait.poll)
+        except BaseException:  # such as an interrupt
+            for old in crashed:
+                self._processes.revert_to(old)
+            raise
+        return [*map(self._processes.of, names)]
+
+    def _begin_again(self, restarts: list[Restart], processes: list[Process]) -> None:
+        starts = {}
+        for fault, process in zip(restarts, processes, strict=True):
+            node = fault.node
+            self._collector.open(node, process.incarnation, process.journal, self.now_ms)
+            self._log(node, fault)
+            self._health[node] = "up"
+            clock = self._clocks.get(node, ACCURATE_CLOCK)
+            starts[node] = [NodeStart(self._initial_nodes[node], clock, again=True)]
+        try:  # the others must know a new process before its first message makes them reply
+            self._processes.introduce(*processes)
+        finally:
+            self._processes.begin(starts)
         with self._control_lock:  # a network fault may have been injected in the meantime
-            self._processes.control([process], "set_network_faults", tuple(self._faults))
+            self._processes.control(processes, "set_network_faults", tuple(self._faults))
 
 
 def _as_error(crash: Crash) -> ClusterlabError:

@@ -144,7 +144,7 @@ class Disk:
 
     def read(self, node: NodeId, wire: Wire) -> dict[str, Any]:
         """Return the node's saved fields by name."""
-        return _values(_rows(self._db, node), wire)
+        return values_of(_rows(self._db, node), wire)
 
     def erase(self, node: NodeId) -> None:
         """Delete all saved fields of `node`."""
@@ -230,7 +230,8 @@ def _rows(db: sqlite3.Connection, node: NodeId) -> list[Row]:
     ).fetchall()
 
 
-def _values(rows: Iterable[Row], wire: Wire) -> dict[str, Any]:
+def values_of(rows: Iterable[Row], wire: Wire) -> dict[str, Any]:
+    """Return the fields that a node's rows hold."""
     values: dict[str, Any] = {}
     tuples: dict[str, list[Any]] = {}
     for field, length, skip, data, crc in rows:
@@ -258,7 +259,7 @@ def read_disk(
     `on_machine` takes a function and its arguments, and calls the function on the machine that
     holds the file.
     """
-    return _values(on_machine(read_rows, path, node), wire)
+    return values_of(on_machine(read_rows, path, node), wire)
 
 
 def read_rows(path: Path, node: NodeId) -> list[Row]:

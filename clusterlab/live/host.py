@@ -54,7 +54,7 @@ from clusterlab.live.hosted import (
 )
 from clusterlab.live.outbox import Batch, Outbox
 from clusterlab.live.transport import Transport
-from clusterlab.live.wire import Wire
+from clusterlab.live.wire import Wire, are_interchangeable
 
 # Smaller batches would let replication rounds overlap in a busy cluster, but the extra overhead
 # outweighs the gain.
@@ -237,7 +237,7 @@ class Host:
     def _control_state(self, node: NodeId) -> tuple[dict[str, Any], list[tuple[Timer, float]]]:
         host = self._nodes[node]
         if host.alive:
-            return host.node.state(), [(timer, due) for timer, (_, due) in host.timers.items()]
+            return host.node.state(), [(timer, due) for _, due, timer in host.timers.values()]
         return self._disk.read(node, self._wire), []
 
     def _control_apply_fault(self, fault: faults.Fault, at_ms: float | None = None) -> None:
@@ -285,22 +285,31 @@ class Host:
 
     def _rescale_timers(self, host: HostedNode, now: float, factor: float) -> None:
         """Multiply each timer's remaining time by `factor` after the clock's rate changes."""
-        for timer, (_, due) in list(host.timers.items()):
+        for _, due, timer in list(host.timers.values()):
             if due > now:  # don't rescale timers that expired while the node was paused
                 self._schedule_timer(host, timer, now + (due - now) * factor)
 
-    def _control_stop(self) -> None:
-        """Stop the nodes and close the files, so that another cluster can reuse the process."""
+    def _control_stop(self) -> dict[NodeId, bytes | None]:
+        """Stop the nodes and close the files, so that another cluster can reuse the process.
+
+        Return each node's last state as a pickle, or None if it can't leave the process.
+        """
         self._stopping = True
+        states: dict[NodeId, bytes | None] = dict.fromkeys(self._nodes)
         with self._opened:
             self._perform()
+            for node in states:
+                with contextlib.suppress(Exception):  # a volatile field can hold anything
+                    states[node] = self._wire.dumps(self._control_state(node))
         self._heap.clear()
         self._nodes.clear()
+        return states
 
     # --- the event loop ---
 
     def _main(self) -> None:
         try:
+            self._read_inbox()  # start the nodes before the messages that are waiting for them
             while not self._stopping:
                 self._receive(self._next_timeout_s())
                 self._turn()
@@ -323,6 +332,9 @@ class Host:
     def _receive(self, timeout_s: float | None) -> None:
         for batch in self._transport.receive(timeout_s):
             self._unpack(batch)
+        self._read_inbox()
+
+    def _read_inbox(self) -> None:
         inbox = self._inbox
         while not inbox.empty():
             kind, *item = inbox.get_nowait()
@@ -382,9 +394,8 @@ class Host:
             if host.paused:
                 host.held.append(entry)
             elif entry[2] == _TIMER:
-                del host.timers[entry[4]]
-                trigger = (r.FIRED, entry[4]) if self._record else _SILENT
-                self._run_step(host, None, entry[4], trigger)
+                timer = host.timers.pop(entry[4])[2]
+                self._run_step(host, None, timer, (r.FIRED, timer) if self._record else _SILENT)
             else:
                 self._arrive(host, entry[4], entry[5], entry[6])
         self._perform()
@@ -409,10 +420,10 @@ class Host:
         """
         pending = host.timers.get(timer)
         if pending is not None and pending[1] <= due_ms:
-            pending[1] = due_ms
+            pending[1], pending[2] = due_ms, timer
         else:
             number = self._push(due_ms, _TIMER, host.id, timer, None, None)
-            host.timers[timer] = [number, due_ms]
+            host.timers[timer] = [number, due_ms, timer]
 
     def _push(self, due_ms: float, kind: int, node: NodeId, a: Any, b: Any, c: Any) -> int:
         self._count = number = self._count + 1
@@ -502,7 +513,8 @@ class Host:
         dumps, now = self._wire.dumps, self._clock.now_ms()
         pickled: list[tuple[list[Message], bytes]] = []
         for target, (envelopes, messages, _) in out.items():
-            body = next((data for others, data in pickled if others == messages), None)
+            same = (data for others, data in pickled if are_interchangeable(others, messages))
+            body = next(same, None)
             if body is None:
                 body = dumps(messages)
                 pickled.append((messages, body))

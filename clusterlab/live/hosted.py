@@ -129,9 +129,10 @@ class HostedNode:
         self.paused = False
         self.crash_after: int | None = None
         self.timers: dict[Timer, list[Any]] = {}
-        """For each pending timer, the number of its heap entry and its due time.
+        """For each pending timer, the number of its heap entry, its due time and the timer itself.
 
-        The time in the heap entry is never later than the due time.
+        The time in the heap entry is never later than the due time. The key and the heap entry may
+        hold an earlier, equal timer, such as one with the same dict in another order.
         """
         self.channels: dict[NodeId, Channel] = {}
         self.held: list[tuple[Any, ...]] = []

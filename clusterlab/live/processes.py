@@ -7,6 +7,7 @@ import glob
 import pickle
 import secrets
 import signal
+import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
@@ -95,14 +96,26 @@ def start_spares(modules: Iterable[str]) -> None:
 
     actor = actor_class()
     for wanted in (SPARES_MAX - 1, SPARES_MAX):
-        starting = {}
         with session.unused() as is_unused:
-            while is_unused and session.spares.count() < wanted:
-                handle = actor.remote()
-                session.spares.keep(Spare(handle, 0, time.time()))
-                starting[reply_to(handle.preload.remote([*modules]))] = handle
+            starting = _launch_spares(actor, wanted if is_unused else 0, [*modules])
+        _await_spares(starting)
+
+
+def _launch_spares(actor: Any, wanted: int, modules: list[str]) -> dict[Reply, Any]:
+    """Launch processes until `wanted` are idle, and return their handles by their first replies."""
+    starting = {}
+    while session.spares.count() < min(wanted, SPARES_MAX):
+        handle = actor.remote()
+        session.spares.keep(Spare(handle, 0, time.time()))
+        starting[reply_to(handle.preload.remote(modules))] = handle
+    return starting
+
+
+def _await_spares(starting: dict[Reply, Any]) -> None:
+    with contextlib.suppress(TimeoutError):
         for reply in as_completed(starting, READY_LIMIT_S):
-            session.spares.mark_up(starting[reply], None if reply.exception() else reply.result())
+            handle = starting.pop(reply)
+            session.spares.mark_up(handle, None if reply.exception() else reply.result())
 
 
 def _ray_failed(message: str) -> EngineUnavailable:
@@ -222,6 +235,24 @@ class Processes:
         self._by_name[config.name] = process
         return process
 
+    def prepare_replacements(self, modules: list[str]) -> None:
+        """If most servers have crashed, launch idle processes that import `modules` for them.
+
+        Starting many processes takes a while on few cores. With fewer crashes, that work could
+        delay the heartbeats of a cluster that is still making progress.
+        """
+        servers = [process for process in self.all() if process.name != CLIENTS]
+        crashed = sum(not process.alive for process in servers)
+        if 2 * crashed > len(servers) and session.owns_ray and self.connection.is_open:
+            starting = _launch_spares(self._actor, crashed, modules)
+            threading.Thread(target=_await_spares, args=(starting,), daemon=True).start()
+
+    def revert_to(self, old: Process) -> None:
+        """Give up on the process that was launched to replace a crashed one, if there is one."""
+        new, self._by_name[old.name] = self._by_name[old.name], old
+        if new is not old:
+            self._kill_actor(new)
+
     def wait_until_ready(
         self, names: Iterable[HostName], on_poll: Callable[[], None] | None = None
     ) -> None:
@@ -301,9 +332,9 @@ class Processes:
 
     # --- control calls ---
 
-    def introduce(self, process: Process) -> None:
-        """Tell all processes the address and incarnation of one process, or that it has crashed."""
-        self.control_all("update_peers", {process.name: process.peer})
+    def introduce(self, *processes: Process) -> None:
+        """Tell everyone the addresses and incarnations of these processes, or that they crashed."""
+        self.control_all("update_peers", {process.name: process.peer for process in processes})
 
     def control_all(self, method: str, *args: Any) -> None:
         """Make a control call to all processes."""
@@ -313,13 +344,15 @@ class Processes:
             *args,
         )
 
-    def control(self, processes: Iterable[Process], method: str, *args: Any) -> list[Process]:
-        """Make a control call to the given processes, and return those that completed the call.
+    def control(
+        self, processes: Iterable[Process], method: str, *args: Any
+    ) -> dict[HostName, bytes]:
+        """Make a control call to the given processes, and return the pickled results that arrive.
 
         This doesn't wait for paused or unreachable processes.
         """
         if not self.connection.is_open:
-            return []
+            return {}
         request = self._wire.ship((method, args))
         calls = {reply_to(process.handle.control.remote(request)): process for process in processes}
         awaited = [
@@ -327,15 +360,12 @@ class Processes:
             for ref, process in calls.items()
             if not process.paused and process.machine.is_responsive
         ]
-        if not awaited:
-            return []
-        done = [*{*awaited} - pending(awaited, CONTROL_LIMIT_S)]
-        try:
-            for reply in done:
-                reply.result()
-        except self._ray.exceptions.RayActorError:
-            return []
-        return [process for reply, process in calls.items() if reply in done]
+        late, results = pending(awaited, CONTROL_LIMIT_S), {}
+        for reply in awaited:
+            if reply not in late:
+                with contextlib.suppress(self._ray.exceptions.RayActorError):
+                    results[calls[reply].name] = reply.result()
+        return results
 
     def query(self, process: Process, method: str, *args: Any) -> Any:
         """Make a control call and return its result.
@@ -404,11 +434,18 @@ class Processes:
             with contextlib.suppress(Exception):
                 self._ray.kill(process.handle, no_restart=True)
 
-    def stop(self) -> None:
-        """Stop all processes, keeping some of them idle for the next cluster to reuse."""
+    def stop(self) -> dict[NodeId, bytes | None]:
+        """Stop all processes, keeping some of them idle for the next cluster to reuse.
+
+        Return the last states of the nodes whose processes replied; see `Host._control_stop`.
+        """
         healthy = [p for p in self.all() if p.has_started and p.alive and not p.paused]
+        states: dict[NodeId, bytes | None] = {}
         with contextlib.suppress(Exception):
-            for process in self.control([p for p in healthy if p.machine.is_responsive], "stop"):
+            replies = self.control([p for p in healthy if p.machine.is_responsive], "stop")
+            for name, reply in replies.items():
+                states |= self._wire.loads(reply)
+                process = self._by_name[name]
                 spare = Spare(process.handle, process.pid, process.began_s)
                 if session.owns_ray and session.spares.keep(spare):
                     process.alive = False
@@ -421,6 +458,7 @@ class Processes:
                 machine.call(wait_or_kill, pids, KILL_GRACE_S)
         for process in alive:
             process.alive = process.paused = False
+        return states
 
     def leave(self) -> None:
         """Remove the cluster's files from all machines."""

@@ -10,12 +10,12 @@ import copyreg
 import io
 import pickle
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial
-from operator import attrgetter, methodcaller
+from operator import attrgetter, is_, methodcaller
 from types import FunctionType
 from typing import Any, cast
 
@@ -285,6 +285,28 @@ class Wire:
         if issubclass(cls, Enum):
             return cast(Callable[..., Any], cls)
         return partial(tuple.__new__ if issubclass(cls, tuple) else object.__new__, cls)
+
+
+def are_interchangeable(values: Sequence[Any], others: Sequence[Any]) -> bool:
+    """Whether two lists of messages have the same contents, so that one pickle can serve both.
+
+    Being equal isn't enough, because a receiver would notice another order of a dict or a set, or
+    -0.0 in place of 0.0. So most values must be the same objects.
+    """
+    return len(values) == len(others) and all(map(_is_interchangeable, values, others))
+
+
+def _is_interchangeable(one: Any, other: Any) -> bool:
+    if one is other:
+        return True
+    cls = type(one)
+    if cls is not type(other):
+        return False
+    if cls is tuple:  # such as a slice of a log
+        return len(one) == len(other) and all(map(is_, one, other))
+    if isinstance(one, Message):
+        return are_interchangeable(one._field_values(one), one._field_values(other))
+    return (cls is int or cls is str) and one == other
 
 
 def _use_ship(_value: Any) -> Reduced:

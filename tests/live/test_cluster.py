@@ -124,6 +124,36 @@ def test_kill_ends_the_process_and_restart_reads_the_disk(cluster: LiveCluster) 
     assert {e.kind for e in after[: [e.kind for e in after].index("restart")]} <= {"drop"}
 
 
+def test_recover_starts_all_processes_before_any_node_and_survives_an_interrupt(monkeypatch):
+    with LiveCluster(counters(), network=FAST, progress=quiet) as cluster:
+        processes, waits = cluster._processes, []
+        wait = processes.wait_until_ready
+
+        def interrupted_once(names, on_poll):
+            waits.append([*names])
+            if len(waits) == 1:
+                raise KeyboardInterrupt
+            wait(names, on_poll)
+
+        cluster.invoke("n1", Add(7))
+        session.spares.forget()
+        cluster.kill("n1")
+        assert session.spares.count() == 0
+        cluster.pause("n2")
+        cluster.kill("n3")
+        assert session.spares.count() == 2, "most servers are down, so new processes are launched"
+        monkeypatch.setattr(processes, "wait_until_ready", interrupted_once)
+        with pytest.raises(KeyboardInterrupt):
+            cluster.recover()
+        assert [*map(cluster.health, cluster.servers)] == ["dead", "up", "dead"]
+        cluster.recover()
+        assert waits == [["n1", "n3"]] * 2
+        assert cluster.invoke("n1", Add(1)) == 8
+        until(cluster, lambda: cluster.state("n3")["log"][-1:] == cluster.state("n1")["log"][-1:])
+    events = cluster.trace.of("restart", "start")[3:]
+    assert [event.kind for event in events] == ["restart", "restart", "start", "start"]
+
+
 def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster) -> None:
     cluster.invoke("n1", Add(7))
     cluster.invoke("n1", Add(8))
@@ -316,6 +346,7 @@ def test_clients_share_one_process_and_faults_affect_them_individually() -> None
         with pytest.raises(UnknownName, match="Did you mean"):
             cluster.kill("c11")
     # Readable after the end. c1 got what it was asked while paused, but nothing while dead.
+    assert [len(cluster.state(name)["log"]) for name in ("c1", "c2")] == [4, 2]
     history = [(op.client, op.outcome) for op in cluster.history if op.client in ("c1", "c2")]
     assert history == [
         ("c1", "ok"), ("c2", "ok"), ("c2", "ok"), ("c1", "info"), ("c1", "ok"), ("c1", "info"),
@@ -373,6 +404,7 @@ def stopped(tmp_path_factory):
     nodes = counters(2, wait_for=0)
     with LiveCluster(nodes, network=FAST, directory=directory, progress=quiet) as cluster:
         cluster.invoke("n2", Add(2))
+        until(cluster, lambda: cluster.state("n1")["log"] and cluster.state("n2")["beats"])
         pids = {name: cluster.pid(name) for name in cluster.servers}
         cluster.kill("n1")
     return SimpleNamespace(cluster=cluster, directory=directory, pids=pids)
@@ -385,6 +417,16 @@ class TestAStoppedCluster:
 
     def test_it_reports_the_health_that_nodes_had_at_the_end(self, stopped):
         assert [stopped.cluster.health(name) for name in ("n1", "n2")] == ["dead", "up"]
+
+    def test_it_reports_the_last_state_of_a_running_node(self, stopped):
+        stopped.cluster.state("n2")["missing"].clear()  # each reader gets a copy
+        beats = len(stopped.cluster.trace.of("fire", node="n2"))
+        assert stopped.cluster.state("n2") == {"log": ((0, 2),), "beats": beats, "missing": {0: 0}}
+
+    def test_its_clock_stands_still_and_it_lists_no_processes(self, stopped):
+        cluster = stopped.cluster
+        assert cluster.now_ms == cluster.now_ms >= cluster.trace.of("fire")[-1].at_ms
+        assert cluster._server_pids() == {}
 
     def test_it_refuses_operations(self, stopped):
         with pytest.raises(ScenarioError, match="was stopped"):
@@ -411,6 +453,12 @@ class TestTheNextCluster:
         pids = [successor.pid(name) for name in successor.servers]
         assert stopped.pids["n2"] in pids
         assert stopped.pids["n1"] not in pids
+
+    def test_the_stopped_cluster_keeps_its_own_states(self, stopped, successor):
+        assert stopped.cluster.state("n1") == {"log": ((0, 2),)}
+        snapshot = stopped.cluster.snapshot()
+        assert [node.log for node in snapshot.servers] == [((0, 2),)] * 2
+        assert [timer.node for timer in snapshot.timers] == ["n2"]
 
     def test_it_starts_with_empty_disks_and_an_empty_history(self, successor):
         assert successor.state("n2")["log"] == ()

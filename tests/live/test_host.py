@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
+from concurrent.futures import Future
+from decimal import Decimal
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -13,12 +16,14 @@ import pytest
 from clusterlab.core import faults
 from clusterlab.core.history import Returned
 from clusterlab.core.network import Network
-from clusterlab.core.node import Node, SetTimer, durable
+from clusterlab.core.node import Message, Node, SetTimer, Timer, durable, volatile
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import read_disk
-from clusterlab.live.hosted import WaitingCall, disk_path
+from clusterlab.live.hosted import NodeStart, WaitingCall, disk_path
+from clusterlab.live.wire import are_interchangeable
 from clusterlab.replay.replay import replay
+from clusterlab.sim import Simulation
 from tests.live.hosts import Add, Bad, Copy, HostHarness, ManualClock, Soon, add
 
 
@@ -366,3 +371,86 @@ def test_appends_in_one_turn_share_a_row_but_remain_separate_events(tmp_path: Pa
     saves = [event.data["values"]["log"] for event in world.trace()[0].of("save")]
     assert saves == [(0, (0,)), (1, (1,)), (2, (2,)), (1, (3,)), (2, (2,))]
     host._control_stop()
+
+
+class Holds(Message):
+    value: Any
+
+
+class Rings(Timer):
+    value: Any
+
+
+class Sender(Node):
+    """A node that sends one value to each of two nodes, and then sets a timer with each."""
+
+    values: tuple[Any, ...] = ()
+    got: list[str] = volatile([])
+
+    def on_start(self) -> None:
+        for dst, value in zip("bc", self.values, strict=False):
+            self.send(dst, Holds(value))
+        for delay_ms, value in enumerate(self.values, 1):
+            self.set_timer(Rings(value), delay_ms)
+
+    def on_holds(self, src: str, m: Holds) -> None:
+        self.got.append(repr(m.value))
+
+    def on_rings(self, t: Rings) -> None:
+        self.got.append(repr(t.value))
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        ({"west": 1, "east": 2}, {"east": 2, "west": 1}),
+        (((Holds({1: 1, 2: 2}),),), ((Holds({2: 2, 1: 1}),),)),
+        (Holds(0.0), Holds(-0.0)),
+        (Decimal("1.0"), Decimal("1.00")),
+        (frozenset([0, 8]), frozenset([8, 0])),
+        (1, True),
+        ((1,), (1.0,)),
+        ({1: "x"}, {1.0: "x"}),
+    ],
+    ids=repr,
+)
+def test_equal_messages_and_timers_stay_distinct_as_in_the_simulator(world, values):
+    nodes = [Sender("b"), Sender("c"), Sender("a", values=values)]
+    simulation = Simulation(nodes)
+    simulation.run(100)
+    world.clock = ManualClock
+    world.turn()
+    for node in nodes:
+        world.host(node.id, node.copy())
+    world.turn(at_ms=100)
+    live = {name: host._control_state(name)[0] for name, host in world.hosts.items()}
+    assert live == {name: simulation.state(name) for name in "abc"}
+    assert live["b"] != live["c"]
+
+
+def test_slices_of_one_log_share_a_pickle():
+    log = (Copy(1), Copy(2), Copy(3))
+    assert are_interchangeable([Holds(log[1:])], [Holds(log[1:])])
+    assert not are_interchangeable([Holds(log[1:])], [Holds(log[1:2])])
+    assert not are_interchangeable([Holds(log)], [Holds(log), Holds(log)])
+
+
+def test_a_stopping_host_reports_each_state_that_can_be_pickled(world: HostHarness) -> None:
+    host = world.host("clients", Sender("b"), Sender("c"))
+    host._nodes["b"].node.got.append("last")
+    host._nodes["c"].node.got.append(threading.Lock())
+    states = host._control_stop()
+    assert (world.wire.loads(states["b"]), states["c"]) == (({"got": ["last"]}, []), None)
+
+
+def test_a_message_that_arrives_before_its_receiver_has_started_is_kept(world, monkeypatch):
+    _, b = world.pair()
+    b._nodes.clear()
+    b._transport.arrived.append(
+        world.wire.dumps((0.0, [(0.0, "a", "b", (1, 1))], world.wire.dumps([Copy(7)])))
+    )
+    b._put(("control", b._control_start_nodes, ([NodeStart(world.nodes[1])],), Future()))
+    turns = iter([0.0])  # the loop ends with an error in its second turn
+    monkeypatch.setattr(b, "_next_timeout_s", turns.__next__)
+    b._main()
+    assert b._control_state("b")[0]["total"] == 7
