@@ -31,7 +31,7 @@ def root() -> Path:
     if os.name != "posix":
         return Path(tempfile.gettempdir())
     for folder in ("/tmp", os.environ.get("TMPDIR", "")):
-        if len(folder) <= PATH_LENGTH_MAX and os.access(folder, os.W_OK | os.X_OK):
+        if len(os.fsencode(folder)) <= PATH_LENGTH_MAX and os.access(folder, os.W_OK | os.X_OK):
             return Path(folder)
     raise EngineUnavailable(
         f"Live clusters keep their sockets in /tmp, but it isn't writable. {NO_FOLDER_ADVICE}, or "

@@ -9,6 +9,7 @@ import importlib
 import logging
 import os
 import secrets
+import shlex
 import socket
 import subprocess
 import sys
@@ -17,6 +18,7 @@ import warnings
 import weakref
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 import psutil
@@ -27,6 +29,8 @@ from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.machine import MIB
 
 OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and live clusters don't use the store
+STARTING_TOGETHER_MAX = 8
+"""How many workers may start at once. Ray's own limit is its number of CPUs, which is two here."""
 
 _RAY_ENVIRONMENT = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
@@ -37,6 +41,9 @@ _RAY_ENVIRONMENT = {
     # By default, Ray's workers run at low priority (nice 15). A busy browser or notebook kernel
     # could then delay a leader's heartbeats and cause elections with no visible reason.
     "RAY_worker_niceness": "0",
+    # On a busy machine, Ray would give up on its own processes after 30 s.
+    "RAY_agent_register_timeout_ms": "90000",
+    "RAY_gcs_server_port_wait_time_s": "90",
 }
 
 
@@ -167,7 +174,7 @@ def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]
     """
     atexit.unregister(ray.shutdown)  # it would make Python's exit wait for a startup that hangs
     use_token(ray, used=True)  # otherwise any local user could run code as this user
-    with _loopback_only(ray), _without_monitoring(ray), _detached(ray, daemons):
+    with _private_node(ray, daemons):
         _init(
             ray,
             address="local",
@@ -208,7 +215,7 @@ class EmulatedMachine(NamedTuple):
 def start_machine(ray: Any, directory: Path) -> EmulatedMachine:
     """Add a node with one CPU to the instance that `init_local` has started in `directory`."""
     daemons: list[subprocess.Popen[bytes]] = []
-    with _loopback_only(ray), _without_monitoring(ray), _detached(ray, daemons):
+    with _private_node(ray, daemons):
         parameters = ray._private.parameter.RayParams(
             gcs_address=gcs_address(ray),
             num_cpus=1,
@@ -259,6 +266,18 @@ def _is_listening(host: str, port: int) -> bool:
 
 
 @contextlib.contextmanager
+def _private_node(ray: Any, daemons: list[subprocess.Popen[bytes]]) -> Iterator[None]:
+    """Apply our changes to the way in which Ray starts a node."""
+    with (
+        _loopback_only(ray),
+        _without_monitoring(ray),
+        _with_posix_quoting(ray),
+        _detached(ray, daemons),
+    ):
+        yield
+
+
+@contextlib.contextmanager
 def _loopback_only(ray: Any) -> Iterator[None]:
     """Make Ray use 127.0.0.1 as this machine's address, so that it listens only on loopback.
 
@@ -283,16 +302,64 @@ def _without_monitoring(ray: Any) -> Iterator[None]:
     """Keep Ray from starting its dashboard, log monitor and autoscaler processes.
 
     They use 150 MB of memory and two seconds of CPU time, and `ray.init` has no options to skip
-    them.
+    them. We also choose the port of the agent that installs runtime environments, so that the
+    raylet doesn't wait for it (see `_without_waiting_for_agents`).
     """
     parameter, services = ray._private.parameter, ray._private.services
     before = parameter.RayParams, services.start_api_server
-    parameter.RayParams = functools.partial(before[0], no_monitor=True, include_log_monitor=False)
+    parameter.RayParams = functools.partial(
+        before[0], no_monitor=True, include_log_monitor=False, runtime_env_agent_port=reserve_port()
+    )
     services.start_api_server = lambda *_, **__: ("", None)  # no address, no process
     try:
         yield
     finally:
         parameter.RayParams, services.start_api_server = before
+
+
+def reserve_port() -> int:
+    """Return a free port that the system won't assign for a while, but that a server can bind.
+
+    A connection that has just been closed keeps its port in the state TIME_WAIT.
+    """
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        with socket.create_connection(address, timeout=3.0):
+            server.accept()[0].close()
+    return int(address[1])
+
+
+@contextlib.contextmanager
+def _with_posix_quoting(ray: Any) -> Iterator[None]:
+    """Make Ray quote the commands of its workers and agents in the way that the raylet parses them.
+
+    Ray uses the rules of Windows, which fail for a path with an apostrophe or a backslash.
+    """
+    services = ray._private.services
+    services.subprocess = SimpleNamespace(**vars(subprocess) | {"list2cmdline": shlex.join})
+    try:
+        yield
+    finally:
+        services.subprocess = subprocess
+
+
+def _prepare_raylet(ray: Any, command: list[str]) -> list[str]:
+    """Prepare for the launch of a raylet, and return its command with our settings."""
+    options = {name: value for name, _, value in (word.partition("=") for word in command)}
+    _without_waiting_for_agents(ray, options)
+    limit = "--maximum_startup_concurrency="
+    return [f"{limit}{STARTING_TOGETHER_MAX}" if w.startswith(limit) else w for w in command]
+
+
+def _without_waiting_for_agents(ray: Any, options: dict[str, str]) -> None:
+    """Report on behalf of the dashboard's agent that it uses no ports, as a plain `ray` does.
+
+    Since Ray 2.54, the raylet waits for its agents to write their ports to files, and exits if they
+    take 15 s (https://github.com/ray-project/ray/issues/65983). Our nodes need neither agent.
+    """
+    for service in ("METRICS_AGENT", "METRICS_EXPORT", "DASHBOARD_AGENT_LISTEN"):
+        if name := getattr(ray._raylet, f"{service}_PORT_NAME", None):
+            ray._raylet.persist_port(options["--session_dir"], options["--node_id"], name, -1)
 
 
 @contextlib.contextmanager
@@ -308,8 +375,10 @@ def _detached(ray: Any, daemons: list[subprocess.Popen[bytes]]) -> Iterator[None
     services = ray._private.services
     before = {name: getattr(services, name, None) for name in ("ConsolePopen", "start_reaper")}
 
-    def launch(*arguments: Any, **options: Any) -> subprocess.Popen[bytes]:
-        daemons.append(subprocess.Popen(*arguments, **options, process_group=0))
+    def launch(command: list[str], **options: Any) -> subprocess.Popen[bytes]:
+        if Path(command[0]).name == "raylet":
+            command = _prepare_raylet(ray, command)
+        daemons.append(subprocess.Popen(command, **options, process_group=0))
         return daemons[-1]
 
     if os.name == "posix":
@@ -338,6 +407,7 @@ def shutdown() -> None:
     ray = sys.modules.get("ray")
     if ray is not None and ray.is_initialized():
         ray.shutdown()
+        ray._private.worker._worker_logs_enabled = True  # for the user's own `ray.init`
 
 
 # --- error messages ---

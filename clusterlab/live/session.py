@@ -9,6 +9,9 @@ On Linux, the kernel also kills Ray's daemons, which in turn stop their workers.
 The kernel actually kills the daemons when the *thread* that started them exits, not the process. If
 Ray were started from the thread of a notebook cell or widget, Ray would be killed a moment later.
 We therefore start Ray from a dedicated keeper thread that runs until Python exits.
+
+A process can have only one Ray, so an instance that no cluster uses gives way to other code that
+wants to start its own.
 """
 
 import atexit
@@ -36,6 +39,7 @@ from clusterlab._runtime.context import Context, dumps_for_tasks
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.idle import Spares
 from clusterlab.live.machine import check_memory
+from clusterlab.live.other_callers import call_first, is_starting_elsewhere
 from clusterlab.live.ray_start import (
     Connection,
     EmulatedMachine,
@@ -95,6 +99,8 @@ class Session:
         self._daemons: list[subprocess.Popen[bytes]] = []
         self._folder: temporary.TemporaryFolder | None = None
         self._gcs = ""
+        self._is_unclaimed = False  # whether Ray is started in advance, and nothing has joined yet
+        self._others_use_ray = False
         self.failure: EngineUnavailable | None = None
         """Why Ray last failed on this machine, or None if it has worked since or was not tried."""
         self.connection: Connection | None = None
@@ -121,6 +127,7 @@ class Session:
             self.end()
         self._end_if_crashed()
         with self._lock:
+            self._is_unclaimed = False
             if self.failure is not None and is_optional.get():  # it has just failed in advance
                 raise EngineUnavailable(str(self.failure))
             try:
@@ -155,6 +162,10 @@ class Session:
             if self.failure or self._abandoned or self.was_shut_down:
                 return
             if not self.owns_ray and not ray.is_initialized():
+                self._is_unclaimed = True
+                self._notice_other_callers(ray)
+                if self._others_use_ray or is_starting_elsewhere() or ray.is_initialized():
+                    return
                 self._launch(ray)
         startup = self._startup
         meanwhile()
@@ -234,6 +245,22 @@ class Session:
             if not self._users:
                 self.end()
 
+    def _notice_other_callers(self, ray: Any) -> None:
+        def before_check() -> None:  # most libraries ask first, and so does Ray's own API
+            if self._is_unclaimed:
+                self._give_way()
+
+        call_first(ray, "init", self._give_way)
+        call_first(ray, "is_initialized", before_check)
+
+    def _give_way(self) -> None:
+        """Shut down an instance that is only waiting for a cluster, and start none in advance."""
+        with self._lock:
+            is_waiting = self._is_unclaimed or self._linger is not None
+            self._others_use_ray, self._is_unclaimed = True, False
+            if is_waiting and self.owns_ray and not self._users:
+                self.end()
+
     def _end_if_crashed(self) -> None:
         with self._crash_lock:
             if self._startup is None and self._has_crashed():
@@ -300,6 +327,7 @@ class Session:
         self.spares.forget()
         if is_local:
             check_memory()
+            self._notice_other_callers(ray)
             progress(STARTING)
             with self._abandoned_if_interrupted(progress):
                 self._finish(self._launch(ray), None)

@@ -7,6 +7,7 @@ because no cell asked for the work. If Ray fails, the first cluster reports it.
 import ast
 import os
 import re
+import sys
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
@@ -84,6 +85,8 @@ class RayPrestarter:
         self._cell_is_running = False
         if ran is not None and ran in cells:
             self._next = cells.index(ran) + 1
+        # A library that imported Ray before we did may call `ray.init` without our noticing.
+        self._user_has_ray |= "ray" in sys.modules and "clusterlab.live.session" not in sys.modules
         if self._user_has_ray or (self._thread is not None and self._thread.is_alive()):
             return
         if needs_ray(cells, self._next) and find_spec("ray") is not None:

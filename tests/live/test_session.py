@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import shlex
 import signal
 import socket
 import subprocess
@@ -29,7 +30,7 @@ from clusterlab.live import session as module
 from clusterlab.live.idle import Spare
 from clusterlab.live.machine import check_memory
 from clusterlab.live.processes import Processes
-from clusterlab.live.ray_start import load_ray
+from clusterlab.live.ray_start import load_ray, reserve_port
 from clusterlab.live.session import Session
 
 
@@ -481,6 +482,40 @@ def test_ray_starts_no_reaper_which_would_change_our_process_group(fake: FakeRay
     assert (reapers, services.start_reaper) == ([None], original)
 
 
+ODD_NAME = """Ada's "labs" $HOME \\ é;(1)*"""
+
+
+def test_the_raylet_gets_posix_commands_and_does_not_wait_for_its_agents(fake, tmp_path):
+    raylet, services, ports = tmp_path / ODD_NAME / "raylet", fake._private.services, []
+    raylet.parent.mkdir()
+    raylet.symlink_to(sys.executable)
+    fake._raylet.METRICS_AGENT_PORT_NAME = "metrics"  # Ray 2.53 has no such names
+    fake._raylet.persist_port = lambda *port: ports.append(port)
+    command = [str(raylet), "-c", "input()", f"--session_dir=/{ODD_NAME}=", "--node_id=ab"]
+    seen = {}
+
+    def init(**_: Any) -> None:
+        seen["worker"] = services.subprocess.list2cmdline([str(raylet), "", "--x=1"])
+        seen["port"] = fake._private.parameter.RayParams()["runtime_env_agent_port"]
+        words = [*command, "--maximum_startup_concurrency=2"]
+        seen["raylet"] = services.ConsolePopen(words, stdin=services.subprocess.PIPE)
+
+    fake._init = init
+    joined()[0].end()
+    seen["raylet"].communicate(b"\n")
+    assert shlex.split(seen["worker"]) == [str(raylet), "", "--x=1"]
+    assert seen["raylet"].args == [*command, "--maximum_startup_concurrency=8"]
+    assert ports == [(f"/{ODD_NAME}=", "ab", "metrics", -1)]
+    assert seen["port"] > 0
+    assert services.subprocess is subprocess
+
+
+def test_a_server_can_bind_a_reserved_port() -> None:
+    port = reserve_port()
+    with socket.create_server(("127.0.0.1", port)) as server:
+        assert server.getsockname()[1] == port
+
+
 # --- in advance ---
 
 
@@ -545,6 +580,58 @@ def test_a_ray_that_no_cluster_joins_is_shut_down(
     session.prepare()
     assert machine.wait_for(lambda: fake.ended == 1, 60)
     session.end()
+
+
+LIBRARIES = {
+    "starts Ray": lambda ray: ray.init(num_cpus=7),
+    "asks first": lambda ray: ray.is_initialized() or ray.init(num_cpus=7),
+    "ignores the error": lambda ray: ray.init(num_cpus=7, ignore_reinit_error=True),
+}
+
+
+@pytest.mark.parametrize("library", LIBRARIES)
+def test_a_ray_that_was_started_in_advance_gives_way_to_a_library(fake, library):
+    session = Session()
+    session.prepare()
+    LIBRARIES[library](fake)
+    assert (fake.ended, fake.options[-1]["num_cpus"], session.owns_ray) == (1, 7, False)
+    session.join(user := User(), None, quiet)
+    session.leave(user)
+    session.end()
+    assert (len(fake.options), fake.up) == (2, True), "a cluster uses the library's Ray"
+
+
+def test_a_library_waits_for_a_startup_in_progress_to_be_undone(fake: FakeRay) -> None:
+    with preparing(fake) as (session, go_on):
+        abandon = session._abandon
+        session._abandon = lambda: (abandon(), go_on.set())
+        assert not fake.is_initialized()
+        assert (fake.ended, session.owns_ray) == (1, False)
+        session.prepare()  # the library may be about to call `ray.init`
+        assert len(fake.options) == 1
+
+
+def test_nothing_starts_in_advance_while_a_library_is_starting_ray(fake: FakeRay) -> None:
+    begun, go_on, names = threading.Event(), threading.Event(), {"__name__": "ray._private.worker"}
+    exec("def init(begun, go_on): begun.set(); go_on.wait(60)", names)  # noqa: S102
+    thread = threading.Thread(target=names["init"], args=(begun, go_on))
+    thread.start()
+    assert begun.wait(60)
+    Session().prepare()
+    go_on.set()
+    thread.join()
+    assert fake.options == []
+
+
+def test_a_ray_that_a_cluster_has_used_gives_way_only_after_the_cluster_stops(fake):
+    session = Session()
+    session.prepare()
+    session.join(user := User(), None, quiet)
+    fake.init(ignore_reinit_error=True)
+    session.leave(user)
+    assert (fake.is_initialized(), fake.ended, user.stopped) == (True, 0, 0)
+    fake.init()
+    assert (fake.ended, session.owns_ray) == (1, False)
 
 
 def test_a_failure_in_advance_is_recorded_and_not_repeated(fake: FakeRay, capfd: Any) -> None:
@@ -665,6 +752,34 @@ def test_a_running_ray_is_reused_and_listens_only_on_loopback() -> None:
     assert (done.returncode, done.stdout, done.stderr) == (0, "5\n", "")
     with LiveCluster(counters(1, wait_for=0), progress=quiet) as cluster:  # Ray still works
         assert cluster.invoke("n1", Add(1)) == 1
+
+
+STUCK_AGENTS = """
+import sys, time
+if any(word.endswith(("dashboard/agent.py", "agent/main.py")) for word in sys.orig_argv[:3]):
+    time.sleep(600)
+"""
+ONE_WRITE = """
+from clusterlab import Cluster, Raft
+with Cluster(Raft.group(1), engine="live") as cluster:
+    cluster.put("x", 5)
+    print(cluster.get("x"))
+"""
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_ray_starts_from_any_path_even_if_its_agents_never_do(tmp_path: Path) -> None:
+    home = tmp_path / ODD_NAME
+    home.mkdir()
+    (home / "venv").symlink_to(sys.prefix)
+    (home / "sitecustomize.py").write_text(STUCK_AGENTS)
+    done = subprocess.run(
+        [home / "venv/bin/python", "-c", ONE_WRITE],
+        env={**os.environ, "HOME": str(home), "PYTHONPATH": str(home)},
+        capture_output=True, text=True, cwd=home, timeout=300, check=False,
+    )  # fmt: skip
+    assert (done.returncode, done.stdout, done.stderr) == (0, "5\n", "")
 
 
 @pytest.mark.ray
