@@ -26,6 +26,7 @@ from typing import Any
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.waiting import ipython_shell, kernel_shell
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, UnknownName
+from clusterlab.notebook.cell_progress import CellProgress
 from clusterlab.notebook.head_start import RayPrestarter
 
 QUESTIONS = ("predict(", "observe(")
@@ -250,8 +251,11 @@ def load_ipython_extension(shell: Any) -> None:
     """Add the guide to this kernel, unless the kernel has a custom exception handler."""
     if shell.custom_exceptions:
         return
-    if not IN_BROWSER and shell is kernel_shell() and (path := os.environ.get("JPY_SESSION_NAME")):
-        _start_ray_in_advance(shell, Path(path))
+    if not IN_BROWSER and shell is kernel_shell():
+        if hasattr(shell.kernel, "session"):
+            CellProgress(shell.kernel)
+        if path := os.environ.get("JPY_SESSION_NAME"):
+            _start_ray_in_advance(shell, Path(path))
     guide, show = Guide(shell), shell.showtraceback
 
     def help_with(error: Any, source: str) -> None:

@@ -92,13 +92,15 @@ class Kernel:
         assert wait_for(lambda: len(found()) >= count, LIMIT_S), self.log.read_text()
         return found()
 
-    def run(self, code: str) -> list[dict[str, Any]]:
+    def run(self, code: str, *, is_watched: bool = False) -> list[dict[str, Any]]:
         """Run a cell, and return its outputs."""
         client, messages = self.manager.client(), list[dict[str, Any]]()
         client.start_channels()
         try:
             client.wait_for_ready(LIMIT_S)
-            client.execute_interactive(code, timeout=LIMIT_S, output_hook=messages.append)
+            client.execute_interactive(
+                code, timeout=LIMIT_S, output_hook=messages.append, allow_stdin=is_watched
+            )
         finally:
             client.stop_channels()
         return [m["content"] for m in messages if m["msg_type"] not in ("status", "execute_input")]
@@ -153,6 +155,36 @@ def test_a_learner_who_imports_ray_finds_it_stopped(start):
     kernel.run("import ray")
     code = "import threading; print(ray.is_initialized(), 'ahead' in str(threading.enumerate()))"
     assert text_of(kernel.run(code)) == "False False\n"
+
+
+LIBRARY = """import ray
+if not ray.is_initialized():
+    ray.init(address="local", num_cpus=3, include_dashboard=False, object_store_memory=80 << 20)
+cpus = ray.cluster_resources()["CPU"]"""
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_a_library_gets_a_ray_of_its_own(start, tmp_path):
+    (tmp_path / "library.py").write_text(LIBRARY)
+    kernel = start()
+    kernel.wait_for_processes("ray::NodeProcess")
+    assert "has 3.0" in text_of(kernel.run("import library; print('has', library.cpus)"))
+
+
+SLOW_IMPORT = """import gc
+from clusterlab.notebook.cell_progress import CellProgress
+from clusterlab.live.machine import wait_for
+(progress,) = (one for one in gc.get_objects() if type(one) is CellProgress)
+assert wait_for(lambda: "Importing" in progress._cell.text, 60)"""
+
+
+@pytest.mark.long
+def test_a_slow_import_shows_a_line_until_it_ends(start, tmp_path):
+    (tmp_path / "slow.py").write_text(SLOW_IMPORT)
+    outputs = start(CLUSTERLAB_ENGINE="sim").run("import clusterlab, slow", is_watched=True)
+    assert outputs[-2]["data"]["text/plain"].startswith("Importing modules: ")
+    assert outputs[-1]["data"] == {"text/html": ""}
 
 
 @pytest.mark.ray
