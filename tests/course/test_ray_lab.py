@@ -1,18 +1,21 @@
 """Lab 32: its exercises, and whether they and its recordings agree with Ray."""
 
+import os
 import re
+import time
 from functools import partial
 
 import psutil
 import pytest
 
-from clusterlab import ScenarioError, check_exercise
+from clusterlab import Cluster, Raft, ScenarioError, check_exercise
 from clusterlab._authoring.mutation import mutants
 from clusterlab.classroom.grading.checkers.exercise import check_answer
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
-from clusterlab.course.lab_32_ray import experiments
+from clusterlab.course.lab_32_ray import experiments, monitor
 from clusterlab.course.lab_32_ray.exercises import BOX_OFFICE, CHECKOUT, results
 from clusterlab.course.lab_32_ray.experiments import run_on_ray
+from clusterlab.course.lab_32_ray.ray_state import RayState, worker_titles
 from clusterlab.exercises.hints import worked_solution
 from clusterlab.exercises.side_effects import RETURNED
 from clusterlab.live.machine import is_alive, wait_for
@@ -254,6 +257,74 @@ def test_without_retries_the_driver_gets_an_error_on_ray(live):
 
     run = run_on_ray(at_most_once)
     assert (run.reported("error"), run.charged) == (["WorkerCrashedError"], [40])
+
+
+@pytest.mark.ray
+def test_a_busy_actor_prints_blocks_the_next_one_and_is_killed_at_once_on_ray(
+    live, capsys, monkeypatch
+):
+    monkeypatch.setattr(monitor, "SHORTAGE_S", 0.0)
+    printed = []
+
+    def has_printed(text):
+        printed.append(capsys.readouterr().out)
+        return text in "".join(printed)
+
+    def experiment(lab):
+        ray = load_ray()
+
+        @ray.remote(num_cpus=ray.cluster_resources()["CPU"])
+        class Server:
+            def work(self):
+                print("working")  # noqa: T201
+                time.sleep(600)
+
+        busy = Server.remote()
+        call = busy.work.remote()
+        assert wait_for(lambda: has_printed(") working"), 120)
+        queued = Server.remote()
+        assert wait_for(lambda: has_printed("A task or an actor is waiting for"), 120)
+        ray.kill(queued)
+        lab.kill(busy)
+        ray.get(call)
+
+    assert run_on_ray(experiment).reported("error") == ["ActorDiedError"]
+    assert has_printed("(Server pid=")
+
+
+@pytest.mark.long
+@pytest.mark.ray
+def test_a_failed_experiment_leaves_nothing_but_a_running_cluster_on_ray(live):
+    ray, kept, pids = load_ray(), [], []
+
+    class Office:
+        def pid(self):
+            return os.getpid()
+
+    def untidy(lab):
+        def open_office():
+            ray.remote(Office).options(name="inner", lifetime="detached").remote()
+            return os.getpid()
+
+        lab.add_machine()
+        kept.append(ray.remote(max_restarts=-1)(Office).remote())
+        pids.extend(ray.get([kept[0].pid.remote(), ray.remote(open_office).remote()]))
+        ray.remote(Office).options(lifetime="detached").remote()
+        ray.util.placement_group([{"CPU": 0.5}], name="group", lifetime="detached")
+        for _ in range(5):  # some run, and the others wait
+            ray.remote(max_retries=-1)(lambda: time.sleep(600)).remote()
+        raise ZeroDivisionError
+
+    with Cluster(Raft.group(1), progress=len) as cluster:
+        with pytest.raises(ZeroDivisionError):
+            run_on_ray(untidy)
+        state = RayState(ray)
+        assert {actor.class_name for actor in state.actors()} == {"NodeProcess"}
+        assert (state.placement_groups(), len(state.free())) == ({}, 1)
+        assert wait_for(lambda: state.free()[0].get("CPU") == state.total()["CPU"], 60)
+        assert wait_for(lambda: not any(map(is_alive, pids)), 60)
+        assert not any("lambda" in title for title in worker_titles().values())
+        assert cluster.run_until_leader() == "n1"
 
 
 def repeat_on_ray(answer, calls, crashes, lab):

@@ -24,7 +24,8 @@ def run_on_ray(experiment: Callable[[Any], object]) -> RayRun:
     """Call a function as the driver of a private Ray cluster, and print what happens.
 
     Where Ray can't run, this says why, and prints the recording of the lab's function with the same
-    name. It never uses a Ray cluster that you have started yourself.
+    name. It never uses a Ray cluster that you have started yourself. When the function returns,
+    the tasks, actors, placement groups and machines that it has started are ended.
 
     Args:
         experiment: A function that takes one argument, `lab`, which lab 32 describes.

@@ -3,7 +3,6 @@
 Every process appends what it does to one journal file, which also holds the services' writes.
 """
 
-import gc
 import json
 import os
 import signal
@@ -13,11 +12,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.course.lab_32_ray.journal import Entry
+from clusterlab.course.lab_32_ray.leftovers import Leftovers
+from clusterlab.course.lab_32_ray.monitor import RUNNING, Console, Monitor, repeating
+from clusterlab.course.lab_32_ray.ray_state import Actor, RayState
 from clusterlab.exercises.side_effects import Bank, Storage, Write
-from clusterlab.live.machine import wait_or_kill
+from clusterlab.live.machine import is_alive, wait_or_kill
 from clusterlab.live.ray_start import EmulatedMachine, load_ray, without_native_logs
 from clusterlab.live.replies import result_of
 from clusterlab.live.session import session
@@ -57,7 +58,7 @@ class Lab:
         return Lab, (self._journal,)  # the machines and object references stay in the driver
 
     def report(self, label: str, value: object) -> None:
-        """Add a line to the experiment's output. Unlike `print`, this works in every process."""
+        """Add a line to the experiment's output. This works in every process."""
         self._add(["report", str(label), str(value)])
 
     def crash_after_write(self, *numbers: int) -> None:
@@ -65,15 +66,20 @@ class Lab:
         self._add(["plan", *numbers])
 
     def kill(self, actor: Any) -> None:
-        """Kill an actor's process with SIGKILL, as `kill -9` does."""
+        """Kill an actor's process with SIGKILL, as `kill -9` does, even in the middle of a call."""
         if not hasattr(actor, "__ray_call__"):
             raise ScenarioError(f"{actor!r} is not an actor. Pass the result of `Class.remote()`.")
-        victim = result_of(actor.__ray_call__.remote(lambda _: _this_process()))
-        self._add(["crash"], victim)
-        wait_or_kill([victim[2]], 0.0)
-        has_copy = load_ray()._private.worker.global_worker.core_worker.object_exists
-        for name, ref, machine in self._located:  # Ray takes a moment to remove an orphaned object
-            if has_copy(ref) and _poll(lambda ref=ref: not has_copy(ref), EVICTION_LIMIT_S):
+        state = RayState(load_ray())
+        victim = _with_process(state, actor)
+        owned = [
+            (name, ref, machine)
+            for name, ref, machine in self._located
+            if state.has_copy(ref) and state.is_owner(victim, ref)
+        ]
+        self._add(["crash"], (victim.machine, f"actor {victim.id}", victim.pid))
+        wait_or_kill([victim.pid], 0.0)
+        for name, ref, machine in owned:  # Ray takes a moment to remove an orphaned object
+            if _poll(lambda ref=ref: not state.has_copy(ref), EVICTION_LIMIT_S):
                 self._add(["evicted", name, machine])
 
     def locate(self, name: str, ref: Any) -> None:
@@ -99,7 +105,7 @@ class Lab:
         probe = ray.remote(scheduling_strategy=there)(lambda: _this_process()[0])
         if not _poll(lambda: result_of(probe.remote()) == machine.node_id, LIMIT_S):
             raise EngineUnavailable("The new machine didn't start in time. Run the cell again.")
-        self._progress("running on Ray ...")
+        self._progress(RUNNING)
         self._add(["joined", machine.node_id])
         return machine.node_id
 
@@ -110,15 +116,24 @@ class Lab:
         self._progress("waiting for Ray to notice the crash (about 15 s) ...")
         self._add(["machine crash", node_id])
         self._machines.pop(node_id).kill()
-        nodes = load_ray().nodes
-        if _poll(lambda: all(n["NodeID"] != node_id or not n["Alive"] for n in nodes()), LIMIT_S):
+        if _poll(lambda: node_id not in _machine_ids(), LIMIT_S):
             self._add(["declared dead", node_id])
-        self._progress("running on Ray ...")
+        self._progress(RUNNING)
 
-    def _close(self) -> None:
+    def _close(self) -> bool:
+        """Remove the added machines, and return whether Ray knows that they are all gone."""
         self._located.clear()
-        while self._machines:
-            self._machines.popitem()[1].kill()
+        try:
+            for machine in self._machines.values():
+                for daemon in machine.daemons:
+                    daemon.terminate()  # unlike a killed raylet, it tells Ray that it is leaving
+            return _poll(
+                lambda: not session.was_shut_down and len(_machine_ids()) == 1,
+                EVICTION_LIMIT_S if self._machines else 0.0,
+            )
+        finally:
+            while self._machines:
+                self._machines.popitem()[1].kill()
 
     def _entries(self) -> list[Entry]:
         lines = self._journal.read_text(encoding="utf-8").split("\n")[:-1]
@@ -140,6 +155,21 @@ class Lab:
             os.kill(os.getpid(), signal.SIGKILL)
 
 
+def _with_process(state: RayState, handle: Any) -> Actor:
+    """Wait until an actor has a process. If it is dead for good, raise Ray's error for that."""
+    while True:
+        actor = state.actor(handle)
+        if actor is not None and actor.state == "DEAD":
+            result_of(handle.__ray_ready__.remote())
+        elif actor is not None and actor.pid and is_alive(actor.pid):
+            return actor
+        time.sleep(POLL_INTERVAL_S)
+
+
+def _machine_ids() -> set[str]:
+    return {node["NodeID"] for node in load_ray().nodes() if node["Alive"]}
+
+
 def _poll(condition: Any, limit_s: float) -> bool:
     end = time.monotonic() + limit_s
     while not (is_met := bool(condition())) and time.monotonic() < end:
@@ -149,35 +179,45 @@ def _poll(condition: Any, limit_s: float) -> bool:
 
 def run_experiment(experiment: Callable[[Lab], object]) -> list[Entry] | None:
     """Run an experiment and return its journal, or None if this process uses the user's own Ray."""
-    line = ProgressLine()
+    console = Console()
     try:
-        with session.used(None, line.show):
-            if session.owns_ray:
-                line.show("running on Ray ...")
-                return _journal_of(experiment, line.show)
-    except BaseException:
+        with repeating(console.update), session.used(None, console.begin_stage) as ray:
+            return _journal_of(experiment, ray, console) if session.owns_ray else None
+    except KeyboardInterrupt:
         if session.owns_ray:
-            session.end()  # tasks and actors may still be running, or retrying forever
+            session.end_if_unused()  # in case the learner has interrupted because Ray is stuck
         raise
     finally:
-        line.clear()
-    return None
+        console.clear()
 
 
-def _journal_of(experiment: Callable[[Lab], object], show: Callable[[str], None]) -> list[Entry]:
+def _journal_of(experiment: Callable[[Lab], object], ray: Any, console: Console) -> list[Entry]:
+    console.begin_stage(RUNNING)
     session.spares.forget()  # the idle processes of an earlier cluster would only take up memory
     descriptor, path = tempfile.mkstemp(dir=session.directory)  # it is removed along with Ray
     os.close(descriptor)
-    lab, errors = Lab(Path(path), show), load_ray().exceptions
+    lab, errors, leftovers = Lab(Path(path), console.begin_stage), ray.exceptions, Leftovers(ray)
+    monitor = Monitor(RayState(ray), leftovers, console)
+    with without_native_logs():
+        try:
+            lab._add(["start"])
+            with leftovers.noting_tasks(), monitor.watching():
+                experiment(lab)
+            return lab._entries()
+        except errors.RayError as error:
+            if isinstance(error, errors.RayTaskError) or getattr(error, "actor_init_failed", False):
+                raise  # a bug in the learner's code, which needs its traceback
+            lab.report("error", type(error).__name__)
+            return lab._entries()
+        finally:
+            _clean_up(lab, leftovers, monitor.prints.used_workers)
+
+
+def _clean_up(lab: Lab, leftovers: Leftovers, used_workers: set[int]) -> None:
+    """End everything that an experiment has started. If that fails, end Ray itself."""
+    is_clean = False
     try:
-        lab._add(["start"])
-        with without_native_logs():
-            experiment(lab)
-    except errors.RayError as error:
-        if isinstance(error, errors.RayTaskError) or getattr(error, "actor_init_failed", False):
-            raise  # a bug in the learner's code, which needs its traceback
-        lab.report("error", type(error).__name__)
+        is_clean = lab._close() and leftovers.end(used_workers)
     finally:
-        lab._close()
-        gc.collect()  # Ray ends an actor when its last handle is gone
-    return lab._entries()
+        if not is_clean:
+            session.end()
