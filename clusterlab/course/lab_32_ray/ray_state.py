@@ -102,7 +102,12 @@ class RayState:
 
 def _actor(row: dict[str, Any]) -> Actor:
     machine, port = row["Address"]["NodeID"], row["Address"]["Port"]
-    return Actor(row["ActorID"], row["ActorClassName"], row["State"], row["Pid"], machine, port)
+    name = _without_scope(row["ActorClassName"])
+    return Actor(row["ActorID"], name, row["State"], row["Pid"], machine, port)
+
+
+def _without_scope(name: str) -> str:
+    return name.rpartition("<locals>.")[2]
 
 
 def worker_titles() -> dict[int, str]:
@@ -121,5 +126,5 @@ def worker_titles() -> dict[int, str]:
                     elif title := re.fullmatch(
                         r"ray::(?!(?:Dashboard|RuntimeEnv)Agent)(.+)", command
                     ):
-                        titles[worker.pid] = title[1]
+                        titles[worker.pid] = _without_scope(title[1])
     return titles
