@@ -166,7 +166,7 @@ def _serve(cluster: BaseCluster, counter: Counter) -> str:
     api = ShopApi(counter)
     threading.Thread(target=api.serve_forever, name="clusterlab-shop", daemon=True).start()
     cluster.at_stop(api.close)
-    return f"Or, in a terminal: <code>{escape(api.example)}</code>"
+    return f"Or, in a terminal:<br><code>{escape(api.example)}</code>"
 
 
 class _Page(ipywidgets.VBox):  # type: ignore[misc]
