@@ -81,10 +81,12 @@ def count_tickets(cluster: BaseCluster) -> Tickets:
     if (leader := newest_leader(cluster)) is None:
         return Tickets(sold, lost or None)
     state = cluster.state(leader)
-    has_whole_log = "log" in state and not state.get("snapshot")
+    saves = cluster.trace.of("save")
+    is_log_durable = not saves or any("log" in save.data["values"] for save in saves)
+    has_whole_log = is_log_durable and "log" in state and not state.get("snapshot")
     missing = missing_from_log(state["log"], history) if has_whole_log else []
     at_risk = _tickets_in([op for op in missing if op.invoke_seq not in discarded])
-    if not at_risk or not cluster.trace.of("save"):  # an unrecorded run has only the leader's log
+    if not at_risk or not saves:  # an unrecorded run has only the leader's log
         return Tickets(sold, lost or at_risk)
     tickets = _TicketsAtRisk(sold, lost)
     tickets.at_risk = at_risk
