@@ -82,6 +82,14 @@ def test_a_mistake_in_an_assignment_is_an_error(tmp_path, old, new, message):
         read_assignment(tmp_path / "hw.toml")
 
 
+def test_an_extension_is_in_its_own_time_zone_or_else_in_that_of_the_due_date(tmp_path):
+    dates = "due = 2030-01-31T12:00:00-05:00\n"
+    dates += "extensions = {ann = 2030-02-02T12:00:00+01:00, bob = 2030-02-02T12:00:00}\n"
+    write(tmp_path, {"hw.toml": dates + TASK})
+    ends = read_assignment(tmp_path / "hw.toml").extensions
+    assert (ends["bob"] - ends["ann"]).total_seconds() == 6 * 3600
+
+
 def test_the_due_date_respects_time_zones(tmp_path):
     write(tmp_path, {"hw.toml": f"due = 2030-01-31T23:59:00+01:00\n{TASK}"})
     is_late = read_assignment(tmp_path / "hw.toml").is_late

@@ -108,6 +108,13 @@ def test_the_delay_between_regions_outlasts_faults_and_healing():
     assert [round(op.latency_ms, -1) for op in cluster.history] == [140] * 3
 
 
+def test_an_app_server_prefers_the_caches_of_its_own_region():
+    design = Design(USERS, APP, Cache(2), DB, zones=["us/a", "eu/a"])
+    nodes = {node.id: node for node in design.start(engine="sim").trace.nodes}
+    assert nodes["app1"].cache_pools == (("cache1",), ("cache2",))
+    assert nodes["app2"].cache_pools == (("cache2",), ("cache1",))
+
+
 class NeedsSize(Balancer):
     size: int
 

@@ -53,6 +53,7 @@ def test_read_your_writes_password_example() -> None:
     assert verdict.failing_operation == history[1]
     others = [g for g in GUARANTEES if g != READ_YOUR_WRITES]
     assert check_sessions(history, others).ok
+    assert violated(history, guarantees=[READ_YOUR_WRITES]) == [READ_YOUR_WRITES]
 
 
 def test_monotonic_reads_appointment_example() -> None:

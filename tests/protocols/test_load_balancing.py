@@ -22,6 +22,7 @@ from clusterlab.protocols.load_balancing import (
 )
 from clusterlab.protocols.load_balancing.balancer import Admit, Drain, Readmit
 from clusterlab.protocols.load_balancing.messages import Rejected
+from clusterlab.protocols.load_balancing.retries import RetryingClient
 from clusterlab.protocols.load_balancing.sessions import StatelessServer
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
@@ -161,6 +162,13 @@ def test_late_responses_do_not_make_the_in_flight_count_negative() -> None:
         assert min(sim.state("lb")["in_flight"].values()) >= 0
         late = [op.value for op in sim.history.ok() if op.invoked_ms > 2500]
         assert 0.3 < late.count("n1") / len(late) < 0.7
+
+
+def test_a_late_error_for_an_earlier_attempt_does_not_fail_the_retry() -> None:
+    client = Bench(RetryingClient("u", to=("n1",), attempts=3))
+    client.node.asked[1] = retry = Work(1, "u", attempt=2)
+    assert client.receive("n1", Rejected(Work(1, "u", attempt=1), "no")).effects == ()
+    assert client.receive("n1", Rejected(retry, "no")).node.asked[1].attempt == 3
 
 
 def test_duplicate_and_pre_crash_store_replies_are_ignored() -> None:
