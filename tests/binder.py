@@ -28,7 +28,7 @@ from clusterlab.real.ports import free_port
 from tests.labs.jupyter import browser_page, wait_for_leader
 from tests.labs.notebooks import path_of
 from tests.labs.walkthrough import FEW_FRAMES, LabWalkthrough
-from tests.pythons import find
+from tests.pythons import UV, find
 
 ROOT = Path(__file__).parent.parent
 GROUPS = Path("/sys/fs/cgroup")
@@ -130,8 +130,9 @@ def install() -> Path:
         if found is None:
             raise SystemExit(f"binder/runtime.txt asks for Python {version}, and none was found.")
         subprocess.run([found, "-m", "venv", "--clear", HOME / "env"], check=True)
-        pip = [programs / "python", "-m", "pip", "install", "--quiet", "-r", pins]
-        subprocess.run(pip, check=True)
+        # Binder uses pip, which installs the same pinned versions, but much more slowly.
+        command = [*UV, "--quiet", "pip", "install", "--python", programs / "python", "-r", pins]
+        subprocess.run(command, check=True)
         shutil.copyfile(pins, mark)
     copy = HOME / "repository"
     shutil.rmtree(copy, ignore_errors=True)

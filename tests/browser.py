@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING
 from clusterlab.cli.system_checks import BROWSERS, first_on_path
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Browser, Playwright
+    from playwright.sync_api import Browser, Page, Playwright
 
 SHELL = "chromium-headless-shell"
 """Chromium without its user interface, which opens pages in a third of the time."""
@@ -28,8 +29,12 @@ ARGUMENTS = [
 ]
 MISSING = f"no Chromium or Chrome was found: install one (on Debian: apt install {SHELL})."
 
-LIMIT_MS = 120_000
+LIMIT_MS = 90_000
 """The limit for every wait in a browser; large enough for a busy machine."""
+
+FRAMES = """async (count) => {
+  for (let frame = 0; frame < count; frame++) await new Promise(requestAnimationFrame);
+}"""
 
 _running: list[Playwright] = []
 
@@ -70,3 +75,16 @@ def one_playwright() -> Iterator[Playwright]:
             yield playwright
         finally:
             _running.clear()
+
+
+def wait_for_frames(page: Page, count: int) -> None:
+    """Wait until the page has drawn this many frames, however long that takes on this machine."""
+    page.evaluate(FRAMES, count)
+
+
+def wait_until(page: Page, condition: Callable[[], object], description: str) -> None:
+    """Wait until a condition holds, while the page's events go on reaching their handlers."""
+    deadline = time.monotonic() + LIMIT_MS / 1000
+    while not condition():
+        assert time.monotonic() < deadline, f"waited {LIMIT_MS // 1000} s for {description}"
+        page.wait_for_timeout(100)

@@ -3,8 +3,8 @@
 import difflib
 import gc
 import importlib.util
+import json
 import os
-import re
 import signal
 import sys
 from collections.abc import Callable, Generator, Iterator
@@ -19,16 +19,17 @@ import pytest
 from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
-from tests import browser, durations
+from tests import browser, durations, scheduling, tiers
 from tests.effort import THOROUGH, scaled
 from tests.processes import describe, kill_all, leaked_processes, mark_session
+from tests.scheduling import PROGRAM_MARKS
 
-# Other processes share the cores, so a time limit for one example says nothing. In CI the examples
-# are the same in every run: what fails there fails here.
-PROFILE = {"deadline": None, "print_blob": True, "max_examples": scaled(200)}
-hypothesis.settings.register_profile("here", **PROFILE)
-hypothesis.settings.register_profile("ci", **PROFILE, derandomize=True)
-hypothesis.settings.load_profile("ci" if os.environ.get("CI") else "here")
+# Other processes share the cores, so a time limit for one example says nothing. Only a thorough run
+# tries new examples, so that a failure never lands on an unrelated change.
+hypothesis.settings.register_profile(
+    "ours", deadline=None, print_blob=True, max_examples=scaled(200), derandomize=not THOROUGH
+)
+hypothesis.settings.load_profile("ours")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -43,9 +44,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="run the tests of the changed packages, and the shortest others",
     )
     parser.addoption(
+        "--tier", action="append", choices=tiers.TIERS, help="run only the tests of these tiers"
+    )
+    parser.addoption(
+        "--changed", action="store_true", help="run only the tests of the changed packages"
+    )
+    parser.addoption("--shuffle", type=int, metavar="SEED", help="run the tests in a random order")
+    parser.addoption(
         "--record-durations",
         action="store_true",
-        help="replace the durations that --quick selects by with those of this run",
+        help="update tests/durations.json with the tests of this run",
     )
 
 
@@ -174,7 +182,6 @@ def compare(path: Path, actual: str, *, rewrite: bool) -> None:
 
 # ---- a missing Ray, browser or server ------------------------------------------------------------
 
-MARKS = ("ray", "browser", "real", "cassandra", "slurm")
 REAL = ("etcd", "valkey-server", "postgres", "patroni", "haproxy")
 
 
@@ -197,56 +204,17 @@ def missing(mark: str) -> str | None:
     return None
 
 
-STARTS_RAY = re.compile(
-    r"tests/(live/test_(cluster|context|shutdown|head_start|joining|logging|pool|replay|session|tasks)"
-    r"|live/test_show_process|views/test_source.*killed_from_outside"
-    r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live|course/.*_on_ray"
-    r"|(engines/|project/test_live).*test_ray|design/.*_on_ray|macos/.*test_a_live_cluster)"
-)
-"""The tests that start Ray, which all run in the same worker."""
+# ---- selecting and scheduling --------------------------------------------------------------------
 
-SHARES_FIXTURES = re.compile(r"tests/(fuzz/test_shrinker|real/test_etcd|programs/test_)")
-"""Files whose tests share slow fixtures, so that they stay together even with `--dist load`."""
-
-
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
-    """Run all tests that need Ray in one worker, since two Rays at once take too much memory.
-
-    By path, since xdist's own groups (3.8) go unnoticed by pytest 9.2.
-    """
-    from xdist.scheduler import LoadScopeScheduling
-
-    class OneRay(LoadScopeScheduling):
-        @property
-        def nodes(self) -> list[Any]:
-            """The workers by name, so that the first one gets the first scope."""
-            return sorted(super().nodes, key=lambda worker: str(worker.gateway.id))
-
-        def _assign_work_unit(self, node: Any) -> None:
-            """Assign Ray's tests first, to the worker with priority, however few they are."""
-            if "ray" in self.workqueue:
-                self.workqueue.move_to_end("ray", last=False)
-            super()._assign_work_unit(node)
-
-        def _split_scope(self, nodeid: str) -> str:
-            if STARTS_RAY.match(nodeid):
-                return "ray"
-            if config.option.dist == "loadfile":
-                return durations.file_of(nodeid)
-            if lab := re.match(r"tests/labs/test_notebooks.*\[(\d\d)_", nodeid):
-                return lab[1]  # a lab's tests share one run of it
-            together = SHARES_FIXTURES.match(nodeid)
-            return together.group() if together else nodeid
-
-    return OneRay(config, log)
+COLLECTED = pytest.StashKey[list[pytest.Item]]()
+"""All tests in the files of this run, including those that it leaves out."""
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(
     config: pytest.Config, items: list[pytest.Item]
 ) -> Iterator[None]:
-    """Select the tests, and start the slowest files first so that the workers end together."""
+    """Select the tests, give each a time limit, and put them in order."""
 
     def keep(is_kept: Callable[[pytest.Item], bool]) -> None:
         config.hook.pytest_deselected(items=[item for item in items if not is_kept(item)])
@@ -254,45 +222,56 @@ def pytest_collection_modifyitems(
 
     if not THOROUGH:
         keep(lambda item: not item.get_closest_marker("thorough"))
-    if not (config.option.quick or config.option.record_durations):
-        mark_long_cases(items)
+    config.stash[COLLECTED] = list(items)
+    if config.option.tier:
+        tier_of = tiers.tiers_of(items)
+        keep(lambda item: tier_of[item.nodeid] in config.option.tier)
+    if config.option.changed:
+        keep(lambda item: item.nodeid.startswith(durations.changed_places()))
     yield  # -k and -m make their selection
     if config.option.quick:
         places = durations.changed_places()
-        keep(lambda item: item.nodeid.startswith(places) or not needs_a_program(item))
+        keep(lambda item: item.nodeid.startswith(places) or not scheduling.needs_a_program(item))
         costs = {item.nodeid: durations.duration_s(item.nodeid) for item in items}
-        costs |= {test: 3 * costs[test] for test in filter(STARTS_RAY.match, costs)}  # one worker
+        for item in items:
+            if item.get_closest_marker("ray"):
+                costs[item.nodeid] *= 3  # they all run in one worker
         chosen = durations.select(costs, places, durations.QUICK_S)
         keep(lambda item: item.nodeid in chosen)
+    if not THOROUGH and config.option.timeout is None:
+        for item in items:
+            item.add_marker(pytest.mark.timeout(time_limit_s(item)))
+    if config.option.shuffle is not None:
+        scheduling.shuffle(items, config.option.shuffle)
     if hasattr(config, "workerinput"):
-        totals = durations.by_file(item.nodeid for item in items)
-        items.sort(key=lambda item: -totals[durations.file_of(item.nodeid)])
+        scheduling.plan(config, items)
 
 
-def mark_long_cases(items: list[pytest.Item]) -> None:
-    """Move the slow cases of parametrized tests from `make test` to `make long`."""
-    everyday = {
-        item.nodeid: item
-        for item in items
-        if not any(map(item.get_closest_marker, ("long", "notebook", "thorough")))
-    }
-    for test in durations.long_cases(everyday):
-        everyday[test].add_marker("long")
+def time_limit_s(item: pytest.Item) -> float:
+    """A browser's own wait expires first, which says what was missing and keeps it usable."""
+    limit_s = durations.limit_s(item.nodeid, is_slow=durations.is_marked_slow(item))
+    return limit_s + (browser.LIMIT_MS / 1000 if item.get_closest_marker("browser") else 0)
 
 
-def needs_a_program(item: pytest.Item) -> bool:
-    """Whether a test needs Ray, a browser or a server, which are slow to start."""
-    return any(map(item.get_closest_marker, MARKS))
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node: Any) -> None:
+    scheduling.configure_worker(node)
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    """Give the worker with Ray priority, since live nodes depend on real time."""
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
+    return scheduling.scheduler(config, log)
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    if session.config.option.changed and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
+
+
+def pytest_configure() -> None:
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         # Shells start background processes with SIGINT ignored, and ours would inherit that.
         signal.signal(signal.SIGINT, signal.default_int_handler)
-    worker = getattr(config, "workerinput", {}).get("workerid", "gw0")
-    if worker != "gw0" and hasattr(os, "nice"):
-        os.nice(10)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -309,7 +288,8 @@ def pytest_collection() -> Iterator[None]:
 
 @pytest.hookimpl(tryfirst=True)  # before any fixture can start a missing program
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    for mark in MARKS:
+    scheduling.lower_priority_before(item)
+    for mark in PROGRAM_MARKS:
         if item.get_closest_marker(mark) and (reason := missing(mark)):
             pytest.skip(reason)
 
@@ -318,7 +298,7 @@ def fail_if_skipped_in_ci(report: Any) -> Any:
     """In CI, turn a skip into a failure, unless it may be for a feature that only Linux has."""
     if os.environ.get("CI") and report.skipped and not hasattr(report, "wasxfail"):
         reason = report.longrepr[-1].removeprefix("Skipped: ")
-        if sys.platform == "linux" or reason in map(missing, MARKS):
+        if sys.platform == "linux" or reason in map(missing, PROGRAM_MARKS):
             report.outcome, report.longrepr = "failed", f"In CI nothing is skipped, and {reason}"
     return report
 
@@ -348,16 +328,38 @@ def has_ray() -> bool:
     return live is not None and live.session.owns_ray
 
 
+RUNNING: set[str] = set()
+"""The tests that have started and not ended, in any worker."""
+
+
+def pytest_runtest_logstart(nodeid: str) -> None:
+    RUNNING.add(nodeid)
+
+
+def pytest_runtest_logfinish(nodeid: str) -> None:
+    RUNNING.discard(nodeid)
+
+
+def pytest_keyboard_interrupt() -> None:
+    """Name the running tests at once, since a worker that hangs may keep this process waiting."""
+    if "PYTEST_XDIST_WORKER" not in os.environ:
+        sys.stderr.write("".join(f"\nStill running: {test}" for test in sorted(RUNNING)) + "\n")
+
+
 def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
 ) -> None:
-    measured = durations.measured(chain.from_iterable(terminalreporter.stats.values()))
+    reports = list(chain.from_iterable(terminalreporter.stats.values()))
     if config.option.record_durations:
-        durations.record(measured)
+        durations.record(durations.entries(reports))
+    if config.option.xmlpath:  # for `.ci/run --record-durations`
+        beside = Path(config.option.xmlpath).with_suffix(".durations.json")
+        beside.write_text(json.dumps(durations.entries(reports)), "utf-8")
     if config.option.quick:
         terminalreporter.section("A quick run")
+        measured = durations.measured(reports)
         terminalreporter.line(durations.summary(measured, durations.changed_places()))
-    reasons = [reason for mark in MARKS if (reason := missing(mark))]
+    reasons = [reason for mark in PROGRAM_MARKS if (reason := missing(mark))]
     skipped = [str(report.longrepr) for report in terminalreporter.stats.get("skipped", [])]
     for reason in reasons:
         count = sum(reason in text for text in skipped)

@@ -1,4 +1,8 @@
-"""The tests' recorded durations, by which `make quick` and `make test` select tests."""
+"""The recorded durations of the tests and of CI's steps, and the time limits that follow from them.
+
+`durations.json` lists each test that is slow or has a marker. A file's name stands for its other
+tests, and has their mean duration.
+"""
 
 import json
 import subprocess
@@ -6,19 +10,26 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import cache
 from pathlib import Path, PurePosixPath
+from statistics import mean
 
 import pytest
 
 ROOT = Path(__file__).parent.parent
 FILE = ROOT / "tests" / "durations.json"
 SHORTEST_S = 0.1
-"""Shorter tests aren't recorded."""
-UNRECORDED_S = 0.023
-"""The mean duration of the shorter tests. A new test counts as one of them."""
-LONG_CASE_S = 0.2
-"""A longer case of a parametrized test runs in `make long`, unless it is the shortest case."""
-QUICK_S = 155.0
+"""A shorter test without a marker counts toward its file's mean."""
+UNRECORDED_S = 0.02
+"""The duration of a test in a new file."""
+QUICK_S = 100.0
 """The sum of the recorded durations in a quick run."""
+SLOWDOWN = 4
+"""The time limits leave room for a machine that is this many times slower."""
+SHORTEST_LIMIT_S = 60
+UNRECORDED_LIMIT_S = 900
+"""The time limit for a test that is marked as slow, until its duration has been recorded."""
+SLOW_MARKS = frozenset(
+    {"long", "notebook", "extra", "thorough", "ray", "browser", "real", "cassandra", "slurm"}
+)
 
 OTHER_PLACES = {
     "clusterlab/_compat": "tests/releases/",
@@ -41,19 +52,37 @@ def recorded() -> dict[str, float]:
 
 
 def duration_s(test: str) -> float:
-    return recorded().get(test, UNRECORDED_S)
+    return recorded().get(test, recorded().get(file_of(test), UNRECORDED_S))
 
 
 def file_of(test: str) -> str:
     return test.partition("::")[0]
 
 
-def by_file(tests: Iterable[str]) -> dict[str, float]:
-    """The total duration of these tests in each file."""
-    totals = defaultdict[str, float](float)
-    for test in tests:
-        totals[file_of(test)] += duration_s(test)
-    return totals
+def function_of(test: str) -> str:
+    return test.partition("[")[0]
+
+
+@cache
+def _longest_by_file() -> dict[str, float]:
+    by_duration = sorted(recorded(), key=duration_s)
+    return {file_of(test): duration_s(test) for test in by_duration}
+
+
+def is_marked_slow(item: pytest.Item) -> bool:
+    return any(mark.name in SLOW_MARKS for mark in item.iter_markers())
+
+
+def limit_s(test: str, *, is_slow: bool) -> float:
+    """A test's time limit.
+
+    Whichever test of a file runs first also sets up their shared fixtures, which can't have taken
+    longer than the file's longest test.
+    """
+    if is_slow and test not in recorded():
+        return UNRECORDED_LIMIT_S
+    shared_s = _longest_by_file().get(file_of(test), 0)
+    return SHORTEST_LIMIT_S + SLOWDOWN * (duration_s(test) + shared_s)
 
 
 def measured(reports: Iterable[object]) -> dict[str, float]:
@@ -65,18 +94,41 @@ def measured(reports: Iterable[object]) -> dict[str, float]:
     return totals
 
 
-def record(measured: Mapping[str, float]) -> None:
-    """Replace all recorded durations."""
-    kept = {test: round(seconds, 1) for test, seconds in measured.items() if seconds >= SHORTEST_S}
+def entries(reports: Iterable[object]) -> dict[str, float | None]:
+    """What to record for the tests that passed. None removes the entry of a test that got short."""
+    reports = [report for report in reports if isinstance(report, pytest.TestReport)]
+    failed = {report.nodeid for report in reports if not report.passed}
+    marked = {report.nodeid for report in reports if SLOW_MARKS & report.keywords.keys()}
+    found: dict[str, float | None] = {}
+    short = defaultdict[str, list[float]](list)
+    for test, seconds in measured(reports).items():
+        if test in failed:
+            continue
+        if test in marked or seconds >= SHORTEST_S:
+            found[test] = round(seconds, 1)
+        else:
+            found[test] = None
+            short[file_of(test)].append(seconds)
+    return found | {file: round(mean(all_s), 3) for file, all_s in short.items()}
+
+
+def record(new: Mapping[str, float | None]) -> None:
+    """Update these durations, and forget the tests that no longer exist."""
+
+    @cache
+    def source(file: str) -> str:
+        return (ROOT / file).read_text("utf-8") if (ROOT / file).is_file() else ""
+
+    def exists(test: str) -> bool:
+        if not test.startswith("tests/"):  # a step
+            return True
+        name = function_of(test).rpartition("::")[2] + "(" if "::" in test else "def "
+        return name in source(file_of(test))
+
+    merged = json.loads(FILE.read_text("utf-8")) | dict(new)
+    kept = {test: seconds for test, seconds in merged.items() if seconds is not None}
+    kept = {test: seconds for test, seconds in kept.items() if exists(test)}
     FILE.write_text(json.dumps(kept, indent=0, sort_keys=True) + "\n", "utf-8", newline="\n")
-
-
-def long_cases(tests: Iterable[str]) -> list[str]:
-    """The cases that `make test` leaves out. Every test function keeps at least one case."""
-    cases = defaultdict[str, list[str]](list)
-    for test in sorted(tests, key=duration_s):
-        cases[test.partition("[")[0]].append(test)
-    return [test for _, *rest in cases.values() for test in rest if duration_s(test) > LONG_CASE_S]
 
 
 def changed_files(root: Path = ROOT) -> list[str]:
@@ -132,13 +184,11 @@ def select(costs: Mapping[str, float], places: tuple[str, ...], budget_s: float)
 
 
 def summary(ran: Mapping[str, float], places: tuple[str, ...]) -> str:
-    """Say what a quick run has left out, and whether the recorded durations are out of date."""
+    """Say what a quick run has left out."""
     changed = f"the tests in {', '.join(places)}, and " if places else ""
     lines = [f"Ran {changed}the shortest tests. `make test` runs many more."]
     left_out = [test for test in recorded() if test.startswith(places) and test not in ran]
-    if files := sorted(set(map(file_of, left_out))):
-        command = f"make test ARGS=\"-m 'not notebook' {' '.join(files)}\""
+    if files := sorted({file_of(test) for test in left_out if "::" in test}):
+        command = f'make test ARGS="--tier long {" ".join(files)}"'
         lines.append(f"Some tests of the changed code were left out. To run them: {command}")
-    if sum(seconds for test, seconds in ran.items() if test not in recorded()) > 3 * QUICK_S:
-        lines.append("To update the recorded durations: make test ARGS=--record-durations")
     return "\n".join(lines)

@@ -18,7 +18,7 @@ from clusterlab.real.install import INSTALLERS, fetch_micromamba
 
 ROOT = Path(__file__).parent.parent
 UV = [sys.executable, "-m", "uv"]
-QUICK = ["-q", "-n", "2", "-m", "not (ray or browser or real or notebook or long)"]
+QUICK = ["-q", "-n", "2", "--tier", "test", "-m", "not (ray or browser or real)"]
 LOCKS = ("requirements.lock", "clusterlab/real/requirements.lock")
 USES_DEPENDENCIES = (
     "tests/live/test_context.py",

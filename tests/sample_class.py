@@ -179,10 +179,14 @@ def main() -> int:
     parser.add_argument("lab", nargs="?", default="15")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="leave the class there")
     parser.add_argument("--once", action="store_true", help="don't compare with a second grading")
+    parser.add_argument("--every", type=int, default=1, metavar="N", help="only every Nth student")
     options = parser.parse_args()
     folder = options.keep or Path(tempfile.mkdtemp(prefix="clusterlab-class-"))
     folder.mkdir(exist_ok=True)
     expected = class_of_thirty(folder / "class", options.lab)
+    for learner in expected.keys() - list(expected)[:: options.every]:
+        shutil.rmtree(folder / "class" / "submitted" / learner)
+        del expected[learner]
     rounds = []
     for number in (1,) if options.once else (1, 2):
         started_s, peak_bytes = time.monotonic(), 0

@@ -9,7 +9,8 @@ import psutil
 import pytest
 
 from clusterlab.live.machine import is_alive
-from tests.conftest import STARTS_RAY, compare
+from tests.conftest import compare
+from tests.effort import THOROUGH
 from tests.processes import MARK, kill_all, leaked_processes, mark_session, marked_processes
 
 ROOT = Path(__file__).parent.parent
@@ -31,9 +32,52 @@ def run_pytest(folder: Path, source: str, *options: str, **env: str) -> tuple[in
     return done.returncode, done.stdout + done.stderr
 
 
-def test_all_tests_that_start_ray_go_to_one_worker(request: pytest.FixtureRequest) -> None:
-    marked = [item.nodeid for item in request.session.items if item.get_closest_marker("ray")]
-    assert [nodeid for nodeid in marked if not STARTS_RAY.match(nodeid)] == []
+SCHEDULED = """
+import os, pathlib, pytest
+
+@pytest.fixture(autouse=True)
+def note(request, worker_id):
+    with pathlib.Path("ran").open("a") as file:
+        print(request.node.originalname, worker_id, os.nice(0), file=file)
+
+@pytest.mark.parametrize("number", range(12))
+def test_computing(number): ...
+
+@pytest.mark.ray
+@pytest.mark.parametrize("number", range(4))
+def test_ray(number): ...
+
+@pytest.mark.browser
+@pytest.mark.parametrize("number", range(12))
+def test_browser(number): ...
+"""
+
+
+@pytest.mark.long
+@pytest.mark.ray
+@pytest.mark.browser
+def test_ray_has_one_worker_and_tests_in_real_time_have_priority(tmp_path: Path) -> None:
+    code, output = run_pytest(tmp_path, SCHEDULED, "-n", "3")
+    assert code == 0, output
+    rows = [line.split() for line in (tmp_path / "ran").read_text().splitlines()]
+    assert len(rows) == 28
+    assert len({worker for test, worker, _ in rows if test == "test_ray"}) == 1
+    assert len({worker for test, worker, _ in rows if test != "test_computing"}) <= 2
+    for test, _, niceness in rows:
+        assert (int(niceness) > os.nice(0)) == (test == "test_computing")
+
+
+@pytest.mark.long
+def test_an_interrupted_run_names_the_running_test(tmp_path: Path) -> None:
+    source = "import signal\ndef test_ends(): ...\ndef test_hangs(): signal.raise_signal(2)"
+    output = run_pytest(tmp_path, source)[1]
+    assert "Still running: test_it.py::test_hangs" in output
+    assert "test_ends" not in output
+
+
+def test_this_test_has_a_time_limit_of_its_own(request: pytest.FixtureRequest) -> None:
+    limit = request.node.get_closest_marker("timeout")
+    assert THOROUGH or request.config.option.timeout is not None or 60 <= limit.args[0] < 300
 
 
 BROWSER_TEST = """

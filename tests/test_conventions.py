@@ -106,6 +106,15 @@ def test_tests_replace_ray_only_through_the_fixture() -> None:
     assert not found, f"Use the fixture `replace_ray`: {found}"
 
 
+def test_browser_tests_wait_for_conditions() -> None:
+    tests = [
+        path for path in tracked() if path.match("test_*.py") or path.parts[1:2] == ("website",)
+    ]
+    code = {path: (ROOT / path).read_text("utf-8") for path in tests if path.suffix == ".py"}
+    found = [path for path in code if re.search(r"\.wait_for_timeout\(", code[path])]
+    assert not found, f"Use `expect`, or `wait_until` from tests/browser.py: {found}"
+
+
 def test_no_file_contains_a_machine_specific_path() -> None:
     ones = ("cd /" + "root/project", "'/" + "home/ann/x'", "C:" + "\\Users\\ann")
     assert all(MACHINE_PATH.search(node) for node in ones)

@@ -1,11 +1,14 @@
-"""Which tests `make quick` and `make test` select from the recorded durations."""
+"""The recorded durations, and the selections and time limits that follow from them."""
 
+import json
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from tests import durations
+from tests import durations, tiers
+from tests.conftest import COLLECTED
+from tests.effort import THOROUGH
 
 ROOT = durations.ROOT
 
@@ -14,6 +17,7 @@ ROOT = durations.ROOT
 def recorded(monkeypatch):
     seconds = {}
     monkeypatch.setattr(durations, "recorded", lambda: seconds)
+    monkeypatch.setattr(durations, "_longest_by_file", durations._longest_by_file.__wrapped__)
     return seconds
 
 
@@ -30,10 +34,67 @@ def test_the_changed_packages_come_first_and_the_shortest_others_fill_the_rest(r
     assert "left out" not in durations.summary(dict.fromkeys(tests, 1.0), ("tests/sim/",))
 
 
-def test_every_test_function_keeps_a_case_in_make_test(recorded):
-    recorded |= {"a.py::alone": 9, "a.py::all[1]": 3, "a.py::all[2]": 2, "a.py::some[1]": 2}
-    tests = [*recorded, "a.py::some[2]", "a.py::some[3]"]
-    assert sorted(durations.long_cases(tests)) == ["a.py::all[1]", "a.py::some[1]"]
+class Item:
+    def __init__(self, nodeid, *marks):
+        self.nodeid, self.get_closest_marker = nodeid, marks.__contains__
+
+
+def tiers_for(recorded, *tests):
+    """The tiers of tests that are given as an ID, a duration and markers."""
+    recorded |= {test: seconds for test, seconds, *_ in tests}
+    found = tiers.tiers_of([Item(test, *marks) for test, _, *marks in tests])
+    assert found == tiers.tiers_of([Item(test, *marks) for test, _, *marks in reversed(tests)])
+    return [found[test] for test, *_ in tests]
+
+
+def test_a_function_keeps_the_cases_that_fit_its_budget_and_at_least_one(recorded):
+    cases = [("a.py::f[1]", 0.1), ("a.py::f[2]", 0.5), ("a.py::f[3]", 0.9), ("a.py::f[4]", 0.9)]
+    assert tiers_for(recorded, *cases) == ["test", "long", "long", "extra"]
+    slow = [("b.py::f[1]", 9, "long"), ("b.py::f[2]", 8, "long")]
+    assert tiers_for(recorded, *slow) == ["extra", "long"]
+    assert tiers_for(recorded, *((*case, "every_case") for case in slow)) == ["long", "long"]
+    assert set(tiers_for(recorded, *((f"c.py::f[{n}]", 0.1) for n in range(99)))) == {"test"}
+
+
+def test_a_file_keeps_a_test_with_a_browser_and_one_without_in_make_test(recorded):
+    plain = [("a.py::f", 2), ("a.py::g", 3)]
+    in_browser = [("a.py::h", 5, "browser"), ("a.py::i", 4, "browser")]
+    assert tiers_for(recorded, *plain, *in_browser) == ["test", "long", "long", "test"]
+
+
+def test_a_time_limit_allows_for_a_slower_machine_and_for_shared_fixtures(recorded):
+    recorded |= {"a.py::first": 30, "a.py::later": 2, "a.py": 0.01, "b.py": 0.01}
+    limits = [durations.limit_s(test, is_slow=False) for test in ("a.py::later", "b.py::short")]
+    assert 4 * 32 < limits[0] < 4 * 60
+    assert limits[1] == pytest.approx(60, abs=1)
+    assert durations.limit_s("b.py::new", is_slow=True) == durations.UNRECORDED_LIMIT_S
+
+
+def test_recording_keeps_the_tests_that_did_not_run_and_forgets_deleted_ones(monkeypatch, tmp_path):
+    def report(test, seconds, outcome="passed", *marks):
+        keywords = dict.fromkeys(marks, 1)
+        return pytest.TestReport(test, ("", 0, ""), keywords, outcome, None, "call", (), seconds)
+
+    names = ("absent", "failed", "faster", "marked", "slow")
+    (tmp_path / "tests").mkdir()
+    (tmp_path / "tests/a.py").write_text("".join(f"def {name}(): ...\n" for name in names))
+    absent, failed, faster, marked, slow = (f"tests/a.py::{name}" for name in names)
+    before = {absent: 1, failed: 2, faster: 3, "tests/a.py::deleted": 4, "ci step": 5}
+    (file := tmp_path / "durations.json").write_text(json.dumps(before | {"tests/b.py": 0.01}))
+    monkeypatch.setattr(durations, "ROOT", tmp_path)
+    monkeypatch.setattr(durations, "FILE", file)
+    reports = [report(failed, 60, "failed"), report(faster, 0.04), report(slow, 7)]
+    durations.record(durations.entries([*reports, report(marked, 0.01, "passed", "long")]))
+    expected = {absent: 1, failed: 2, marked: 0, slow: 7, "tests/a.py": 0.04, "ci step": 5}
+    assert json.loads(file.read_text()) == expected
+
+
+def test_every_test_that_is_marked_as_slow_has_a_recorded_duration(request):
+    marked = filter(durations.is_marked_slow, () if THOROUGH else request.config.stash[COLLECTED])
+    known = set(map(durations.function_of, durations.recorded()))
+    new = {item.nodeid for item in marked if durations.function_of(item.nodeid) not in known}
+    files = " ".join(sorted(set(map(durations.file_of, new))))
+    assert not new, f"Run: .venv/bin/python -m pytest --record-durations {files}"
 
 
 def test_every_module_and_lab_has_a_place_with_tests():

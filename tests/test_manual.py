@@ -26,6 +26,9 @@ ELSEWHERE += ("students/", "teachers/")
 """Beginnings of paths that are not in the repository."""
 
 
+PARSER = parser()
+
+
 def _id(page: Path) -> str:
     return str(page.relative_to(ROOT))
 
@@ -65,6 +68,7 @@ def test_links_and_images_exist(page: Path) -> None:
             assert not anchor or anchor in _anchors(target), link
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("page", PAGES, ids=_id)
 def test_commands_flags_and_targets_exist(page: Path) -> None:
     targets = re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)
@@ -83,7 +87,7 @@ def test_commands_flags_and_targets_exist(page: Path) -> None:
                 "export": ["x", "--to", "x"],
             }
             try:
-                parser().parse_args(words if len(words) > 1 else words + needs.get(words[0], []))
+                PARSER.parse_args(words if len(words) > 1 else words + needs.get(words[0], []))
             except SystemExit as end:
                 assert end.code == 0, words  # noqa: PT017 - --help exits too
 
@@ -169,6 +173,7 @@ SEQUELS = {"own-store.md": "tutorial.md"}
 """Pages whose code continues the code of another page."""
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("page", WITH_CODE, ids=_id)
 def test_examples_run_and_print_what_the_page_shows(page: Path, tmp_path: Path, golden) -> None:
     """An `output` block must match what the Python block before it prints (see `make golden`)."""

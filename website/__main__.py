@@ -5,7 +5,7 @@ import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.website.visit import SMOKE_LAB, reload_repeatedly, smoke_test, visit
+from tests.website.visit import SMOKE_LAB, extra_test, reload_repeatedly, smoke_test, visit
 from website import browser, game, lab_pages, manual
 from website.paths import SITE, WORK
 from website.tools import install_tools
@@ -35,6 +35,9 @@ def parser() -> argparse.ArgumentParser:
     mode.add_argument(
         "--smoke", action="store_true", help="build with one recorded lab, and test the basics"
     )
+    mode.add_argument(
+        "--extra", action="store_true", help="build like --smoke, and run the checks that it omits"
+    )
     return parser
 
 
@@ -52,12 +55,13 @@ def main() -> None:
         else:
             reload_repeatedly(SITE, options.reloads)
         return
-    is_whole = options.smoke or not (options.manual or options.labs or options.lite or options.game)
+    is_sample = options.smoke or options.extra
+    is_whole = is_sample or not (options.manual or options.labs or options.lite or options.game)
     if (is_whole or options.lite or options.game) and shutil.which("npm") is None:
         arguments.error("Python for the browser needs npm; install Node.js, or use --manual")
     WORK.mkdir(exist_ok=True)
     if is_whole or options.labs:
-        for lab in lab_pages.labs([SMOKE_LAB] if options.smoke else options.labs):
+        for lab in lab_pages.labs([SMOKE_LAB] if is_sample else options.labs):
             _report(f"Recording {lab.stem} ...")
             lab_pages.record(lab, WORK / "recordings")
     if not options.lite:
@@ -67,8 +71,8 @@ def main() -> None:
         game.build_python(SITE, WORK)
     if not options.game:
         _build(with_pages=not options.lite, with_lite=is_whole or options.lite)
-    if options.smoke:
-        smoke_test(SITE)
+    if is_sample:
+        (smoke_test if options.smoke else extra_test)(SITE)
     _report(f"Done. To view the site, run: python -m http.server -b 127.0.0.1 -d {SITE}")
 
 

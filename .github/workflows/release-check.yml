@@ -38,6 +38,12 @@ jobs:
         with:
           name: release-check-${{ matrix.step }}
           path: test-artifacts/
+  extra:
+    runs-on: ubuntu-latest
+    timeout-minutes: 130
+    steps:
+      - uses: actions/checkout@v6
+      - run: make extra-check ARGS="--system --verbose"
   summary:
     if: always()
     needs: check

@@ -12,7 +12,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
       - run: .ci/run
@@ -42,7 +42,7 @@ jobs:
       - run: .venv/bin/python -m pytest -m "${{ matrix.markers }}" tests/macos
       - run: .venv/bin/clusterlab doctor
       - run: >-
-          .venv/bin/python -m pytest -n 3 -m "${{ matrix.markers }} and not long"
+          .venv/bin/python -m pytest -n 3 --tier test -m "${{ matrix.markers }}"
           tests/classroom tests/cli tests/exercises tests/maelstrom tests/project tests/runner
           tests/runtime
           tests/workspace ${{ runner.arch == 'ARM64' && 'tests/live' || '' }}

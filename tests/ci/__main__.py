@@ -1,21 +1,28 @@
-"""Run the steps of `.ci/run` or of `make release-check`."""
+"""Run the steps of `.ci/run`, `make extra-check` or `make release-check`."""
 
 import argparse
 import json
+import os
 import sys
 from fnmatch import fnmatch
 from pathlib import Path
 
-from tests.ci.runner import Runner
-from tests.ci.steps import SUITES
+from tests import durations
+from tests.ci.runner import Runner, Step
+from tests.ci.steps import DEADLINE_MINUTES, SUITES
 
 ROOT = Path(__file__).parents[2]
+
+
+def is_concerned(step: Step, places: tuple[str, ...]) -> bool:
+    """Whether a step checks any of the code that has its tests in these places."""
+    return any(place.startswith(step.concerns or "") for place in places)
 
 
 def main(suite: str, arguments: list[str]) -> int:
     """Run or list the selected steps of a suite, and return the exit code."""
     parser = argparse.ArgumentParser(
-        prog=".ci/run" if suite == "ci" else "make release-check",
+        prog=".ci/run" if suite == "ci" else f"make {suite}-check",
         description="Run every step, even after a failure, and print a summary.",
     )
     parser.add_argument(
@@ -24,6 +31,21 @@ def main(suite: str, arguments: list[str]) -> int:
     parser.add_argument("--skip", action="append", default=[], metavar="STEP", help="leave it out")
     parser.add_argument(
         "--resume", action="store_true", help="skip steps that passed on the same working tree"
+    )
+    parser.add_argument(
+        "--changed", action="store_true", help="check only the packages that you have changed"
+    )
+    parser.add_argument(
+        "--deadline",
+        type=float,
+        default=DEADLINE_MINUTES[suite],
+        metavar="MINUTES",
+        help="stop then, and say what was running (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--record-durations",
+        action="store_true",
+        help="afterward, update tests/durations.json with the steps that passed, and their tests",
     )
     parser.add_argument("--verbose", action="store_true", help="print the steps' output")
     parser.add_argument("--system", action="store_true", help="allow apt-get install and sudo")
@@ -42,6 +64,12 @@ def main(suite: str, arguments: list[str]) -> int:
     ]
     if not steps:
         parser.error("--skip leaves no step to run")
+    if options.changed:
+        steps = [step for step in steps if is_concerned(step, durations.changed_places())]
+        os.environ["PYTEST_ADDOPTS"] = f"{os.environ.get('PYTEST_ADDOPTS', '')} --changed"
+        if not steps:
+            print("No package has changed since the last push, so there is nothing to check.")
+            return 0
     if options.json:
         print(json.dumps([step.name for step in steps]))
     elif options.list:
@@ -49,8 +77,17 @@ def main(suite: str, arguments: list[str]) -> int:
             print(step.name, *step.script.splitlines(), sep="\n    ")
     else:
         output = ROOT / "test-artifacts" / suite
-        runner = Runner(ROOT, output, system=options.system, verbose=options.verbose)
-        return runner.run(steps, resume=options.resume)
+        runner = Runner(
+            ROOT,
+            output,
+            system=options.system,
+            verbose=options.verbose,
+            deadline_minutes=options.deadline,
+        )
+        code = runner.run(steps, resume=options.resume)
+        if options.record_durations:
+            durations.record(runner.recorded_costs(steps))
+        return code
     return 0
 
 

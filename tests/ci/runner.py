@@ -2,7 +2,9 @@
 
 import hashlib
 import json
+import math
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -22,14 +24,16 @@ from typing import Literal, TextIO
 import psutil
 
 from tests.ci.requirements import Requirement, as_root
+from tests.durations import SLOWDOWN
 from tests.processes import describe, kill_all, marked_processes, survivors
+from tests.scheduling import NICENESS
 
 STEP_MARK = "CLUSTERLAB_TEST_STEP"
 """The environment variable that marks all processes of a step."""
 MAKE_VARIABLES = ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "ARGS", "EXPERIMENT", "TARGETS")
 """What `make release-check ARGS=...` would otherwise pass on to the `make` of every step."""
 INSTALL_ATTEMPTS = 3
-INSTALL_LIMIT_S = 1800
+INSTALL_LIMIT_S = 900
 EXIT_LIMIT_S = 30.0
 """How long a step's processes get to exit, after the step has ended or was interrupted."""
 TAIL_LINES = 30
@@ -46,15 +50,27 @@ class Step:
     script: str
     requires: tuple[Requirement, ...] = ()
     limit_minutes: float = 30
-    """Only catches hangs, so it is several times the usual duration."""
+    """Only catches hangs, so it is several times the usual duration. A budget replaces it."""
+    budget_minutes: float | None = None
+    """How long it may take on a slow machine. Taking longer is reported, but isn't a failure."""
+    concerns: tuple[str, ...] = ()
+    """The folders in tests/ for the packages that it checks. If there are none, it checks all."""
     needs_root: bool = False
     in_copy: bool = False
     """Run in a temporary copy of the working tree, because the script changes files."""
     in_background: bool = False
     """Queue the step for a second lane, and go on with the next steps.
 
-    This suits a step that doesn't depend on real time, and shares no files with those steps.
+    This suits a step that doesn't depend on real time, and shares no files with those steps. It
+    has a lower priority than they have.
     """
+
+    @property
+    def limit_s(self) -> float:
+        """After this time, the step is stopped and fails."""
+        if self.budget_minutes is None:
+            return 60 * self.limit_minutes
+        return 60 * (1 + SLOWDOWN * self.budget_minutes)
 
 
 @dataclass(frozen=True)
@@ -113,16 +129,31 @@ def duration(seconds: float) -> str:
     return "{}:{:02}".format(*divmod(round(seconds), 60))
 
 
+def cost(step: Step, result: Result) -> str:
+    """Format the time that a step took, beside its budget."""
+    if step.budget_minutes is None:
+        return duration(result.seconds)
+    warning = ", over budget" if result.seconds > 60 * step.budget_minutes else ""
+    return f"{duration(result.seconds)} of {duration(60 * step.budget_minutes)}{warning}"
+
+
 class Runner:
     """Runs steps in the repository `root`, and writes logs and results to the folder `output`.
 
     With `system`, it may install Debian's packages and use sudo. With `verbose`, it prints the
-    steps' output as well as logging it.
+    steps' output as well as logging it. After `deadline_minutes`, it stops whatever is running.
     """
 
     def __init__(
-        self, root: Path, output: Path, *, system: bool = False, verbose: bool = False
+        self,
+        root: Path,
+        output: Path,
+        *,
+        system: bool = False,
+        verbose: bool = False,
+        deadline_minutes: float = math.inf,
     ) -> None:
+        self._deadline = time.monotonic() + 60 * deadline_minutes
         self.root, self.output, self.system, self.verbose = root, output, system, verbose
         self._results_file = output / "results.json"
         self._problems: dict[Requirement, str] = {}
@@ -142,7 +173,7 @@ class Runner:
         queued: dict[str, Future[Result]] = {}
         with self._noting_signals(), ThreadPoolExecutor(1) as background:
             for number, step in enumerate(steps, 1):
-                if self._is_interrupted:
+                if self._must_stop():
                     break
                 label = f"[{number}/{len(steps)}] {step.name}"
                 if resume and (earlier := self._earlier_pass(step)):
@@ -155,12 +186,28 @@ class Runner:
                 else:
                     results[step.name] = self._check(step, label, problem)
         results |= {name: future.result() for name, future in queued.items()}
-        summary = self._summary(results, time.monotonic() - started)
+        summary = self._summary(steps, results, time.monotonic() - started)
         (self.output / "summary.txt").write_text(f"{summary}\n", encoding="utf-8")
         print(f"\n{summary}", flush=True)
         if self._is_interrupted:
             return INTERRUPTED
         return int(any(result.status != "passed" for result in results.values()))
+
+    def recorded_costs(self, steps: Sequence[Step]) -> dict[str, float | None]:
+        """The durations of these steps and of their tests, for those that have passed."""
+        costs: dict[str, float | None] = {}
+        for step in steps:
+            if (result := self._stored.get(step.name)) and result.status == "passed":
+                costs[f"{self.output.name} {step.name}"] = round(result.seconds)
+                if (tests := self._log_of(step).with_suffix(".durations.json")).exists():
+                    costs |= json.loads(tests.read_text("utf-8"))
+        return costs
+
+    def _must_stop(self) -> bool:
+        return self._is_interrupted or self._is_past_deadline()
+
+    def _is_past_deadline(self) -> bool:
+        return time.monotonic() > self._deadline
 
     # ---- one step --------------------------------------------------------------------------------
 
@@ -175,7 +222,7 @@ class Runner:
 
     def _check(self, step: Step, label: str, problem: str) -> Result:
         """Run a step unless there is a problem, and store and print its result."""
-        if self._is_interrupted:
+        if self._must_stop():
             return Result("not started")
         tree = fingerprint(self.root)
         result = Result("unavailable", detail=problem) if problem else self._run_step(step)
@@ -186,7 +233,7 @@ class Runner:
             lines = [f"    {line}" for line in lines[-TAIL_LINES:] if result.status == "failed"]
         elif not step.in_background:  # its output has been shown already
             lines = []
-        lines.append(f"{label}: {result.status} ({duration(result.seconds)})")
+        lines.append(f"{label}: {result.status} ({cost(step, result)})")
         with self._reporting:
             self._stored[step.name] = result
             self._save(self._stored)
@@ -194,14 +241,15 @@ class Runner:
         return result
 
     def _run_step(self, step: Step) -> Result:
-        started, limit_s, log = time.monotonic(), 60 * step.limit_minutes, self._log_of(step)
+        started, log = time.monotonic(), self._log_of(step)
+        options = {"root": step.needs_root, "is_background": step.in_background}
         if step.in_copy:
             # The copy shares .venv, which `make setup` would point at the copy.
             script = f'make() {{ command make --old-file=setup "$@"; }}\n{step.script}'
             with copy_of(self.root) as copy:
-                error = self._execute(script, copy, log, limit_s, step.needs_root)
+                error = self._execute(script, copy, log, step.limit_s, **options)
         else:
-            error = self._execute(step.script, self.root, log, limit_s, step.needs_root)
+            error = self._execute(step.script, self.root, log, step.limit_s, **options)
         seconds = time.monotonic() - started
         if self._is_interrupted:
             return Result("interrupted", seconds)
@@ -229,30 +277,42 @@ class Runner:
         if script and not (uses_apt and requirement.is_met()):
             started = time.monotonic()
             for _ in range(INSTALL_ATTEMPTS):  # downloads fail now and then
-                error = self._execute(script, self.root, log, INSTALL_LIMIT_S, uses_apt)
-                if self._is_interrupted or (not error and requirement.is_met()):
+                error = self._execute(script, self.root, log, INSTALL_LIMIT_S, root=uses_apt)
+                if self._must_stop() or (not error and requirement.is_met()):
                     break
             self._install_seconds += time.monotonic() - started
         return "" if requirement.is_met() else requirement.problem
 
     # ---- processes -------------------------------------------------------------------------------
 
-    def _execute(self, script: str, folder: Path, log: Path, limit_s: float, root: bool) -> str:
+    def _execute(
+        self,
+        script: str,
+        folder: Path,
+        log: Path,
+        limit_s: float,
+        *,
+        root: bool,
+        is_background: bool = False,
+    ) -> str:
         """Run a script, and kill whatever it leaves. Return what went wrong, or "" on success."""
         mark = uuid.uuid4().hex
         environment = {name: os.environ[name] for name in os.environ.keys() - MAKE_VARIABLES}
         environment |= {"CI": "true", "PYTHONUNBUFFERED": "1", STEP_MARK: mark}
         environment["JUNIT"] = str(log.with_suffix(".xml"))
         command = ["bash", "-euo", "pipefail", "-c", script]
+        if is_background:
+            command = ["nice", "-n", str(NICENESS), *command]
         with (
             log.open("ab", buffering=0) as output,
             log.open(encoding="utf-8", errors="replace") as reader,
         ):
             reader.seek(0, os.SEEK_END)
             output.write("".join(f"$ {line}\n" for line in script.splitlines()).encode())
+            # Not a session of its own, since Linux shares the cores equally between sessions.
             process = psutil.Popen(
                 as_root(command) if root else command, cwd=folder, env=environment,
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True,
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0,
             )  # fmt: skip
             children: list[psutil.Process] = []
             try:
@@ -262,6 +322,9 @@ class Runner:
                 if was_running:
                     with suppress(psutil.Error, OSError):
                         children = [process, *process.children(recursive=True)]
+                        output.write(
+                            f"\nStopping these processes:\n{describe(children)}\n".encode()
+                        )
                         os.killpg(process.pid, signal.SIGINT)  # lets the step clean up
                 # A child may have dropped the mark, and a daemon is nobody's child.
                 left = survivors([*children, *marked_processes(mark, STEP_MARK)], EXIT_LIMIT_S)
@@ -273,7 +336,11 @@ class Runner:
                 if self.verbose and _is_foreground():
                     print(reader.read(), end="", flush=True)
         if was_running:
-            return f"it didn't finish in {limit_s / 60:g} minutes"
+            tests = re.findall(r"(?m)^Still running: (.*)", log.read_text("utf-8", "replace"))
+            limit = (
+                "the run's deadline" if self._is_past_deadline() else f"{limit_s / 60:g} minutes"
+            )
+            return f"it was still running {', '.join(tests)}".strip() + f" after {limit}"
         if process.returncode:
             return f"exit code {process.returncode}"
         return "it left processes running" if left else ""
@@ -283,7 +350,7 @@ class Runner:
         started = reported = time.monotonic()
         is_terminal, last_line = sys.stdout.isatty(), ""
         while process.poll() is None and time.monotonic() - started < limit_s:
-            if self._is_interrupted:
+            if self._must_stop():
                 with suppress(OSError):  # the terminal may have been closed
                     print("\nStopping the step's processes ...", flush=True)
                 return
@@ -332,15 +399,15 @@ class Runner:
         partial.write_text(json.dumps(stored, indent=2), encoding="utf-8")
         partial.replace(self._results_file)
 
-    def _summary(self, results: dict[str, Result], elapsed_s: float) -> str:
-        rows = [(name, one.status, one.seconds, one.detail) for name, one in results.items()]
-        rows.append(("(installing)", "", self._install_seconds, ""))
-        rows.append(("(elapsed)", "", elapsed_s, ""))
-        width = max(len(row[0]) for row in rows)
-        lines = [
-            f"{name:{width}}  {status:11}  {duration(seconds):>6}  {detail}".rstrip()
-            for name, status, seconds, detail in rows
+    def _summary(self, steps: Sequence[Step], results: dict[str, Result], elapsed_s: float) -> str:
+        rows = [
+            (step.name, one.status, cost(step, one), one.detail)
+            for step, one in zip(steps, results.values(), strict=True)
         ]
+        rows.append(("(installing)", "", duration(self._install_seconds), ""))
+        rows.append(("(elapsed)", "", duration(elapsed_s), ""))
+        widths = [max(len(row[column]) for row in rows) for column in range(4)]
+        lines = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
         passed = sum(result.status == "passed" for result in results.values())
         lines.append(f"\n{passed} of {len(results)} steps passed. The logs are in {self.output}.")
         if unavailable := [name for name, one in results.items() if one.status == "unavailable"]:

@@ -1,9 +1,13 @@
-"""Every automatic check. `.ci/run` tries each feature once, and `make release-check` does the rest.
+"""Every automatic check, in three suites.
 
-A step doesn't depend on the steps before it, so each one can run alone. In `.ci/run`, the tests
-have both cores to themselves. Most later steps use only one, so they run in two lanes.
+`.ci/run` tries each feature once, `make extra-check` tries further cases, and `make release-check`
+tries everything. A step doesn't depend on the steps before it, so each one can run alone.
+
+In `.ci/run`, the tests have both cores to themselves. Most later steps use only one, so they run in
+two lanes: those that depend on real time, and beside them, with a lower priority, the others.
 """
 
+import math
 from dataclasses import replace
 from itertools import cycle
 from pathlib import Path
@@ -39,11 +43,13 @@ FOR_SITE = (BROWSER, NODE)
 FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
-QUICK_BENCHMARKS = "sim,design,search,histories,live"
-"""The other benchmarks run only before a release."""
-OLD_LABS = list(zip(RELEASES, cycle(("00", "09", "14"))))
-VERSION_SENSITIVE = "tests/{cli,core,engines,exercises,programs,releases,replay,runner,runtime}"
-"""The tests of the code that depends most on Python's internals and standard library."""
+OLD_LABS = [
+    f"make old-labs RELEASE={release} ARGS={lab}"
+    for release, lab in zip(RELEASES, cycle(("09", "14", "00")))
+]
+VERSION_SENSITIVE = ("cli", "core", "engines", "exercises", "programs", "releases", "replay")
+VERSION_SENSITIVE += ("runner", "runtime")
+"""The packages that depend most on Python's internals and standard library."""
 
 
 def script(*commands: str) -> str:
@@ -55,22 +61,28 @@ def on_localhost(command: str) -> str:
     return f'unshare --uts bash -c "hostname localhost && {command}"'
 
 
+def folders(*packages: str) -> tuple[str, ...]:
+    return tuple(f"tests/{package}/" for package in packages)
+
+
+def on_newest_python(*packages: str) -> str:
+    return f"make pythons ARGS='{OTHER_PYTHONS[-1]} --tests {' '.join(folders(*packages))}'"
+
+
 COMPUTING = (
-    Step("check", script("make help", "make check"), (NODE,)),
-    Step("notebooks", "make notebooks", (BROWSER,), 1 * HOURS),
-    Step("project", "make project ARGS='5 10'"),  # the tests try a seed in every stage
-    Step(
-        "old-labs",
-        script(*(f"make old-labs RELEASE={release} ARGS={lab}" for release, lab in OLD_LABS)),
-    ),
+    Step("notebooks", "make notebooks ARGS='-n 0'", (BROWSER,), budget_minutes=9),
+    Step("check", script("make help", "make check"), (NODE,), budget_minutes=3),
     Step(
         "other-python",
-        f"make pythons ARGS='{OTHER_PYTHONS[-1]} --tests {VERSION_SENSITIVE}'",
+        on_newest_python("core", "runner"),
         (python(OTHER_PYTHONS[-1]),),
+        budget_minutes=1.5,
     ),
     Step(
         "content-tools",
         script(
+            OLD_LABS[0],
+            "make project ARGS=1",  # the tests try a seed in every stage
             "make answers ARGS=14/acceptor",
             "make planted-bugs ARGS=R1",
             "make project-bugs ARGS=1",
@@ -79,30 +91,37 @@ COMPUTING = (
             "make experiments EXPERIMENT=raft-failover ARGS='--seeds 2'",
             "make queueing ARGS='--loads 0.5 --seeds 8 --requests 500'",
             "make cell-order ARGS=00",
+            "make grades ARGS='--once --every 5'",
         ),
+        budget_minutes=3,
     ),
-    Step("grades", "make grades ARGS=--once"),
 )
 """The steps of `.ci/run` that don't depend on real time."""
 
 CI = (
-    Step("quick", "make quick ARGS=tests/core"),  # the next step runs all of its tests
-    Step("tests", "make test", FOR_TESTS, 1 * HOURS),
-    Step("long-tests", f"make long ARGS=\"-m 'long and {OWN_STEPS}'\"", FOR_TESTS, 1 * HOURS),
+    Step("tests", "make test", FOR_TESTS, budget_minutes=6.5),
+    Step("long-tests", f"make long ARGS=\"-m '{OWN_STEPS}'\"", FOR_TESTS, budget_minutes=16),
     *(replace(step, in_background=True) for step in COMPUTING),
-    Step("wheel", "make wheel-test"),
-    Step("cassandra", "make long ARGS='-n 0 tests/real/test_cassandra_server.py'", (CASSANDRA,)),
+    Step("quick", "make quick ARGS='-n 0 tests/test_durations.py'", budget_minutes=0.2),
+    Step("wheel", "make wheel-test", budget_minutes=2),
+    Step(
+        "cassandra",
+        "make long ARGS='-n 0 tests/real/test_cassandra_server.py'",
+        (CASSANDRA,),
+        budget_minutes=2,
+    ),
     Step(
         "slurm",
         on_localhost("make long ARGS='-n 0 -m slurm tests/real/test_servers.py'"),
         (LINUX, NAMESPACES, SLURM),
+        budget_minutes=0.3,
         needs_root=True,
     ),
-    Step("site", "make site ARGS=--smoke", FOR_SITE, 1 * HOURS),
     Step(
-        "browsers",
-        script("make site ARGS=--game", "make browsers ARGS=--game"),
-        (NODE, *OTHER_BROWSERS),
+        "site",
+        script("make site ARGS=--smoke", "make browsers ARGS=--game"),
+        (*FOR_SITE, *OTHER_BROWSERS),
+        budget_minutes=7,
     ),
     Step(
         "generators",
@@ -122,16 +141,74 @@ CI = (
             "make clean",
         ),
         (NODE,),
+        budget_minutes=1.5,
         in_copy=True,
     ),
-    Step("benchmarks", f"make bench ARGS='--quick --only {QUICK_BENCHMARKS}'", (GO,)),
-    Step("binder", "make binder ARGS=--no-limits", (BROWSER, python(BINDER_PYTHON))),
-    Step("machines", "make machines ARGS='--only commits'", FOR_MACHINES, needs_root=True),
+    Step("benchmarks", "make bench ARGS='--quick --only sim'", budget_minutes=0.5),
+    Step(
+        "binder",
+        "make binder ARGS=--no-limits",
+        (BROWSER, python(BINDER_PYTHON)),
+        budget_minutes=1.5,
+    ),
+    Step(
+        "machines",
+        "make machines ARGS='--only commits'",
+        FOR_MACHINES,
+        budget_minutes=1,
+        needs_root=True,
+    ),
     Step(
         "shared-server",
         "make shared-server ARGS='--simulated 2 --live 0'",
         (LINUX, SYSTEM_PYTHON),
+        budget_minutes=1,
         needs_root=True,
+    ),
+)
+
+EXTRA = (
+    Step("tests", "make long TIER=extra", FOR_TESTS, budget_minutes=20),
+    Step(
+        "project",
+        "make project ARGS='5 10'",
+        budget_minutes=5,
+        concerns=folders("project", "runner", "sim"),
+        in_background=True,
+    ),
+    Step(
+        "grades",
+        "make grades ARGS=--once",
+        budget_minutes=3,
+        concerns=folders("classroom", "exercises", "runner"),
+        in_background=True,
+    ),
+    Step(
+        "site",
+        "make site ARGS=--extra",
+        FOR_SITE,
+        budget_minutes=6,
+        concerns=folders("game", "labs", "notebook", "views", "website"),
+    ),
+    Step(
+        "benchmarks",
+        "make bench ARGS='--quick --only design,search,histories,live'",
+        (GO,),
+        budget_minutes=3,
+        concerns=folders("bench", "check", "design", "histories", "live"),
+    ),
+    Step(
+        "other-python",
+        on_newest_python(*VERSION_SENSITIVE),
+        (python(OTHER_PYTHONS[-1]),),
+        budget_minutes=4,
+        concerns=folders(*VERSION_SENSITIVE),
+    ),
+    Step(
+        "old-labs",
+        script(*OLD_LABS[1:]),
+        budget_minutes=2,
+        concerns=folders("course", "exercises", "notebook", "protocols", "releases", "views"),
     ),
 )
 
@@ -216,4 +293,6 @@ RELEASE = (
     Step("jars", script("make lock-jars", "git diff --exit-code"), (CASSANDRA,), in_copy=True),
 )
 
-SUITES = {"ci": CI, "release": RELEASE}
+SUITES = {"ci": CI, "extra": EXTRA, "release": RELEASE}
+BUDGET_MINUTES = {"ci": 40, "extra": 60}
+DEADLINE_MINUTES = {"ci": 80, "extra": 120, "release": math.inf}

@@ -38,9 +38,9 @@ def commit(root: Path) -> None:
     subprocess.run([*git, "commit", "--no-gpg-sign", "--allow-empty", "-qm."], cwd=root, check=True)
 
 
-def run(root: Path, *steps: Step, resume: bool = False) -> tuple[int, dict[str, str]]:
+def run(root: Path, *steps: Step, resume: bool = False, **options) -> tuple[int, dict[str, str]]:
     """Return the exit code, and each step's line in the summary without its name and duration."""
-    code = Runner(root, root.with_name("logs")).run(steps, resume=resume)
+    code = Runner(root, root.with_name("logs"), **options).run(steps, resume=resume)
     lines = (root.with_name("logs") / "summary.txt").read_text().splitlines()[: len(steps)]
     rows = [[word for word in line.split() if ":" not in word] for line in lines]
     return code, {name: " ".join(rest) for name, *rest in rows}
@@ -106,7 +106,7 @@ def test_a_requirement_is_installed_even_if_the_first_download_fails(root):
 
 def test_system_packages_and_sudo_need_permission(root, monkeypatch):
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    monkeypatch.setattr(Runner, "_execute", lambda *_: pytest.fail("it ran a command"))
+    monkeypatch.setattr(Runner, "_execute", lambda *_, **__: pytest.fail("it ran a command"))
     package = Requirement(lambda: False, "install it", packages=("crane",))
     _, rows = run(root, Step("a", "true", (package,)), Step("b", "true", needs_root=True))
     assert rows["a"] == "unavailable install it"
@@ -120,7 +120,32 @@ def test_a_step_that_leaves_a_process_fails_and_the_process_is_killed(root):
 
 def test_a_step_that_hangs_is_stopped(root):
     _, rows = run(root, Step("hang", "sleep 600", limit_minutes=0.005), COUNT)
-    assert rows == {"hang": "failed it didn't finish in 0.005 minutes", "count": "passed"}
+    assert rows == {"hang": "failed it was still running after 0.005 minutes", "count": "passed"}
+
+
+def test_at_the_deadline_the_run_ends_and_says_what_was_running(root, monkeypatch):
+    hangs = "trap 'echo Still running: test_it; kill $!' INT; sleep 600 & touch ../started; wait"
+    has_started = root.with_name("started").exists
+    monkeypatch.setattr(Runner, "_is_past_deadline", lambda _: has_started())
+    monkeypatch.setattr(runner_module, "EXIT_LIMIT_S", 30)
+    code, rows = run(root, Step("hang", hangs), COUNT)
+    assert code == 1
+    assert rows["hang"] == "failed it was still running test_it after the run's deadline"
+    assert rows["count"] == "not started"
+    monkeypatch.undo()
+    assert run(root, COUNT, deadline_minutes=-1) == (1, {"count": "not started"})
+
+
+def test_a_step_is_reported_beside_its_budget_and_its_costs_can_be_recorded(root):
+    tests = """echo '{"test_it": 2}' > "${JUNIT%.xml}.durations.json" """
+    steps = [Step("slow", tests, budget_minutes=0), Step("fails", "false", budget_minutes=99)]
+    runner = Runner(root, root.with_name("logs"))
+    runner.run(steps)
+    slow, fails, *_ = (root.with_name("logs") / "summary.txt").read_text().splitlines()
+    assert "passed" in slow
+    assert slow.endswith(" of 0:00, over budget")
+    assert "of 99:00 " in fails
+    assert runner.recorded_costs(steps).keys() == {"logs slow", "test_it"}
 
 
 @pytest.mark.parametrize("name", ["INT", "TERM", "HUP"])
@@ -172,3 +197,16 @@ def test_steps_are_selected_by_name_or_pattern(capsys):
         command_line.main("ci", ["tets"])
     names = ", ".join(step.name for step in steps.CI)
     assert f"no step matches 'tets'; choose from {names}" in capsys.readouterr().err
+
+
+def test_only_the_steps_for_the_changed_packages_are_selected(capsys, monkeypatch):
+    def selected(*places):
+        monkeypatch.setattr("tests.durations.changed_places", lambda: places)
+        monkeypatch.setenv("PYTEST_ADDOPTS", "")
+        assert command_line.main("extra", ["--changed", "--json"]) == 0
+        return capsys.readouterr().out
+
+    assert "nothing to check" in selected()
+    assert selected("tests/maelstrom/") == '["tests"]\n'
+    assert os.environ["PYTEST_ADDOPTS"] == " --changed"
+    assert '"project"' in selected("tests/project/test_stages.py")

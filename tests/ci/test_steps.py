@@ -10,8 +10,9 @@ import pytest
 import yaml
 
 from clusterlab.cli import parser
+from tests import durations
 from tests.ci.installed_wheel import SESSIONS
-from tests.ci.steps import CI, RELEASE, RELEASES, ROOT, SUITES
+from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, RELEASES, ROOT, SUITES
 from tests.releases.__main__ import NOTEBOOKS
 
 MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
@@ -21,6 +22,7 @@ PREREQUISITES = {
 DOCUMENTED = set(re.findall(r"(?m)^([a-z-]+):.*## ", MAKEFILE))
 RUN_INDIRECTLY = {
     "lab": ("tests/bench/install.py", '["make", "lab"]'),
+    "extra-check": (".github/workflows/release-check.yml", "make extra-check"),
     "release-check": (".github/workflows/release-check.yml", "make release-check"),
 }
 """Targets that no step names, with the file that runs each one and the text that does."""
@@ -87,6 +89,18 @@ def test_steps_have_unique_names_and_valid_scripts(suite: str) -> None:
     steps = SUITES[suite]
     assert len({step.name for step in steps}) == len(steps)
     subprocess.run(["bash", "-n", "-c", "\n".join(step.script for step in steps)], check=True)
+
+
+@pytest.mark.parametrize("suite", BUDGET_MINUTES)
+def test_the_steps_fit_their_budgets_and_the_budgets_fit_the_suite(suite: str) -> None:
+    foreground = background = 0.0
+    for step in SUITES[suite]:
+        assert durations.recorded()[f"{suite} {step.name}"] <= 60 * step.budget_minutes, step.name
+        if step.in_background:
+            background = max(background, foreground) + step.budget_minutes
+        else:
+            foreground += step.budget_minutes
+    assert max(foreground, background) <= BUDGET_MINUTES[suite]
 
 
 def test_each_release_step_fits_in_a_github_job() -> None:

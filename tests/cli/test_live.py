@@ -10,9 +10,7 @@ from clusterlab.cli import system_checks as doctor
 pytestmark = pytest.mark.ray
 
 
-@pytest.mark.long
-def test_doctor_starts_a_live_cluster(monkeypatch):
-    assert doctor.try_live().status == "ok"
+def test_the_doctor_says_why_a_live_cluster_does_not_start(monkeypatch):
     monkeypatch.setattr("clusterlab.live.LiveCluster", broken)
     found = doctor.try_live()
     assert (found.status, found.fix) == (

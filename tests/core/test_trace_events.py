@@ -133,7 +133,7 @@ def write(trace: Trace) -> None:
 """
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_mypy_rejects_misspelled_kinds_and_keys(tmp_path):
     pytest.importorskip("mypy")
     # Without the package's own __init__.py, mypy needs to read only `core`.

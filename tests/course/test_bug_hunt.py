@@ -264,7 +264,7 @@ def test_a_repair_that_loses_committed_entries_is_rejected():
     assert check_exercise("21/mend", careless).property == "LeaderCompleteness"
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_repair_may_reject_a_repeated_request():
     strict = with_vote(lambda s, c, m: s.voted_for is None and Raft.grants_vote(s, c, m))
     assert check_exercise("21/mend", strict).ok

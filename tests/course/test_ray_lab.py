@@ -233,6 +233,7 @@ def steps_of(run):
     return steps
 
 
+@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.ray
 @pytest.mark.parametrize("name", EXPERIMENTS)

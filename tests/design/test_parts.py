@@ -51,7 +51,7 @@ def run(design, ms, seed=0):
 # --- queueing theory ------------------------------------------------------------------------------
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_latency_of_a_whole_design_agrees_with_the_sum_of_its_mmc_queues():
     """Random routing keeps arrivals Poisson, so this is a Jackson network."""
     design = Design(

@@ -55,7 +55,7 @@ def test_ray_agrees_for_classes_in_a_module(module):
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_ray_agrees_for_classes_in_a_script(tmp_path):
     seeds = range(300, 300 + scaled(16))
     (tmp_path / "program.py").write_text(source(seeds) + comparison(seeds), encoding="utf-8")

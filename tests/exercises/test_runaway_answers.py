@@ -98,6 +98,7 @@ def asks_the_user(self, src, m):
     input("accept? ")
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("body", "sentence"),
     [

@@ -44,6 +44,7 @@ def duration_on_ray_ms(experiment: Experiment) -> float:
     return sum(map(duration_on_ray_ms, experiment.parts()))
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("name", sample(name for name in CATALOGUE if name not in IN_LABS))
 def test_every_experiment_passes_its_checks(name: str) -> None:
     outcome = CATALOGUE[name]().run(seed=SEED)

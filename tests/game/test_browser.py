@@ -113,7 +113,7 @@ def test_a_level_has_its_par_and_its_verdicts_on_screen(player: Player, level: s
             expect(player.sheet).to_contain_text(f"par {len(attack)} No shorter attack exists.")
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_no_label_is_covered_on_a_phone(chromium: Any, url: str) -> None:
     problems = {}
     with new_player(chromium, url, **PHONE) as player:
@@ -175,7 +175,7 @@ def test_a_dead_end_is_announced_only_after_the_player_has_tried(player: Player)
     expect(player.sentence).to_contain_text("You can't win from here")
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_copied_link_replays_the_attack_with_motion(chromium: Any, player: Player) -> None:
     player.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     player.open(SECOND)

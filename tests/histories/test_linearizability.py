@@ -113,6 +113,7 @@ def test_known_verdicts(name: str) -> None:
     assert valid(history, spec) is valid(history[::-1], spec) is is_valid
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("name", OBJECTS)
 def test_the_checker_agrees_with_the_oracle(name: str) -> None:
     tally: Tally[bool] = Tally()

@@ -66,6 +66,15 @@ def assert_fails(verdict, mistake):
 # --- Solutions and mistakes ---
 
 
+@pytest.mark.long
+@pytest.mark.every_case
+@pytest.mark.parametrize("name", CHALLENGES)
+def test_a_solution_passes_the_first_run(name):
+    challenge, (design, *_) = CHALLENGES[name], SOLUTIONS[name].values()
+    verdict = challenge._run(challenge._review(design), 0)
+    assert verdict.ok, verdict
+
+
 @pytest.mark.parametrize(("name", "label"), cases(SOLUTIONS, first=1))
 def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
     monkeypatch.setattr("clusterlab.interviews.challenges.verdict.BEYOND_MAX", 0)

@@ -9,6 +9,8 @@ from io import BytesIO
 from PIL import Image, ImageStat
 from playwright.sync_api import Page
 
+from tests.browser import wait_for_frames
+
 MINIMUM = 4.5
 """The ratio that WCAG's level AA requires."""
 SCROLLER = ".jp-WindowedPanel-outer"
@@ -91,7 +93,7 @@ def in_notebook(page: Page) -> dict[str, float]:
       return cells.scrollTop > before;
     }"""
     while True:
-        page.wait_for_timeout(400)  # a view that comes into sight draws itself
+        wait_for_frames(page, 12)  # a view that comes into sight draws itself
         for name, ratio in in_window(page).items():
             ratios[name] = min(ratio, ratios.get(name, ratio))
         if not scroller.evaluate(turn_page):

@@ -473,6 +473,7 @@ STORIES = {
 }
 
 
+@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.parametrize(
     "take", [0, *(pytest.param(n, marks=pytest.mark.thorough) for n in range(1, 10))]

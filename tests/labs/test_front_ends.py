@@ -12,8 +12,7 @@ import nbformat
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from clusterlab.live.machine import wait_for
-from tests.browser import LIMIT_MS, browser
+from tests.browser import LIMIT_MS, browser, wait_until
 from tests.effort import THOROUGH
 from tests.labs import contrast, gallery
 from tests.labs.jupyter import run_all, started
@@ -55,7 +54,7 @@ def open_notebook(page: Page, url: str, name: str) -> None:
     frames = []
     page.on("websocket", lambda socket: socket.on("framereceived", lambda f: frames.append(str(f))))
     page.goto(url.replace("/tree", f"/notebooks/{name}"))
-    assert wait_for(lambda: page.wait_for_timeout(100) or "kernel_info_reply" in str(frames), 120)
+    wait_until(page, lambda: "kernel_info_reply" in str(frames), "the kernel")
     page.get_by_text("Python 3 (ipykernel)").first.wait_for()
     page.locator('.jp-Notebook-ExecutionIndicator[data-status="idle"]').wait_for()
 
@@ -101,6 +100,13 @@ def test_lab_00_copied_alone_runs_in_notebook_7_beside_its_panel(server, page):
     assert cells["x"] + cells["width"] <= panel.bounding_box()["x"] + 1
     assert code.bounding_box()["width"] >= CODE_MIN_PX
 
+
+@pytest.mark.extra
+@pytest.mark.browser
+def test_lab_00_copied_alone_runs_to_its_end_in_notebook_7(server, page):
+    url, folder = server
+    shutil.copy(LAB, folder / "whole.ipynb")
+    open_notebook(page, url, "whole.ipynb")
     run_to_the_end(page)
     expect(page.locator(".cl-node:not(.cl-client)")).to_have_count(5)  # it stays in the panel
     expect(page.locator(".js-plotly-plot")).to_have_count(2)

@@ -7,6 +7,7 @@ import os
 import re
 import time
 from collections.abc import Iterator
+from itertools import cycle
 
 import ipykernel
 import psutil
@@ -14,7 +15,7 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
-from tests.browser import LIMIT_MS
+from tests.browser import wait_until
 from tests.effort import THOROUGH
 from tests.labs.jupyter import (
     browser_page,
@@ -74,11 +75,8 @@ def wait_for_view(page: Page) -> None:
 def run_the_lab_and_break_it(page: Page) -> None:
     """Run all cells, then kill the leader and partition and heal the network in the view."""
     run_all(page)
-    for _ in range(LIMIT_MS // 500):  # JupyterLab scrolls to the last cell, sooner or later
-        page.wait_for_timeout(500)
-        scroll_to(page, 0)
-        if nodes(page).count():
-            break
+    # JupyterLab scrolls to the last cell, sooner or later.
+    wait_until(page, lambda: scroll_to(page, 0) or nodes(page).count(), "the view")
     expect(nodes(page)).to_have_count(5)
     expect(nodes(page, role="leader").first).to_be_visible()
     scroll_to(page, 1)
@@ -128,13 +126,10 @@ def run_the_lab_and_break_it(page: Page) -> None:
 def answers_of(page: Page, question: str) -> Locator:
     """Scroll to the first question that matches a pattern, and return it."""
     found = page.locator(".cl-question").filter(has_text=re.compile(question))
-    for step in range(40):
-        scroll_to(page, step / 40)
-        page.wait_for_timeout(100)
-        if found.count():
-            found.first.scroll_into_view_if_needed()
-            return found.first
-    raise AssertionError(f"{question!r} stands nowhere")
+    shares = cycle(step / 40 for step in range(40))
+    wait_until(page, lambda: found.count() or scroll_to(page, next(shares)), repr(question))
+    found.first.scroll_into_view_if_needed()
+    return found.first
 
 
 def restart_kernel(page: Page) -> None:
@@ -170,6 +165,7 @@ def test_a_view_supports_injecting_faults_rewinding_and_saving(page, tmp_path):
     walk_through_view(page, tmp_path)
 
 
+@pytest.mark.long
 def test_a_kernel_restart_ends_every_process_of_the_cluster(page):
     run_cell(page, "from clusterlab import Cluster, Raft; Cluster(Raft.group(3)).put('x', 1); 1")
     running = ray_processes()

@@ -55,6 +55,7 @@ OWN_LENGTHS = (page09.ServerConfirmsOwnLength, page09.WitnessConfirmsOwnLength)
 OLDER_EPOCHS = (page09.ServerHandlesOlderEpochs, page09.WitnessHandlesOlderEpochs)
 
 
+@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.parametrize(
     "search",

@@ -6,7 +6,7 @@ import nbformat.v4 as notebooks
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.labs.jupyter import browser_page, lab_server
+from tests.labs.jupyter import browser_page, lab_server, scroll_to
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 
@@ -20,11 +20,21 @@ PROSE = "This paragraph takes twice as many lines while the panel is open. " * 4
 READ = '[operation.call.value for operation in cluster.history], cluster.health("n1")'
 STOP = "chart = charts.availability(cluster.trace)\nthreading.Timer(4, cluster.stop).start()\nchart"
 SOURCES = [START, PROSE, PROSE, READ, PROSE, f"import threading\n{STOP}", PROSE, PROSE]
-SETTLED_MS = 2500
+SETTLED_TOP = """async (element) => {
+  const scroller = element.closest(".jp-WindowedPanel-outer");
+  const look = () => `${element.getBoundingClientRect().top} ${scroller.clusterlabHold}`;
+  for (let before, still = 0; still < 20; ) {
+    before = look();
+    await new Promise(requestAnimationFrame);
+    still = look() === before ? still + 1 : 0;
+  }
+  return element.getBoundingClientRect().top;
+}"""
+"""JavaScript for an element's position, once neither it nor `keep_place.js` is moving any more."""
 
 
 @pytest.fixture(scope="module")
-def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
+def notebook(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
     folder = tmp_path_factory.mktemp("place")
     path = folder / "labs" / "00_place" / "00_place.ipynb"
     path.parent.mkdir(parents=True)
@@ -33,15 +43,24 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
         notebooks.new_markdown_cell(source) if source is PROSE else notebooks.new_code_cell(source)
         for source in SOURCES
     ]
-    notebook = notebooks.new_notebook(cells=cells, metadata={"kernelspec": kernel})
-    path.write_text(notebooks.writes(notebook), encoding="utf-8")
+    content = notebooks.new_notebook(cells=cells, metadata={"kernelspec": kernel})
+    path.write_text(notebooks.writes(content), encoding="utf-8")
     with lab_server(folder, CLUSTERLAB_ENGINE="sim") as (url, _), browser_page(1366, 768) as page:
         page.emulate_media(reduced_motion="reduce")
         page.goto(url)
         expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()
-        run(page, 0)
-        expect(page.locator(".clusterlab-side .cl-node").first).to_be_visible()
         yield page
+
+
+@pytest.fixture
+def page(notebook: Page) -> Page:
+    """The notebook, with a new cluster in its panel."""
+    notebook.evaluate("document.querySelector('.clusterlab-side .cl-node')?.classList.add('old')")
+    scroll_to(notebook, 0)
+    run(notebook, 0)
+    expect(notebook.locator(".cl-node.old")).to_have_count(0)
+    expect(notebook.locator(".clusterlab-side .cl-node").first).to_be_visible()
+    return notebook
 
 
 def run(page: Page, index: int) -> Locator:
@@ -62,18 +81,17 @@ def test_a_click_in_the_past_changes_the_cluster_of_the_notebook(page):
 
 def test_the_notebook_keeps_its_place_when_the_panel_closes_and_opens(page):
     output = run(page, 3).locator(".jp-OutputArea-output")
-    page.wait_for_timeout(SETTLED_MS)
-    top = output.bounding_box()["y"]
+    expect(output).to_contain_text("first")
+    top = output.evaluate(SETTLED_TOP)
     for control, panels in (("close", 0), ("beside", 1)):
         page.locator(f"[data-do={control}]").dispatch_event("click")
         expect(page.locator(".clusterlab-side")).to_have_count(panels)
-        page.wait_for_timeout(SETTLED_MS)
-        assert output.bounding_box()["y"] == pytest.approx(top, abs=4)
+        assert output.evaluate(SETTLED_TOP) == pytest.approx(top, abs=4)
 
 
 def test_a_new_chart_stays_on_screen_when_the_cluster_stops(page):
     chart = run(page, 5).locator(".js-plotly-plot")
     expect(chart).to_be_visible()
     expect(page.locator(".clusterlab-side")).to_have_count(0)
-    page.wait_for_timeout(SETTLED_MS)
+    chart.evaluate(SETTLED_TOP)
     expect(chart).to_be_in_viewport(ratio=0.95)

@@ -91,7 +91,7 @@ def test_the_solution_does_not_work_against_the_correct_protocol(puzzle, correct
         assert not game.reached
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.browser
 def test_no_label_is_covered_at_any_step_of_a_solution(chromium):  # noqa: F811
     checker, problems = SceneChecker(chromium), []

@@ -16,6 +16,7 @@ WITH_VIEW = [
 ELECTIVES = [lab for lab in WITH_VIEW if lab not in CORE]
 
 
+@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="each run is a forked process")
 @pytest.mark.parametrize(("labs", "runs"), [(CORE, 3), (ELECTIVES, 1)], ids=["core", "electives"])

@@ -141,7 +141,7 @@ def test_a_projects_own_resource_module_does_not_run_before_the_sandbox_is_ready
         assert sandbox.load_error is None
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_grading_continues_once_the_sandboxes_work(tmp_path):
     def grade(code):
         printed = python.clusterlab("grade", "class", "--assignment", "homework.toml", code=code)

@@ -25,6 +25,7 @@ def run(command, tmp_path, monkeypatch):
     return test
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     "workload",
     ["unique-ids", "g-set", "pn-counter", "lin-kv", "kafka", "txn-list-append", "txn-rw-register"],

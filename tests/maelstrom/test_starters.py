@@ -102,6 +102,7 @@ HANDLERS = {
 }
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     "language",
     [

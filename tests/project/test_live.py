@@ -83,7 +83,7 @@ def test_ray_serves_curl_while_leaders_are_killed(folder):
     assert live.returncode == 0
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_stage_for_snapshots_accepts_the_solution(folder, command):
     arguments = ("--folder", str(folder), "--tests-version", "1")  # version 2 takes much longer
     assert "12 of 12" in command("project", "test", "7", *arguments)

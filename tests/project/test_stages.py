@@ -25,6 +25,7 @@ def first_failure(folder, name):
     return next(filter(None, (run_seed(test, system, s).failure for s in seeds_of(test))), "")
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("name", project_tests(REFERENCE) if THOROUGH else QUICK)
 def test_the_reference_solution_passes(reference, name):
     assert run_seed(*prepared(reference, name), seed=0).failure == ""

@@ -18,6 +18,7 @@ def server():
         PostgresBackend.server = None
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("scenario", "level"), [*hermitage.CASES, (hermitage.update_of_a_deleted_row, hermitage.RR)]
 )

@@ -29,6 +29,7 @@ def kept(pattern):
     return pytest.mark.parametrize("path", found, ids=lambda path: str(path.relative_to(HERE)))
 
 
+@pytest.mark.every_case
 @kept("*.py")
 def test_a_program_runs(path, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -66,6 +66,7 @@ def without_newer_targets(printed, expected):
     )
 
 
+@pytest.mark.every_case
 @pytest.mark.filterwarnings("ignore:.* doesn't override .*, because")
 @pytest.mark.parametrize("path", list(programs()))
 def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
@@ -88,6 +89,7 @@ def test_an_old_solution_passes_its_exercise(exercise, text, tmp_path):
     assert feedback.ok, feedback
 
 
+@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.parametrize("name", list(results_of(RELEASES[-1])))
 def test_an_experiment_gives_the_result_of_the_latest_release(name):

@@ -40,6 +40,7 @@ def matches(pattern, text):
     return re.match(re.escape(pattern).replace(r"\*", r"[\w.]*"), text)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("release", RELEASES)
 def test_everything_that_a_release_offered_still_works(release):
     patterns = [name for one in EXCUSED if release in one["releases"] for name in one["breaks"]]

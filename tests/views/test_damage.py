@@ -117,7 +117,7 @@ def test_the_marks_agree_with_the_checkers(name: str) -> None:
     compare_with_checkers(name, range(2))
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("name", SYSTEMS)
 def test_the_marks_agree_with_the_checkers_on_many_seeds(name: str) -> None:
     compare_with_checkers(name, range(2, 22))

@@ -35,6 +35,7 @@ from clusterlab.sim import Simulation
 from clusterlab.views.page import script
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.views.traffic.widget import TrafficView
+from tests.browser import wait_for_frames
 from tests.views.test_accessibility import serious_violations
 
 
@@ -324,7 +325,7 @@ def test_the_view_works_by_keyboard_and_rests_when_nobody_watches(chromium, sche
             page.evaluate(stop)
             page.wait_for_function("!view.isRunning && !view.frame && !view.isWaiting")
             before = asked["advance"]
-            page.wait_for_timeout(500)
+            wait_for_frames(page, 20)
             assert asked["advance"] == before
 
         page.evaluate("view.nowMs = view.status.now_ms; view.draw(1)")

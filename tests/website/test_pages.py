@@ -140,6 +140,7 @@ def test_links_between_files_become_links_between_pages(on_github, on_site):
     assert relink(on_github) == on_site
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("module", PUBLIC_MODULES)
 def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
     page = sources[f"api/{module}.rst"]

@@ -229,7 +229,7 @@ def test_a_challenge_shows_the_verdict_of_the_api_and_replays_it(visit):
     assert [part["name"] for part in scene["design"]["parts"]][-1] == "db"
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_solved_challenge_is_recorded_for_the_installed_kit(visit):
     visitor = visit("design/short-links")
     visitor.press("run", code=SOLUTION)

@@ -31,7 +31,7 @@ Check = Callable[[Page, str], None]
 SMOKE_LAB = "14"
 """The lab whose recording the checks look at."""
 COURSE_MAP = "course.html"
-LIMIT_MS = 180_000
+LIMIT_MS = 120_000
 SAVED_MS = 120_000
 WHOLE_LAB_MS = 600_000
 LAB_14 = "run/lab/index.html?path=my-labs/14_paxos/14_paxos.ipynb"
@@ -106,6 +106,7 @@ print("records found:", len(saved.every("passed")))
 saved.note("passed", "14/acceptor")
 print("finished", "saving")
 """
+EXTRA_CHECKS = (game.check_precomputed_responses, lite.check_look, lite.check_snapshot_on_ios)
 KEPT = re.compile(r"x is kept and 0\.\d+")
 
 
@@ -486,20 +487,22 @@ def visit(site: Path, labs: Sequence[str]) -> None:
 
 def smoke_test(site: Path) -> None:
     """Play the game, check the pages, run a lab, solve an exercise, and find the work again."""
-    run_checks(
-        site,
-        [
-            navigation.check_front_page,  # as a new visitor, who has won no level
-            *game.CHECKS,
-            *navigation.CHECKS,
-            *practice.CHECKS,
-            check_lab_page,
-            *lite.CHECKS,
-            partial(run_whole_lab, lab="00_start_here"),
-            check_exercises,
-            check_saved_work,
-        ],
-    )
+    checks = [
+        navigation.check_front_page,  # as a new visitor, who has won no level
+        *game.CHECKS,
+        *navigation.CHECKS,
+        *practice.CHECKS,
+        check_lab_page,
+        *lite.CHECKS,
+        check_exercises,
+        check_saved_work,
+    ]
+    run_checks(site, [check for check in checks if check not in EXTRA_CHECKS])
+
+
+def extra_test(site: Path) -> None:
+    """Run the slow checks that `smoke_test` leaves out, and the whole of lab 00."""
+    run_checks(site, [*EXTRA_CHECKS, partial(run_whole_lab, lab="00_start_here")])
 
 
 def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False) -> None:
@@ -510,9 +513,10 @@ def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False)
     failures = []
     with served(site) as address, offline_browser(address) as context:
         for check in checks:
-            page = context.new_page()
+            page, started = context.new_page(), time.monotonic()
             try:
                 check(page, address)
+                report(f"{getattr(check, 'func', check).__name__} passed", started)
             except Exception as error:
                 picture = site.parent / f"failed{len(failures) or ''}.png"
                 with suppress(Exception):  # a crashed tab must not hide the original error

@@ -33,7 +33,7 @@ NAMES = tuple(PACKAGES)
 GECKODRIVER = WORK / "geckodriver" / "bin" / "geckodriver"
 MARK = "CLUSTERLAB_TEST_BROWSER"
 """The environment variable that marks a browser's processes."""
-LIMIT_S = 300
+LIMIT_S = 120
 """The limit for every wait; large enough for a busy machine."""
 WIDTH, HEIGHT = 1366, 850
 # Without these, GTK starts a message bus and other daemons that outlive the browser.
