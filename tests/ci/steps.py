@@ -243,6 +243,7 @@ RELEASE = (
     ),
     Step("queueing", "make queueing", (), 2 * HOURS),
     Step("cell-order", "make cell-order", (), 3 * HOURS),
+    Step("stray-clicks", "make cell-order ARGS='--stray 50 --seeds 1 2 3'", (), 2 * HOURS),
     *(
         Step(f"old-labs-{name}", f"make old-labs RELEASE={name}", (), 2 * HOURS)
         for name in RELEASES
