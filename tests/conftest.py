@@ -7,6 +7,7 @@ import json
 import os
 import signal
 import sys
+import tempfile
 from collections.abc import Callable, Generator, Iterator
 from functools import cache, partial
 from itertools import chain
@@ -71,28 +72,35 @@ def command(capsys: pytest.CaptureFixture[str]) -> Callable[..., str]:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def progress_file_of_shared_fixtures(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def progress_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Keep a module's fixtures, such as a kernel, from writing to the user's own progress."""
+    folder = tmp_path_factory.mktemp("progress")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv(progress.VARIABLE, str(tmp_path_factory.mktemp("progress") / progress.FILE))
-        yield
+        patch.setenv(progress.VARIABLE, str(folder / progress.FILE))
+        yield folder
+
+
+def tmp_path_of(request: pytest.FixtureRequest) -> Path | None:
+    """A test's `tmp_path`, if it uses one. Creating one takes longer than most tests."""
+    return request.getfixturevalue("tmp_path") if "tmp_path" in request.fixturenames else None
 
 
 @pytest.fixture(autouse=True)
-def temporary_progress_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def temporary_progress_file(
+    request: pytest.FixtureRequest, progress_folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Start each test without any progress."""
-    monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
+    folder = tmp_path_of(request) or Path(tempfile.mkdtemp(dir=progress_folder))
+    monkeypatch.setenv(progress.VARIABLE, str(folder / "progress.jsonl"))
 
 
 @pytest.fixture(autouse=True)
-def no_temporary_module_is_left(tmp_path: Path) -> Iterator[None]:
+def no_temporary_module_is_left(request: pytest.FixtureRequest) -> Iterator[None]:
     """Forget modules that were imported from a test's folder, where no later process looks."""
-    before = set(sys.modules)
+    folder, before = tmp_path_of(request), set(sys.modules)
     yield
-    for name in sys.modules.keys() - before:
-        if str(getattr(sys.modules[name], "__dict__", {}).get("__file__")).startswith(
-            str(tmp_path)
-        ):
+    for name in sys.modules.keys() - before if folder else ():
+        if str(getattr(sys.modules[name], "__dict__", {}).get("__file__")).startswith(str(folder)):
             del sys.modules[name]
 
 

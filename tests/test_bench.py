@@ -22,7 +22,7 @@ from tests.bench.results import Comparison, Section, table
 BEATS = 7
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_both_simulators_do_the_same_work() -> None:
     pytest.importorskip("simpy", reason="the peers of the benchmark are an extra of their own")
     traced, bare = heartbeats.ours(BEATS, record=True), heartbeats.ours(BEATS, record=False)
@@ -33,7 +33,7 @@ def test_both_simulators_do_the_same_work() -> None:
 
 
 @pytest.mark.parametrize("replication", design.TARGETS)
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_simpy_model_of_a_design_agrees_only_with_that_design(replication) -> None:
     pytest.importorskip("simpy", reason="the peers of the benchmark are an extra of their own")
     service = design.service(replication)

@@ -19,7 +19,7 @@ ROOT = Path(__file__).parent.parent
 def run_pytest(folder: Path, source: str, *options: str, **env: str) -> tuple[int, str]:
     """Run tests with this project's conftest in a new process; returns exit code and output."""
     (folder / "test_it.py").write_text(source, encoding="utf-8")
-    inherited = {name: value for name, value in os.environ.items() if name not in ("CI", MARK)}
+    inherited = {k: os.environ[k] for k in os.environ.keys() - {"CI", "PYTEST_XDIST_WORKER", MARK}}
     command = [sys.executable, "-m", "pytest", "-c", str(ROOT / "pyproject.toml")]
     done = subprocess.run(
         [*command, "--rootdir", str(folder), "-p", "tests.conftest", *options, "test_it.py"],

@@ -60,7 +60,8 @@ def _anchors(page: Path) -> set[str]:
 
 @pytest.mark.parametrize("page", PAGES, ids=_id)
 def test_links_and_images_exist(page: Path) -> None:
-    for link in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
+    without_code = re.sub(r"`[^`\n]+`", "", page.read_text(encoding="utf-8"))
+    for link in re.findall(r"\]\(([^)\s]+)\)", without_code):
         if not link.startswith(("https://", "http://")):
             path, _, anchor = link.partition("#")
             target = (page.parent / path).resolve() if path else page

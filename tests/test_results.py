@@ -341,6 +341,7 @@ NOT_RESULTS = {
     "design.scoring.wrong_results.WrongResult",
     "interviews.incidents.play.ChoiceResult",
     "live.remote.PollResult",
+    "experiments.question.NoResult",  # an exception
     # The game's page and its moves
     "course.game_levels.paxos.AdoptsTheLastReport",
     "game.frames.FixResult",

@@ -233,7 +233,6 @@ def steps_of(run):
     return steps
 
 
-@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.ray
 @pytest.mark.parametrize("name", EXPERIMENTS)

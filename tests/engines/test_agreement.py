@@ -65,7 +65,7 @@ def test_ray_agrees_for_classes_in_a_script(tmp_path):
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_ray_agrees_for_classes_in_a_notebook_cell_that_ran_twice(tmp_path):
     seeds = range(400, 400 + scaled(12))
     cells = [source(seeds), source(seeds), comparison(seeds)]

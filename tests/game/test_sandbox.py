@@ -232,7 +232,7 @@ def test_the_command_opens_a_link():
         fragment_for(GAME, fragment[:-1])
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_memory_does_not_grow_with_time(monkeypatch):
     monkeypatch.setattr(shapes, "_KNOWN_MAX", 50)  # this cache would take hours to fill up
 

@@ -16,10 +16,15 @@ WITH_VIEW = [
 ELECTIVES = [lab for lab in WITH_VIEW if lab not in CORE]
 
 
-@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="each run is a forked process")
-@pytest.mark.parametrize(("labs", "runs"), [(CORE, 3), (ELECTIVES, 1)], ids=["core", "electives"])
+@pytest.mark.parametrize(
+    ("labs", "runs"),
+    [
+        pytest.param(CORE, 3, id="core"),
+        pytest.param(ELECTIVES, 1, id="electives", marks=pytest.mark.extra),
+    ],
+)
 def test_a_learner_who_presses_extra_buttons_is_told_nothing_false(labs, runs):
     command = [sys.executable, "-m", "tests.labs.cell_order", *labs, "--stray", str(runs)]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

@@ -98,7 +98,7 @@ class Probe(Node):
 """
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_processes_that_start_later_see_what_the_simulator_sees(notebook):
     notebook.write("probe.py", TALKS)
     module = notebook.load()
@@ -130,7 +130,7 @@ def test_processes_that_start_later_see_what_the_simulator_sees(notebook):
         assert live.state("c3")["starts"] == (("new", "second"),)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_ray_starts_processes_after_its_first_directory_is_deleted(notebook):
     disconnect()
     notebook.cd("first")

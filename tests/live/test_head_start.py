@@ -148,7 +148,7 @@ def test_the_first_cluster_runs_in_processes_that_started_before_any_cell(start)
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_learner_who_imports_ray_finds_it_stopped(start):
     kernel = start()
     kernel.wait_for_processes("gcs_server")
@@ -213,7 +213,7 @@ def test_a_cell_continues_in_the_simulator_if_the_raylet_dies(start):
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_on_a_hub_the_cell_starts_ray_and_first_draws_the_nodes(start):
     kernel = start(JUPYTERHUB_USER="ann")
     assert text_of(kernel.run("import sys; print('ray' in sys.modules)")) == "False\n"

@@ -30,7 +30,9 @@ def test_the_learners_raft_survives_the_printed_kill_commands(capsys, monkeypatc
             assert shop.invoke("west", Buy(seat, "Ada"))
         show_process(shop, *shop.servers)
         run_printed_command(capsys)
-        shop.run_until(lambda: {*shop.roles().values()} == {"crashed"})
+        # A crash enters the trace once its disk has been checkpointed, which removes two files.
+        shop.run_until(lambda: len(shop.trace.of("kill")) == len(shop.servers))
+        assert {*shop.roles().values()} == {"crashed"}
         for node in shop.servers:
             show_process(shop, node)
             printed, listing = run_printed_command(capsys)

@@ -220,7 +220,7 @@ def test_ctrl_c_in_the_middle_of_a_command_ends_in_one_line_and_leaves_nothing(
     assert temporary(program) == []
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_programs_own_signal_handlers_keep_working(start: Callable[..., Program]) -> None:
     program = start("-c", SIGNALS)
     assert program.ends() == (7, "stopped\n", "")

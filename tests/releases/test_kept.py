@@ -57,7 +57,7 @@ def test_a_scenario_reproduces_its_violation(path):
 
 
 @kept("*.ipynb")
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_solution_notebook_runs(path):
     assert errors_in(path) == []
 
