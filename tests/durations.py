@@ -24,7 +24,7 @@ QUICK_S = 100.0
 """The sum of the recorded durations in a quick run."""
 SLOWDOWN = 4
 """The time limits leave room for a machine that is this many times slower."""
-SHORTEST_LIMIT_S = 60
+SHORTEST_LIMIT_S = 90
 UNRECORDED_LIMIT_S = 900
 """The time limit for a test that is marked as slow, until its duration has been recorded."""
 SLOW_MARKS = frozenset(

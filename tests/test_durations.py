@@ -66,7 +66,7 @@ def test_a_time_limit_allows_for_a_slower_machine_and_for_shared_fixtures(record
     recorded |= {"a.py::first": 30, "a.py::later": 2, "a.py": 0.01, "b.py": 0.01}
     limits = [durations.limit_s(test, is_slow=False) for test in ("a.py::later", "b.py::short")]
     assert 4 * 32 < limits[0] < 4 * 60
-    assert limits[1] == pytest.approx(60, abs=1)
+    assert limits[1] == pytest.approx(90, abs=1)
     assert durations.limit_s("b.py::new", is_slow=True) == durations.UNRECORDED_LIMIT_S
 
 

@@ -70,13 +70,13 @@ def on_newest_python(*packages: str) -> str:
 
 
 COMPUTING = (
-    Step("notebooks", "make notebooks ARGS='-n 0'", (BROWSER,), budget_minutes=9),
-    Step("check", script("make help", "make check"), (NODE,), budget_minutes=3),
+    Step("notebooks", "make notebooks ARGS='-n 0'", (BROWSER,), budget_minutes=10.5),
+    Step("check", script("make help", "make check"), (NODE,), budget_minutes=2.5),
     Step(
         "other-python",
         on_newest_python("core", "runner"),
         (python(OTHER_PYTHONS[-1]),),
-        budget_minutes=1.5,
+        budget_minutes=1,
     ),
     Step(
         "content-tools",
@@ -99,16 +99,16 @@ COMPUTING = (
 """The steps of `.ci/run` that don't depend on real time."""
 
 CI = (
-    Step("tests", "make test", FOR_TESTS, budget_minutes=6.5),
-    Step("long-tests", f"make long ARGS=\"-m '{OWN_STEPS}'\"", FOR_TESTS, budget_minutes=16),
+    Step("tests", "make test", FOR_TESTS, budget_minutes=5),
+    Step("long-tests", f"make long ARGS=\"-m '{OWN_STEPS}'\"", FOR_TESTS, budget_minutes=18),
     *(replace(step, in_background=True) for step in COMPUTING),
     Step("quick", "make quick ARGS='-n 0 tests/test_durations.py'", budget_minutes=0.2),
-    Step("wheel", "make wheel-test", budget_minutes=2),
+    Step("wheel", "make wheel-test", budget_minutes=2.2),
     Step(
         "cassandra",
         "make long ARGS='-n 0 tests/real/test_cassandra_server.py'",
         (CASSANDRA,),
-        budget_minutes=2,
+        budget_minutes=1.5,
     ),
     Step(
         "slurm",
@@ -121,7 +121,7 @@ CI = (
         "site",
         script("make site ARGS=--smoke", "make browsers ARGS=--game"),
         (*FOR_SITE, *OTHER_BROWSERS),
-        budget_minutes=7,
+        budget_minutes=8.3,
     ),
     Step(
         "generators",
@@ -141,28 +141,28 @@ CI = (
             "make clean",
         ),
         (NODE,),
-        budget_minutes=1.5,
+        budget_minutes=1.4,
         in_copy=True,
     ),
-    Step("benchmarks", "make bench ARGS='--quick --only sim'", budget_minutes=0.5),
+    Step("benchmarks", "make bench ARGS='--quick --only sim'", budget_minutes=0.2),
     Step(
         "binder",
         "make binder ARGS=--no-limits",
         (BROWSER, python(BINDER_PYTHON)),
-        budget_minutes=1.5,
+        budget_minutes=1,
     ),
     Step(
         "machines",
         "make machines ARGS='--only commits'",
         FOR_MACHINES,
-        budget_minutes=1,
+        budget_minutes=0.6,
         needs_root=True,
     ),
     Step(
         "shared-server",
         "make shared-server ARGS='--simulated 2 --live 0'",
         (LINUX, SYSTEM_PYTHON),
-        budget_minutes=1,
+        budget_minutes=1.2,
         needs_root=True,
     ),
 )

@@ -108,7 +108,8 @@ HANDLERS = {
     [
         "python",
         "javascript",
-        pytest.param("go", marks=pytest.mark.long),  # the first build compiles Go's own library
+        # The first build on a machine compiles Go's own library.
+        pytest.param("go", marks=[pytest.mark.long, pytest.mark.timeout(600)]),
         pytest.param("rust", marks=pytest.mark.thorough),  # downloads and compiles a crate
     ],
 )
