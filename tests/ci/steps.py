@@ -187,7 +187,7 @@ EXTRA = (
         "site",
         "make site ARGS=--extra",
         FOR_SITE,
-        budget_minutes=6,
+        budget_minutes=8,
         concerns=folders("game", "labs", "notebook", "views", "website"),
     ),
     Step(
