@@ -98,8 +98,7 @@ class Message:
             cls.__hash__ = _hash_of_field(cls._hashed_field)  # type: ignore[assignment,method-assign]
         if says is not None:
             _declare_sentence(cls, says)
-        messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
-        _message_classes.append(cls)
+        _register(cls)
 
     __repr__ = repr_fields
 
@@ -227,8 +226,20 @@ class _FieldsOfInstances:
 Timer.__dataclass_fields__ = _FieldsOfInstances()  # type: ignore[assignment]
 
 
+def _register(cls: type[Message]) -> None:
+    if "_origin" in vars(cls):  # a placeholder
+        _message_classes.insert(0, cls)
+    else:
+        _message_classes.append(cls)
+        messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
+
+
 def message_classes() -> Sequence[type[Message]]:
-    """Return all message classes defined in this process, oldest first."""
+    """Return all message classes defined in this process, oldest first.
+
+    A name stands for its newest class. Placeholders for the classes of other processes therefore
+    count as the oldest, so that they never hide a real class.
+    """
     return tuple(_message_classes)
 
 

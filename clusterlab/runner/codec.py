@@ -185,7 +185,9 @@ def placeholder(info: ClassInfo) -> type:
         cls = dataclasses.make_dataclass(name, fields, frozen=info.kind == "frozen", order=True)
     else:
         parent = {"timer": Timer, "message": Message}[info.kind]
-        cls = type(name, (parent,), {"__annotations__": dict.fromkeys(fields, int)})
+        cls = type(
+            name, (parent,), {"__annotations__": dict.fromkeys(fields, int), "_origin": None}
+        )
     cls.__module__, cls.__qualname__ = info.module, info.name
     cls._origin = None  # otherwise, loading a trace would look up the module that it names
     return cls  # type: ignore[no-any-return]

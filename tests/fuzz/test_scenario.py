@@ -202,6 +202,15 @@ def test_an_operation_is_read_and_never_evaluated() -> None:
         read_message("'x'")
 
 
+def test_a_placeholder_of_the_grader_does_not_hide_a_real_class():
+    from clusterlab.core.message import messages_by_handler_name
+    from clusterlab.runner.codec import ClassInfo, placeholder
+
+    stranger = placeholder(ClassInfo("a_student", "Put", "message", ("key", "value")))
+    assert type(read_message("Put('x', 1)")) is Put
+    assert stranger not in messages_by_handler_name["put"]
+
+
 def test_a_message_name_refers_to_the_class_that_the_nodes_use():
     from clusterlab import Message
     from clusterlab.protocols import paxos

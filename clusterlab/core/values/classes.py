@@ -47,8 +47,7 @@ def known_classes() -> dict[str, list[type]]:
     """
     classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
-    newest_first = reversed(message_classes())
-    for cls in sorted(newest_first, key=lambda cls: "_origin" in vars(cls)):
+    for cls in reversed(message_classes()):
         classes.setdefault(cls.__name__, []).append(cls)
         modules[cls.__module__] = None
     for name in modules:
