@@ -45,22 +45,11 @@ def quiet(_: str) -> None:
     pass
 
 
-@pytest.fixture(scope="module")
-def shared() -> Iterator[LiveCluster]:
-    """A cluster for all tests that leave it unchanged."""
+@pytest.fixture
+def cluster() -> Iterator[LiveCluster]:
+    """A new cluster, which starts quickly in the processes of the previous one."""
     with LiveCluster(counters(), network=FAST, progress=quiet) as cluster:
         yield cluster
-
-
-@pytest.fixture
-def cluster(shared: LiveCluster) -> Iterator[LiveCluster]:
-    yield shared
-    shared.heal()
-    for node in shared.servers:
-        if shared.health(node) == "paused":
-            shared.resume(node)
-        if shared.health(node) == "dead":
-            shared.restart(node)
 
 
 def until(cluster: LiveCluster, condition: object, limit_ms: float = 60_000) -> None:
@@ -484,12 +473,12 @@ class Trap:
         return operator.truediv, (1, 0)
 
 
-def test_a_failed_start_leaves_nothing_running(shared: LiveCluster) -> None:
+def test_a_failed_start_leaves_nothing_running(cluster: LiveCluster) -> None:
     class Caught(Counter):
         trap: object = None
 
     def files() -> set[str]:
-        return {path.name for path in shared._directory.parent.iterdir()}
+        return {path.name for path in cluster._directory.parent.iterdir()}
 
     def hosts() -> set[int]:
         """The ids of the processes that run nodes, without idle ones."""
@@ -498,7 +487,7 @@ def test_a_failed_start_leaves_nothing_running(shared: LiveCluster) -> None:
         return {p.pid for p in mine if "ray::NodeProcess" in command(p)} - waiting
 
     known_files, known_hosts = files(), hosts()
-    assert len(known_hosts) >= len(shared.servers)
+    assert len(known_hosts) >= len(cluster.servers)
     with pytest.raises(EngineUnavailable, match=r"could not start.*division by zero"):
         LiveCluster([Caught("n1", members=("n1",), trap=Trap())], progress=quiet)
     assert wait_for(lambda: files() <= known_files and hosts() <= known_hosts, 60)
