@@ -98,7 +98,11 @@ class Message:
             cls.__hash__ = _hash_of_field(cls._hashed_field)  # type: ignore[assignment,method-assign]
         if says is not None:
             _declare_sentence(cls, says)
-        _register(cls)
+        if "_origin" in vars(cls):  # a placeholder
+            _message_classes.insert(0, cls)
+        else:
+            _message_classes.append(cls)
+            messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
 
     __repr__ = repr_fields
 
@@ -224,14 +228,6 @@ class _FieldsOfInstances:
 
 # A frozen dataclass would refuse a subclass with a bare `@dataclass`.
 Timer.__dataclass_fields__ = _FieldsOfInstances()  # type: ignore[assignment]
-
-
-def _register(cls: type[Message]) -> None:
-    if "_origin" in vars(cls):  # a placeholder
-        _message_classes.insert(0, cls)
-    else:
-        _message_classes.append(cls)
-        messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
 
 
 def message_classes() -> Sequence[type[Message]]:
