@@ -38,6 +38,8 @@ class CompareAndSet(Message, says="If {key} is {expected}, write {key}={new}"):
     expected: Any
     new: Any
 
+    _refused_with: ClassVar[Any] = False
+
 
 class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
     """Sell `seat` to `customer` unless it is taken. Returns whether the customer got the ticket.
@@ -57,6 +59,10 @@ class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
     key: ClassVar[Any] = property(lambda buy: f"seat {buy.seat}")  # type: ignore[misc]
     expected: ClassVar[None] = None  # type: ignore[misc]
     new: ClassVar[Any] = property(lambda buy: buy.customer)  # type: ignore[misc]
+
+    def _stake(self) -> tuple[str, str]:
+        """What the order asks for, and for whom. Views draw the stakes of successful operations."""
+        return f"seat {self.seat}", str(self.customer)
 
     if TYPE_CHECKING:
 
@@ -94,11 +100,15 @@ class Acquire(Message):
 
     owner: str
 
+    _refused_with: ClassVar[Any] = False
+
 
 class Release(Message):
     """Release a lock. Returns whether `owner` held the lock."""
 
     owner: str
+
+    _refused_with: ClassVar[Any] = False
 
 
 class Txn(Message):

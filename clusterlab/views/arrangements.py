@@ -14,6 +14,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.message import snake_case
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace import Trace
@@ -21,7 +22,7 @@ from clusterlab.views.palette import Point
 
 Regions: TypeAlias = Mapping[str, Sequence[NodeId]]
 LayoutName: TypeAlias = "str | Regions"
-Part: TypeAlias = Literal["diagram", "tools", "state"]
+Part: TypeAlias = Literal["details", "diagram", "tools", "state"]
 """The collapsible parts of a view."""
 
 AUTO = "auto"
@@ -33,6 +34,9 @@ REGION_GAP = 0.04
 TWO, THREE = 2, 3
 TIER_ROWS = 8
 """The maximum number of nodes in a column. Larger tiers use several columns."""
+PLACE_FIELDS = ("region", "zone", "rack", "shard")
+"""The fields in which a server can say where it belongs."""
+GROUPS_MAX = 4
 MAX_NESTING = 3
 """How many levels of nesting to search for node names in a node's fields."""
 
@@ -113,6 +117,8 @@ def arrange(
         return Arrangement("tree", _tree(servers))
     if layout == "force":
         return Arrangement("force", _force(servers, trace))
+    if layout == AUTO and trace is not None and (groups := _groups(servers, trace)):
+        return _regions(groups, {})
     return None if layout == "ring" or trace is None else _tiers(servers, trace)
 
 
@@ -210,6 +216,46 @@ def _by_class(
 def _class_of(node: Node) -> type:
     """Return a node's class. A faulty node is placed as if it were the node that it replaces."""
     return getattr(node, "disguised_as", None) or type(node)
+
+
+def _groups(servers: Sequence[NodeId], trace: Trace) -> Regions | None:
+    """Group the servers by a field such as `zone`, or else by their lists of `members`.
+
+    Return None unless that puts every server into one of a few groups.
+    """
+    nodes = [node for node in trace.nodes if node.id in servers]
+    if len(nodes) < len(servers) or "tiers" in trace.meta:
+        return None
+    groupings = [*(_by_field(nodes, field) for field in PLACE_FIELDS), _by_members(nodes)]
+    most = min(GROUPS_MAX, len(servers) - 1)
+    return next((groups for groups in groupings if TWO <= len(groups) <= most), None)
+
+
+def _by_field(nodes: Sequence[Node], field: str) -> Regions:
+    groups: dict[str, list[NodeId]] = {}
+    for node in nodes:
+        if not isinstance(place := vars(node).get(field), str | int):
+            return {}
+        groups.setdefault(f"{field} {place}", []).append(node.id)
+    return groups
+
+
+def _by_members(nodes: Sequence[Node]) -> Regions:
+    """Find the groups whose members all list each other, and name them after their classes."""
+    names = {node.id for node in nodes}
+    listing: dict[frozenset[NodeId], list[Node]] = {}
+    for node in nodes:
+        listing.setdefault(frozenset(_names_in(vars(node).get("members"), names)), []).append(node)
+    if any(members != {node.id for node in group} for members, group in listing.items()):
+        return {}
+    kinds = [snake_case(type(group[0]).__name__).replace("_", " ") for group in listing.values()]
+    if len(set(kinds)) == 1:
+        kinds = ["group"] * len(kinds)
+    groups = {}
+    for i, (kind, group) in enumerate(zip(kinds, listing.values(), strict=True)):
+        number = f" {kinds[:i].count(kind) + 1}" if kinds.count(kind) > 1 else ""
+        groups[kind + number] = [node.id for node in group]
+    return groups
 
 
 def _tiers(servers: Sequence[NodeId], trace: Trace) -> Arrangement | None:

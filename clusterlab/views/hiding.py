@@ -97,7 +97,7 @@ class Hidden:
 
     def message(self, content: dict[str, Any]) -> dict[str, Any]:
         """Return a message for the browser, without hidden figures and with the hidden words."""
-        if not self.words or "drawings" not in content:
+        if self == NOTHING_HIDDEN or "drawings" not in content:
             return content
         changes = [(*at, self.figures(own)) for *at, own in content["drawings"]["changes"]]
         hidden = {"all": self._hides_details, "words": [*self.words], "revealed": [*self.revealed]}

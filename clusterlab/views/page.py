@@ -45,6 +45,7 @@ STYLES = (
     "dock",
     "damage",
     "decision",
+    "plain",
     "editors",
 )
 HISTORY_LIMIT = 20_000
@@ -159,7 +160,7 @@ def replay_message(
         "drawings": drawings.window(start, sent),
         "live": False,
         "start": "play",
-        "unfold": ["diagram"],
+        "unfold": [],
     }
     if not is_whole:
         to_ms = max(event.at_ms for event in trace.events[start:end])
@@ -170,8 +171,8 @@ def replay_message(
         for seq, text, _ in chapters
         if seq >= start
     ]
-    if is_guided:  # leave the diagram closed, so that the caption and the cluster fit on one screen
-        shown |= {"start": "chapter", "unfold": []}
+    if is_guided:
+        shown["start"] = "chapter"
     return shown if finding is None else {**shown, "finding": finding.data()}
 
 
@@ -198,6 +199,9 @@ body {{ max-width: 960px; margin: 32px auto; padding: 0 16px; background: Canvas
   color: CanvasText; font: 15px/1.5 {FONT}; }}
 h1 {{ margin: 0 0 16px; font-size: 20px; font-weight: 600; }}
 main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
+@media (max-width: 480px) {{ body {{ margin: 12px auto; padding: 0 4px; }} }}
+@media (min-width: 1700px) and (min-height: 900px) {{ main {{ zoom: 1.4; }}
+  body {{ max-width: 1650px; }} }}
 {style()}
 """
     body = f"""<main>

@@ -72,6 +72,23 @@ def _sent(d: SendData) -> dict[str, Any]:
     return {**data, "reordered": True} if d.get("reordered") else data
 
 
+def stake_of(operation: Any) -> tuple[str, str] | None:
+    """What an operation asks for and for whom, such as `("seat 7", "Ada")`, if it declares that."""
+    if not hasattr(type(operation), "_stake"):
+        return None
+    thing, owner = operation._stake()
+    return truncate(thing), truncate(owner)
+
+
+def _invoked(operation: Any) -> dict[str, Any]:
+    data: dict[str, Any] = {"text": format_call(operation)}
+    if hasattr(type(operation), "_refused_with"):
+        data["refusal"] = brief(operation._refused_with)
+    if stake := stake_of(operation):
+        data["stake"] = stake
+    return data
+
+
 def label_of(shown: StateData) -> str:
     """A node's label, followed by its load: `3 busy, 7 waiting`."""
     words = [str(shown["label"])] if shown.get("label") else []
@@ -150,7 +167,7 @@ def _data(event: AnyEvent) -> dict[str, Any]:
                 "text": "" if noted is None else brief(noted),
             }
         case "invoke":
-            return {"text": format_call(event.data["operation"])}
+            return _invoked(event.data["operation"])
         case "return":
             result = {"outcome": event.data["outcome"], "text": brief(event.data.get("value"))}
             operation = event.data.get("operation")

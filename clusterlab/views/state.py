@@ -291,12 +291,18 @@ def describe_state(state: State) -> str:
     return f"{start}: {inside}." if inside else f"{start}."
 
 
+def _epoch_word(node: NodeState) -> str:
+    """The word that a node's label uses for its epoch, such as "term" in "term 3"."""
+    named = re.search(rf"([A-Za-z]+) {re.escape(str(node.epoch))}(\D|$)", node.label)
+    return named[1] if named else "epoch"
+
+
 def _describe_leaders(state: State, servers: list[NodeState]) -> str:
     leaders = [node for node in servers if node.role in LEADER_ROLES]
     if leaders:
         return ", ".join(
             f"{n.name} is the {n.role}".replace("the active", "active")
-            + (f" in epoch {n.epoch}" if n.epoch is not None else "")
+            + (f" in {_epoch_word(n)} {n.epoch}" if n.epoch is not None else "")
             for n in leaders
         )
     if LEADER_ROLES.intersection(state.roles):

@@ -14,8 +14,9 @@ from clusterlab.views.page import replay_message
 
 LIVE_EVENTS, REPLAY_EVENTS = 1_500, 20_000
 """How many of a run's latest events go into a scene."""
-SIDE_PANEL, WIDE_CELL, NARROW_CELL = (590, 410), (1170, None), (580, None)
-"""A view's width and its stage's height in a 1366 x 768 window. Cells are narrow beside a panel."""
+WATCHED_MS = 1_500
+SIDE_PANEL, WIDE_CELL, NARROW_CELL = (590, 647), (1170, None), (580, None)
+"""A view's width and height in a 1366 x 768 window. Cells are narrow beside a panel."""
 
 
 class SceneRecorder:
@@ -37,10 +38,18 @@ class SceneRecorder:
         def trigger(event: str, *arguments: Any, original: Any = shell.events.trigger) -> None:
             original(event, *arguments)
             if event == "post_run_cell":
+                if "run_answer(" in arguments[0].info.raw_cell:
+                    self.let_time_pass()
                 self.save_scenes()
 
         mock.patch.object(ClusterView, "_ipython_display_", display).start()
         mock.patch.object(shell.events, "trigger", trigger).start()
+
+    def let_time_pass(self) -> None:
+        """Run a cluster that no cell would run, as it does while a learner watches it."""
+        if self.views and (feed := self.views[-1]._feed) and feed.cluster.is_running:
+            while feed.cluster.now_ms < WATCHED_MS and len(feed.cluster.trace) < LIVE_EVENTS:
+                feed.cluster.run(100)
 
     def save_scenes(self) -> None:
         has_panel = any(view._feed and view._feed.cluster.is_running for view in self.views)
@@ -61,4 +70,6 @@ def _message_of(view: ClusterView) -> dict[str, Any]:
     message = replay_message(
         view._trace, limit, view._finding, view._layout, view._drawings, chapters=chapters
     )
-    return {**message, "start": "end", "unfold": []}
+    if view._feed:
+        message |= {"live": True, "now_ms": max((e.at_ms for e in view._trace), default=0)}
+    return {**message, "start": "end", "unfold": [*view._unfold]}

@@ -1,6 +1,8 @@
 // Finds the labels in the view of the nodes that are covered or cut off.
 // `window.covered()` returns the number of labels, and a sentence for each problem.
 (() => {
+  const MOVES = ".cl-moves, .cl-marker"; // a puzzle has as many of these as it has possible moves
+
   // Every label, node, card and button, with its box relative to the stage.
   function partsOf(stage) {
     const frame = stage.getBoundingClientRect();
@@ -24,7 +26,8 @@
     [...stage.querySelectorAll(".cl-tag")].forEach((tag, i) => {
       for (const text of tag.querySelectorAll("text")) add("label", nodes[i].dataset.node, text);
     });
-    for (const text of stage.querySelectorAll(".cl-regionname, .cl-linkwords")) add("label", "", text);
+    for (const text of stage.querySelectorAll(".cl-regionname, .cl-linkwords, .cl-messagenames text"))
+      add("label", "", text);
     for (const card of stage.querySelectorAll(".cl-is-card > rect")) add("card", "", card);
     for (const text of stage.querySelectorAll(".cl-shape:not(.cl-is-alert) > text")) {
       const rect = text.parentNode.querySelector("rect");
@@ -70,6 +73,54 @@
       }
     }
   }
+
+  const isSeen = (element) => {
+    const { width, height } = element.getBoundingClientRect();
+    return width > 1 && height > 1 && element.checkVisibility({ opacityProperty: true, visibilityProperty: true });
+  };
+
+  // The visible pieces of text, each as [text, size in px].
+  function* textsIn(root) {
+    const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+    while (walker.nextNode()) {
+      const { parentElement: element, data } = walker.currentNode;
+      if (!/\w/.test(data) || element.closest(MOVES) || !isSeen(element)) continue;
+      yield [data, parseFloat(getComputedStyle(element).fontSize) * (element.getScreenCTM?.().a ?? 1)];
+    }
+  }
+
+  // The labels through which a link or a message's arrow is drawn.
+  function* labelsOnLinks({ under, element }) {
+    const labels = [...element.querySelectorAll(".cl-tag text")].filter(isSeen);
+    const boxes = labels.map((label) => label.getBoundingClientRect());
+    const clip = /"(.*)"/.exec(getComputedStyle(under).clipPath);
+    const ruler = document.createElement("canvas").getContext("2d");
+    const isDrawn = ({ x, y }) => !clip || ruler.isPointInPath(new Path2D(clip[1]), x, y, "evenodd");
+    const frame = element.getBoundingClientRect();
+    for (const link of under.querySelectorAll(".cl-mesh, .cl-linkline, .cl-messagearrows path:first-child"))
+      for (let at = link.getTotalLength(); at > 0; at -= 10) {
+        const point = link.getPointAtLength(at);
+        const [x, y] = [frame.left + point.x, frame.top + point.y];
+        const i = boxes.findIndex(
+          (box) => x > box.left + 3 && x < box.right - 3 && y > box.top + 3 && y < box.bottom - 3,
+        );
+        if (i >= 0 && isDrawn(point)) yield labels[i].textContent;
+      }
+  }
+
+  // What the limits of the plain view are about.
+  window.clutter = ({ root, stage, model }) => {
+    const { table } = stage.layout;
+    const controls = [...root.querySelectorAll("button, select, input, summary")];
+    return {
+      texts: [...textsIn(root)],
+      controls: controls.filter((control) => isSeen(control) && !control.closest(MOVES)).length,
+      nodesHeight: table && table.left < stage.width / 4 ? table.top : stage.height,
+      onLinks: [...new Set(labelsOnLinks(stage))],
+      topology: JSON.stringify([model.servers, model.clients, stage.withClients(model)]),
+      places: [...stage.targets.values()].flat().map(Math.round),
+    };
+  };
 
   window.covered = () => {
     const stage = document.querySelector(".cl-stage");

@@ -1,5 +1,6 @@
 """A browser tab that shows scenes at a given size, and finds the labels that are covered."""
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,21 +15,39 @@ OPEN = """([message, width, height]) => {
   const view = document.getElementById("clusterlab").clusterView;
   document.body.style.cssText = `max-width: none; width: ${width}px`;
   view.close();
-  view.clock = view.timeline = null;
+  view.clock = view.timeline = view.dock = null;
   document.getElementById("clusterlab").append(view.root);
   view.width = width;
   view.begin(message);
-  view.stage.element.style.height = height ? `${height}px` : "";
+  view.frames.close();
+  if (!message.live) view.stage.element.style.height = height ? `${height}px` : "";
+  else {
+    view.receivedAt = Infinity;
+    Object.assign(view.dock, { notebook: document.body, measure() {}, fit() {} });
+    view.dock.moveTo("side");
+    view.dock.side.style = `top: 0; left: 0; width: ${width}px; height: ${height}px`;
+  }
 }"""
 DRAW = """async (seq) => {
   const view = document.getElementById("clusterlab").clusterView;
-  if (seq === null) view.seek(1);
+  if (seq === null) view.goToTime(view.timeline.due.at(-1) ?? 0);
   else view.goTo(seq);
   for (let frame = 0; frame < 2; frame++) view.tick((view.lastTick ?? 0) + 600);
   await null; // a game places its markers after the frame
   for (const animation of document.getAnimations()) animation.cancel();
   return window.covered();
 }"""
+CLUTTER = '() => window.clutter(document.getElementById("clusterlab").clusterView)'
+PANEL = (620, 700)
+"""The size at which the plain view must keep to the limits below."""
+TEXTS_MAX, CONTROLS_MAX, FONT_MIN = 80, 10, 12
+
+
+def moments_of(message: dict[str, Any]) -> list[int | None]:
+    """The chapters of a scene, two moments with new messages in flight, and the end."""
+    sends = [record["seq"] for record in json.loads(message["records"]) if record["kind"] == "send"]
+    in_flight = [sends[len(sends) * part // 3] for part in (1, 2) if sends]
+    return [*(chapter["seq"] for chapter in message["chapters"]), *in_flight, None]
 
 
 class SceneChecker:
@@ -45,7 +64,7 @@ class SceneChecker:
         self.tab.evaluate(SCRIPT)
 
     def open(self, message: dict[str, Any], width: int, height: int | None = None) -> None:
-        """Show a view of this width. `height` overrides the height of its stage."""
+        """Show a view of this width. `height` is that of a live view's panel or a replay's stage."""
         self.tab.evaluate(OPEN, [message, width, height])
 
     def look(self, seq: int | None = None) -> tuple[int, list[str]]:
@@ -54,7 +73,28 @@ class SceneChecker:
         return labels, [*self.errors, *problems]
 
     def problems(self, message: dict[str, Any], width: int, height: int | None) -> Iterator[str]:
-        """Yield the problems at each chapter of a scene, and at its end."""
+        """Yield the covered labels at the moments of a scene."""
         self.open(message, width, height)
-        for seq in [*(chapter["seq"] for chapter in message["chapters"]), None]:
+        for seq in moments_of(message):
             yield from self.look(seq)[1]
+
+    def clutter(self, message: dict[str, Any]) -> Iterator[str]:
+        """Yield the limits that a scene breaks in a panel, at its last three moments."""
+        width, height = PANEL
+        self.open(message, width, height if message["live"] else None)
+        places: dict[str, list[int]] = {}
+        for seq in moments_of(message)[-3:]:
+            self.look(seq)
+            seen = self.tab.evaluate(CLUTTER)
+            if len(seen["texts"]) > TEXTS_MAX:
+                yield f"too much text: {len(seen['texts'])} pieces"
+            if seen["controls"] > CONTROLS_MAX:
+                yield f"too many controls: {seen['controls']}"
+            if seen["nodesHeight"] < height / 2:
+                yield f"the nodes get only {seen['nodesHeight']:.0f} px"
+            if places.setdefault(seen["topology"], seen["places"]) != seen["places"]:
+                yield "the nodes have moved"
+            yield from (
+                f"{text!r} is too small" for text, px in seen["texts"] if px < FONT_MIN - 0.05
+            )
+            yield from (f"{text!r} lies on a link" for text in seen["onLinks"])

@@ -42,6 +42,8 @@ class Mark(NamedTuple):
     """The `invoke` events of the affected operations, if they are known."""
     labels: tuple[str, ...] = ()
     """For lost writes, the labels of their log entries."""
+    stakes: tuple[tuple[str, str], ...] = ()
+    """What the affected operations were granted, and for whom, such as `("seat 7", "Ada")`."""
 
 
 def stale_read(read: Operation, missed: Operation) -> str:

@@ -24,6 +24,7 @@ from clusterlab.histories.writes import (
 from clusterlab.replay.figures import label_of
 from clusterlab.views.damage import marks
 from clusterlab.views.damage.marks import Kind, Mark
+from clusterlab.views.records import stake_of
 
 VIOLATION_NOTE = "violation"
 """The name of the note with which a node reports a violation. Its data is a sentence."""
@@ -166,7 +167,9 @@ class Tracker:
             # Equal increments are different writes, so their labels wouldn't identify them.
             calls = (op.call for op in about if kind == "lost" and kind_of(op.call) is Register)
             labels = tuple(label_of(call, 1) for call in calls)
-            self.marks.append(Mark(event.seq, event.at_ms, kind, amount, text, invokes, labels))
+            stakes = tuple(filter(None, (stake_of(operation.call) for operation in about)))
+            mark = Mark(event.seq, event.at_ms, kind, amount, text, invokes, labels, stakes)
+            self.marks.append(mark)
 
 
 def _key(operation: Operation) -> Hashable:

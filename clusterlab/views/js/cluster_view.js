@@ -9,6 +9,8 @@ import { consumeEvent, html, msText, themeOf } from "./dom.js";
 import { guardNotebook } from "./focus.js";
 import { keepInView } from "./follow_output.js";
 import { Frames } from "./frames.js";
+import { fitToScreen } from "./full_screen.js";
+import { hides, reveals } from "./hiding.js";
 import { connectToKernel } from "./kernel_connection.js";
 import { keyPressed } from "./keys.js";
 import { Loader } from "./loader.js";
@@ -49,6 +51,7 @@ class ClusterView {
       role: "region",
       tabindex: "-1",
       "aria-label": "cluster view",
+      onfullscreenchange: () => fitToScreen(this.root),
       onkeydown: (event) => this.key(event, this.stage?.selected ?? null),
     });
     this.starting = new Map(); // node -> the cluster time until which it is drawn as starting
@@ -197,6 +200,17 @@ class ClusterView {
     this.model.version++;
     settleDocks();
     this.clock.wake();
+  }
+
+  // Whether the view shows only what a lesson needs, which it does until the learner turns Details on.
+  get isPlain() {
+    return !this.folds.has("details");
+  }
+
+  // Whether to draw a detail that the plain view leaves out unless a lab has revealed it.
+  showsDetail(text) {
+    const { hidden } = this.past;
+    return !hides(hidden, text) && (!this.isPlain || reveals(hidden, text));
   }
 
   // Whether commands can be sent. A silent kernel still gets them, because it may only be busy.

@@ -1,7 +1,8 @@
 // Assembles the components of a view, and updates them in each frame.
 
 import { SpaceTime } from "./diagram/space_time.js";
-import { html } from "./dom.js";
+import { html, put, putText } from "./dom.js";
+import { fullScreenButton } from "./full_screen.js";
 import { GamePanel } from "./network_game.js";
 import { OperatorPanel } from "./operator.js";
 import { ChapterPanel, chaptersOf } from "./panels/chapters.js";
@@ -9,10 +10,12 @@ import { NodeBar, Notice, Toolbar } from "./panels/controls.js";
 import { DamagePanel } from "./panels/damage.js";
 import { DecisionTable } from "./panels/decision.js";
 import { Detail } from "./panels/detail.js";
+import { headlineOf } from "./panels/headline.js";
 import { Help } from "./panels/help.js";
 import { Legend } from "./panels/legend.js";
 import { Sections } from "./panels/sections.js";
 import { SourceBadges } from "./panels/source.js";
+import { StakesRow } from "./panels/stakes.js";
 import { Transport, WindowTools } from "./panels/transport.js";
 import { watchableSpeed } from "./run/clock.js";
 import { SearchBox } from "./run/search.js";
@@ -31,7 +34,6 @@ export function buildComponents(view, past) {
   view.bar = new NodeBar((action) => view.act(action, view.stage.selected));
   view.legend = new Legend();
   view.noticed = new Notice(() => view.channel.send({ do: "speed", speed: view.speed }));
-  view.noticed.words.before(view.source.create());
   view.damage = new DamagePanel(view);
   view.spaceTime = new SpaceTime(view);
   view.detail = new Detail(view);
@@ -65,26 +67,31 @@ export function buildComponents(view, past) {
     view.legend.diagram,
   );
   view.drawer = html("div", { class: "cl-drawer" }, view.help.element, view.diagramPart, view.panelPlace);
+  view.stakes = new StakesRow(view);
+  view.headline = html("strong", { class: "cl-headline" });
+  view.news = html("div", { class: "cl-news" }, view.damage.element, view.statusPlace, view.loading);
+  view.foldRow = html(
+    "div",
+    { class: "cl-bar cl-folds" },
+    ...view.folds.buttons,
+    view.help.button,
+    fullScreenButton(view),
+  );
   view.root.replaceChildren(
+    view.chapters || view.game
+      ? ""
+      : html("div", { class: "cl-sourcerow" }, view.headline, view.source.create(), view.dock?.reopen),
     view.live ? view.toolbar.element : "",
-    view.live || view.chapters || view.game ? "" : html("div", { class: "cl-sourcerow" }, view.source.create()),
     view.noticed.element,
     view.chapters?.element ?? view.game?.head ?? "",
-    view.damage.element,
     scene,
-    view.legend.nodes,
-    html("div", { class: "cl-playerrow" }, view.transport.element),
+    view.stakes.element,
+    view.news,
+    html("div", { class: "cl-playerrow" }, view.transport.element, view.folds.switch),
     view.pastNote.element,
+    view.legend.nodes,
     view.bar.element,
-    html(
-      "div",
-      { class: "cl-bar cl-folds" },
-      ...view.folds.buttons,
-      view.statusPlace,
-      view.loading,
-      view.dock?.reopen,
-      view.help.button,
-    ),
+    view.foldRow,
     view.drawer,
   );
   showSections(view);
@@ -98,10 +105,14 @@ function revealInDrawer(view, name) {
 
 function showSections(view) {
   const tools = view.folds.has("tools");
+  for (const part of [view.root, view.stage.element]) put(part, "data-plain", view.isPlain);
+  view.foldRow.hidden = !view.folds.open.size;
+  if (view.isPlain) view.loading.before(view.statusPlace);
+  else view.help.button.before(view.statusPlace);
   view.diagramPart.hidden = !view.folds.has("diagram");
   for (const panel of view.panels) panel.unfold();
   view.bar.element.hidden = !tools;
-  view.toolbar.unfold(tools);
+  view.toolbar.unfold(tools, view.isPlain);
   view.stage.corner.unfold(tools);
   view.stage.seen = "";
 }
@@ -111,6 +122,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   const width = view.stage.element.clientWidth;
   if (!width) return; // the stage is being moved to or from the dock
   view.damage.update(view.cursor.seq);
+  view.stakes.update();
   view.stage.update(view.model, width, reducedMotion);
   view.chapters?.draw();
   view.game?.update();
@@ -140,7 +152,8 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.pastNote.update(view.dock?.place !== "side"); // the side panel has the note in its title
   view.bar.update(view.model, view.stage, view.live);
   view.legend.nodes.hidden = Boolean(view.game); // its list names every message
-  view.legend.update(view.history, view.theme);
+  view.legend.update(view.history, view.theme, view.isPlain);
+  putText(view.headline, headlineOf(view.model));
   view.transport.update(view.clock, view.live, view.clock.following ? view.speed : view.clock.replay);
   view.box.update(view.search, view.anchor ?? view.cursor.seq);
   view.windowTools.update();

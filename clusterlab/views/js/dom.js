@@ -56,7 +56,7 @@ export function pointIn(element, event) {
 
 // Match a canvas to the screen's resolution. Returns its context, scaled so that one unit is one CSS pixel.
 export function fitCanvas(canvas, width, height) {
-  const ratio = Math.min(window.devicePixelRatio || 1, 2);
+  const ratio = Math.min((window.devicePixelRatio || 1) * (canvas.currentCSSZoom ?? 1), 2);
   const w = Math.round(width * ratio);
   const h = Math.round(height * ratio);
   if (canvas.width !== w || canvas.height !== h) {

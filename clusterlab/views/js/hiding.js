@@ -13,6 +13,8 @@ export function hides(hidden, text) {
   return mentions(hidden.words) || (hidden.all && !mentions(hidden.revealed));
 }
 
+export const reveals = (hidden, text) => wordsIn(text).some((word) => hidden?.revealed.includes(word));
+
 // A node's label without its hidden parts.
 export function visibleLabel(hidden, label) {
   if (!hidden) return label;

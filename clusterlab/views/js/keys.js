@@ -1,6 +1,7 @@
 // The view's keyboard shortcuts. `keyPressed` returns whether it handled the key. The diagram has its own shortcuts.
 
 import { isUndo } from "./focus.js";
+import { toggleFullScreen } from "./full_screen.js";
 import { applicableAction, NODE_ACTIONS } from "./topology/menu_items.js";
 
 const FIELDS = /^(INPUT|SELECT|TEXTAREA)$/;
@@ -45,6 +46,7 @@ const KEYS_OF_VIEW = {
   N: (view) => view.jump(-1),
   d: (view) => view.damage.visit(-1),
   D: (view) => view.damage.visit(1),
+  f: toggleFullScreen,
   "?": (view) => view.help.toggle(),
   Escape(view) {
     view.help.toggle(false);

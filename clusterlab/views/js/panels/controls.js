@@ -29,14 +29,18 @@ export function sidesFor(servers, leader, leaderIn) {
 export class Toolbar {
   constructor(view) {
     this.tools = TOOLS.map(([tool, text, title]) =>
-      pushButton({ "data-tool": tool, title, text, onclick: () => this.choose(tool) }),
+      pushButton({
+        "data-tool": tool,
+        title,
+        text,
+        onclick: () => this.choose(this.isPlain && this.tool === tool ? "kill" : tool),
+      }),
     );
     this.choose("kill");
     this.partitionButtons = new PartitionButtons(view);
     this.element = html(
       "div",
       { class: "cl-toolbar" },
-      view.source.create(),
       html("span", { class: "cl-caption", text: "Tool" }),
       html("div", { class: "cl-segments", role: "group", "aria-label": "tool" }, ...this.tools),
       html("span", { class: "cl-spring" }),
@@ -49,9 +53,11 @@ export class Toolbar {
     for (const button of this.tools) put(button, "aria-pressed", button.dataset.tool === tool);
   }
 
-  // Show all tools, or only the basic ones.
-  unfold(all) {
-    for (const button of this.tools) button.hidden = !all && !FIRST_TOOLS.includes(button.dataset.tool);
+  // Show all tools, or only the basic ones. The plain view has only Partition, which lasts for one line.
+  unfold(all, isPlain) {
+    this.isPlain = isPlain;
+    const basic = isPlain ? ["cut"] : FIRST_TOOLS;
+    for (const button of this.tools) button.hidden = !all && !basic.includes(button.dataset.tool);
     if (!all && !FIRST_TOOLS.includes(this.tool)) this.choose("kill");
   }
 }
@@ -172,6 +178,7 @@ export class Status {
   writeEvents(text) {
     this.write(text, false);
     this.isAboutEvents = true;
+    put(this.element, "data-reply", false);
   }
 
   // Called when the view jumps to another moment.
@@ -183,6 +190,7 @@ export class Status {
   write(text, isError) {
     this.isAboutEvents = false;
     this.shown = new Map();
+    put(this.element, "data-reply", Boolean(text));
     this.element.classList.toggle("cl-error", isError);
     this.element.textContent = text;
   }

@@ -10,6 +10,7 @@ export class DamagePanel {
     this.marks = [];
     this.rows = new Map(); // kind -> row
     this.lost = new Set(); // the labels of the log entries whose writes are lost at the cursor
+    this.harmed = new Map(); // a thing that was granted twice or lost -> {owners, lost}, both sets of names
     this.element = html("div", { class: "cl-damage", role: "group", "aria-label": "damage", hidden: true });
   }
 
@@ -50,6 +51,7 @@ export class DamagePanel {
     this.lost = new Set();
     for (const { amount, labels = [] } of this.marks.slice(0, counted))
       for (const label of labels) this.lost[amount > 0 ? "add" : "delete"](label);
+    this.harmed = harmedBy(this.marks.slice(0, counted));
     for (const [kind, row] of this.rows) {
       const marks = this.marks.slice(0, counted).filter((mark) => mark.kind === kind);
       const total = marks.reduce((sum, mark) => sum + mark.amount, 0);
@@ -62,7 +64,7 @@ export class DamagePanel {
       const text = `${latest.amount < total ? "Latest, at" : "At"} ${msText(latest.at_ms)}: ${latest.text}`;
       putText(row.count, headline);
       putText(row.text, text);
-      put(row.text, "title", text);
+      put(row.element, "title", text);
     }
     this.element.hidden = ![...this.rows.values()].some((row) => row.total);
   }
@@ -84,4 +86,18 @@ export class DamagePanel {
     view.goTo(mark.seq);
     view.status.write(`${msText(mark.at_ms)}: ${mark.text}`, false);
   }
+}
+
+function harmedBy(marks) {
+  const harmed = new Map();
+  for (const { kind, amount, stakes = [] } of marks)
+    for (const [thing, owner] of stakes) {
+      const harm = harmed.get(thing) ?? { owners: new Set(), lost: new Set(), isTwice: false };
+      harm.owners.add(owner);
+      if (kind === "lost") harm.lost[amount > 0 ? "add" : "delete"](owner);
+      else harm.isTwice = true;
+      if (harm.isTwice || harm.lost.size) harmed.set(thing, harm);
+      else harmed.delete(thing);
+    }
+  return harmed;
 }

@@ -6,6 +6,7 @@ import { figureHistoryOf, OBSERVER } from "../topology/figure_history.js";
 import { cellStyle } from "../topology/shapes.js";
 
 const BESIDE_FROM = 850; // px; in a narrower view, the table is below the cluster
+const ROWS_RESERVED = 2; // the table has room for its later rows, so that they don't move the cluster
 
 export class DecisionTable {
   constructor(view, scene) {
@@ -19,6 +20,7 @@ export class DecisionTable {
     // Until the first voter has started, show the empty table, so that the cluster doesn't move when it appears.
     const [table] = [...history.at(OBSERVER, this.view.cursor.seq), ...this.emptyTable(history)];
     put(this.scene, "data-below", Boolean(table) && (Boolean(this.view.game) || this.view.width < BESIDE_FROM));
+    put(this.element, "style", `--cl-rows: ${Math.max(ROWS_RESERVED, history.decisionRows)}`);
     if (table === this.table) return;
     this.table = table;
     if (!table) return this.element.remove();

@@ -18,6 +18,7 @@ const HELP = [
   ["h", "heal the network"],
   ["[ ]", "in the diagram: select the previous or next event (with Shift, on the same node); Enter goes to it"],
   ["← → + − 0", "in the diagram: scroll, zoom, or show the whole run"],
+  ["f", "fill the screen, for a projector"],
   ["Esc", "clear the selection; in the diagram, return to the previous time range"],
   ["?", "show or hide this list"],
 ];

@@ -32,7 +32,7 @@ const SIGNS = {
   ],
 };
 
-// Lists the message types. It also lists the roles if there are too many nodes to label each one.
+// Lists the message types if Details is on. It also lists the roles if there are too many nodes to label each one.
 export class Legend {
   constructor() {
     const list = (label) => html("div", { class: "cl-legend", role: "list", "aria-label": label });
@@ -41,10 +41,10 @@ export class Legend {
     this.key = "";
   }
 
-  update(history, theme) {
+  update(history, theme, isPlain) {
     const { seen } = history;
     const { hidden } = history.model.past;
-    const roles = history.lanes.size > LABELED_NODES_MAX ? history.model.roles : [];
+    const roles = history.model.servers.length > LABELED_NODES_MAX ? history.model.roles : [];
     const key = JSON.stringify([
       roles,
       history.types,
@@ -53,10 +53,11 @@ export class Legend {
       history.epochWord,
       theme.dark,
       hidden,
+      isPlain,
     ]);
     if (key === this.key) return;
     this.key = key;
-    const types = history.types.filter((type) => !hides(hidden, `message ${type}`));
+    const types = history.types.filter((type) => !isPlain && !hides(hidden, `message ${type}`));
     const item = (sign, text) =>
       html(
         "span",
@@ -77,7 +78,7 @@ export class Legend {
         const points = appearance.corners.map(([x, y]) => `${x * 5},${y * 5}`).join(" ");
         return item(points ? svg("polygon", { points, fill }) : svg("circle", { r: 5, fill }), names.join(", "));
       }),
-      ...signs("nodes"),
+      ...(isPlain ? [] : signs("nodes")),
     );
     this.diagram.replaceChildren(...signs("diagram"));
   }

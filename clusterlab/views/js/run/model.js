@@ -8,6 +8,7 @@ import { describeLink, describeRecord, FAULTS } from "./descriptions.js";
 const STALLED_DELAYS = 40; // a client is stalled after this many typical message delays, and at least STUCK_MS
 const STUCK_MS = 800;
 const FASTEST_MS = 0.01; // shorter delays count as no delay at all
+const GRANTS_KEPT = 16;
 const FLYING_LIMIT = 4000; // the most messages in flight that are tracked; older ones are discarded
 // How far along its path a lost message is drawn, for each cause of loss.
 export const LOSS_POSITIONS = { lost: 0.5, partition: 0.5, blocked: 0.6, dead: 1 };
@@ -39,6 +40,12 @@ export function healthOf(node) {
   return node.dead ? "dead" : node.paused ? "paused" : "up";
 }
 
+// How an operation stands: "waiting", "ok", "refused", "fail" or "info".
+export function outcomeOf({ t1, outcome, result, refusal }) {
+  if (t1 === null) return "waiting";
+  return outcome === "ok" && result === refusal ? "refused" : outcome;
+}
+
 export class Model {
   constructor(past, shared = { version: 0, whereLost: () => null }) {
     this.past = past;
@@ -51,6 +58,7 @@ export class Model {
     this.falling = []; // lost messages that haven't reached the point of loss yet
     this.arrived = []; // messages that have arrived since the last frame
     this.typicalMs = 10; // the average delay of recent messages, leaving out those without a delay
+    this.granted = []; // the stakes of the latest successful operations; copies share it, so it is never changed
     this.hasDelays = false;
     this.now = 0;
     for (const name of past.servers) this.node(name, false);
@@ -210,6 +218,7 @@ function onSend(model, r) {
     seq: r.seq,
     src: r.node,
     dst: d.dst,
+    type: d.type,
     appearance: messageStyle(d.type),
     again: Boolean(d.again),
     answer: d.answer, // true or false if the message is a reply that says yes or no
@@ -372,7 +381,7 @@ const CHANGES = {
     const node = model.node(r.node);
     const crowded = node.asked.length > 0; // the diagram has no room to label concurrent operations
     for (const other of node.asked) other.crowded = true;
-    node.asked.push({ t0: r.at_ms, t1: null, outcome: null, text: r.data.text, result: "", crowded });
+    node.asked.push({ t0: r.at_ms, t1: null, outcome: null, ...r.data, result: "", crowded });
     model.version++;
   },
   return(model, r) {
@@ -384,6 +393,8 @@ const CHANGES = {
     if (of === undefined) abandon(others.splice(0), r.at_ms);
     node.asked = others;
     node.last = Object.assign(operation, { t1: r.at_ms, outcome: r.data.outcome, result: r.data.text });
+    if (operation.stake && outcomeOf(operation) === "ok")
+      model.granted = [...model.granted.slice(1 - GRANTS_KEPT), operation.stake];
     model.version++;
   },
 };

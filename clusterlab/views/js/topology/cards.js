@@ -31,7 +31,7 @@ export function placeCards(sizes, stage, model, hasSmallText) {
   const around = ([x, y], reach) => ({ left: x - reach, right: x + reach, top: y - reach - 6, bottom: y + reach });
   const taken = [...(layout.reserved ?? []), ...[...targets].map(([name, at]) => around(at, reachOf(name)))];
   const walls = layout.walls.flatMap(({ points }) => points.slice(1).map((end, i) => [points[i], end]));
-  const busyRoutes = stage.busyRoutes(model);
+  const busyRoutes = stage.busyRoutes();
   const cards = new Map();
   for (const [name, size] of sizes) {
     if (!targets.has(name)) continue;
@@ -39,7 +39,7 @@ export function placeCards(sizes, stage, model, hasSmallText) {
     const gap = reachOf(name) + 5;
     const shrinkCost = hasSmallText(name) ? 40000 : 5000;
     let least = Infinity;
-    for (const scale of CARD_SCALES) {
+    for (const scale of layout.isPlain ? [1] : CARD_SCALES) {
       const [w, h] = size.map((length) => (length + 2 * CARD_PADDING) * scale);
       const sides = [
         [x - gap - w, y - h / 2],
@@ -56,8 +56,9 @@ export function placeCards(sizes, stage, model, hasSmallText) {
         const box = { name: "", left, top, right: left + w, bottom: top + h, scale, above: top + h < y };
         const crossing = (pieces) => pieces.reduce((sum, piece) => sum + lengthIn(box, piece), 0);
         const covered = taken.reduce((sum, other) => sum + shared(box, other), 0);
-        const cost = 4 * covered + 40 * crossing(walls) + 12 * crossing(busyRoutes) + 10 * i + shrinkCost * (1 - scale);
-        if (cost < least) [least] = [cost, cards.set(name, box)];
+        const cost =
+          20 * covered + 40 * crossing(walls) + 12 * crossing(busyRoutes) + 10 * i + shrinkCost * (1 - scale);
+        if (cost < least) [least] = [cost, cards.set(name, { ...box, covered })];
       });
     }
     taken.push(cards.get(name));

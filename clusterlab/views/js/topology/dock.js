@@ -4,6 +4,7 @@
 
 import { button, html, put, putText } from "../dom.js";
 import { keepPlace } from "../keep_place.js";
+import { headlineOf } from "../panels/headline.js";
 import { PartitionButtons } from "./partition_buttons.js";
 import { PastNote } from "./past_note.js";
 
@@ -18,6 +19,7 @@ const allDocks = () => (window[Symbol.for("clusterlab.docks")] ??= []);
 
 // Decide where each live view belongs. A notebook has at most one side panel or strip.
 export function settleDocks() {
+  if (document.fullscreenElement?.matches(".clusterlab-view")) return; // moving a view would end its full screen
   const docks = allDocks();
   for (const [notebook, group] of Map.groupBy(docks, (dock) => dock.notebook)) {
     if (!notebook?.clientWidth) continue; // outside a notebook, or in a hidden tab
@@ -198,7 +200,7 @@ export class Dock {
     this.pastNote.update();
     put(this.head, "data-past", this.view.isInPast);
     if (this.docked) this.partitionButtons.update(model);
-    putText(this.summary, summaryOf(model));
+    putText(this.summary, headlineOf(model));
   }
 
   measure() {
@@ -223,14 +225,4 @@ export class Dock {
     this.notebook.style.setProperty("--clusterlab-strip", `${this.strip.offsetHeight}px`);
     this.width = this.strip.clientWidth;
   }
-}
-
-// Summarize the cluster in a few words. A leader may be unable to serve requests, so a stalled client comes first.
-function summaryOf(model) {
-  const servers = model.servers.map((name) => model.nodes.get(name));
-  const up = `${servers.filter((node) => !node.dead).length} of ${servers.length} up`;
-  const stalled = model.longestWait();
-  if (stalled) return `No reply to ${stalled[0]} for ${(stalled[1] / 1000).toFixed(1)} s · ${up}`;
-  const leaders = model.leaders().map((node) => `${node.name} is ${node.role}`);
-  return [...leaders.sort(), up].join(" · ");
 }

@@ -24,6 +24,7 @@ class FigureHistory {
     this.logs = { chars: 0, epochDigits: 0, length: 0, writers: [] };
     this.writers = new Set();
     this.erasers = new Set(); // the peers that have overwritten entries
+    this.decisionRows = 0;
     this.outline = ""; // changes whenever the figures need another layout
     if (drawings) this.add(drawings);
   }
@@ -54,6 +55,7 @@ class FigureHistory {
     const { logs } = this;
     for (const figure of figures) {
       if (isPeer) this.kinds.add(figure.kind);
+      if (name === OBSERVER) this.decisionRows = Math.max(this.decisionRows, figure.rows.length);
       if (figure.kind !== "log") continue;
       if (isPeer && figure.lost.some(([index]) => index < figure.first + figure.cells.length)) this.erasers.add(name);
       logs.length = Math.max(logs.length, lastIndexOf(figure));
@@ -78,19 +80,23 @@ class FigureHistory {
   }
 
   // What the peers' rows need: {width, compact, hasLogs, hasTallies, hasVoters, erasers, zoomWidth}. The short logs of a
-  // recording or a game can be enlarged, and `zoomWidth` is then the width of a row without its tally.
+  // recording or a game can be enlarged, and `zoomWidth` is then the width of a row without its tally. A running cluster
+  // gets all the room from the start, so that its nodes needn't move later.
   get needs() {
     const hasLogs = this.kinds.has("log");
     const others = [...this.columns.values()].reduce((sum, width) => sum + width + 14, 0);
     const cells = this.logs.length <= 3 ? 3 : this.logs.length <= 6 ? 6 : 24;
-    const widthOf = (count) => logWidth({ ...this.logs, marksWriters: this.writers.size > 1 }, count);
+    const widthOf = (count, prefix) => logWidth({ ...this.logs, prefix, marksWriters: this.writers.size > 1 }, count);
     const width = others + (hasLogs ? widthOf(cells) : 0);
     const tally = this.columns.has("quorum") ? this.columns.get("quorum") + 14 : 0;
     const canZoom = hasLogs && this.compact && !this.live && cells < 24;
+    const zoomWidth = (prefix) =>
+      canZoom ? others - tally + widthOf(Math.max(3, this.logs.length), prefix) + 16 : null;
     return {
-      erasers: [...this.erasers],
-      zoomWidth: canZoom ? others - tally + widthOf(Math.max(3, this.logs.length)) + 16 : null,
-      width: WIDTH_STEP * Math.ceil(width / WIDTH_STEP),
+      erasers: this.live ? [] : [...this.erasers],
+      zoomWidth: zoomWidth(""),
+      spelledOutWidth: zoomWidth("epoch "),
+      width: this.live ? Infinity : WIDTH_STEP * Math.ceil(width / WIDTH_STEP),
       compact: this.compact,
       hasLogs,
       hasVoters: this.changes.has(OBSERVER),

@@ -14,15 +14,16 @@ import { describeStream, streamShapes } from "./streams.js";
 
 const VALUE_CHAR = 8.6; // px per character
 const VALUE_CHARS = 24;
-const VERSION_CHAR = 6.2;
+const VERSION_CHAR = 7.3;
 const VERSION_CHARS = 14;
-const ITEM_CHAR = 7.2;
+const ITEM_CHAR = 8;
+const NOTE_CHAR = 6.9;
 const PIP_PITCH = 10;
 const RESPONSE_PITCH = 21;
 const WAITING_PITCH = 8;
 const SLOT_PITCH = 27;
 const SLOTS_SHOWN = 8;
-const NUMBERED_SLOT = 15; // px; narrower slots are drawn as continuous ranges
+const NUMBERED_SLOT = 18; // px; narrower slots are drawn as continuous ranges
 const RING_RADIUS = 46;
 const PADLOCK = "M0 9 h16 v13 h-16 Z";
 const SHACKLES = { held: "M3 9 V5 a5 5 0 0 1 10 0 V9", free: "M3 9 V3 a5 5 0 0 1 10 0" };
@@ -32,7 +33,7 @@ const bodyShape = (key, kind, x, w, more) => ({ key, kind, x, y: BODY_TOP, w, h:
 
 // --- values and quorums ---
 
-const versionWidth = ({ version }) => (version ? 5 + VERSION_CHAR * Math.min(version.length, VERSION_CHARS) : 0);
+const versionWidth = ({ version }) => (version ? 9 + VERSION_CHAR * Math.min(version.length, VERSION_CHARS) : 0);
 const valueWidth = (value) =>
   Math.max(38, 16 + VALUE_CHAR * Math.min(value.text?.length ?? 0, VALUE_CHARS) + versionWidth(value));
 export const valuesKey = (siblings) => JSON.stringify(siblings.map((value) => value.text).sort());
@@ -71,8 +72,8 @@ const quorumCount = ({ name, count, need }) => `${name}: ${count}${count >= need
 
 function quorumWidth([quorum], { compact }) {
   const count = CAPTION_CHAR * (quorum.name.length + 5);
-  if (compact) return Math.max(0.9 * count, Math.min(quorum.of, 7) * PIP_PITCH + 54);
-  return Math.max(Math.min(quorum.of, 6) * RESPONSE_PITCH + 5, count + 52);
+  if (compact) return Math.max(0.9 * count, Math.min(quorum.of, 7) * PIP_PITCH + 60);
+  return Math.max(Math.min(quorum.of, 6) * RESPONSE_PITCH + 5, count + 58);
 }
 
 // A box for each node that can respond, and a line after as many boxes as are needed.
@@ -80,11 +81,11 @@ function quorumShapes([quorum], width, { compact }) {
   const { name, have, count, need } = quorum;
   const shown = Math.min(quorum.of, 24);
   const needs = `needs ${need}`;
-  const pitch = Math.min(compact ? PIP_PITCH : RESPONSE_PITCH, (width - (compact ? 54 : 5)) / Math.max(1, shown));
-  const [y, h] = compact ? [13, 9] : [17, 23];
+  const pitch = Math.min(compact ? PIP_PITCH : RESPONSE_PITCH, (width - (compact ? 60 : 5)) / Math.max(1, shown));
+  const [y, h] = compact ? [14, 9] : [17, 23];
   const captions = [`${quorumCount(quorum)} (${needs})`, `${name}: ${count}, ${needs}`];
   const shapes = [captionShape(width, ...(compact ? [] : captions), quorumCount(quorum))];
-  if (compact) shapes.push(textShape("needs", needs, shown * pitch + 8, 21.5, "caption"));
+  if (compact) shapes.push(textShape("needs", needs, shown * pitch + 8, 22.5, "caption"));
   for (let i = 0; i < shown; i++) {
     const w = Math.max(1, pitch - 2);
     const texts = have[i] && pitch > 16 ? [[have[i].length > 2 ? "✓" : have[i], w / 2, 15, "small middle"]] : [];
@@ -145,7 +146,7 @@ function rangeShapes([{ name, size, owned, moving }], width, { shadeOf, node }) 
       const w = Math.max(1.5, (to - from) * unit - (numbered ? 2 : 0.5));
       const text = to - from === 1 ? String(from) : `${from}–${to - 1}`;
       const texts =
-        text.length * 6 <= w ? [[text, w / 2, 19, w > 22 && numbered ? "main middle" : "small middle"]] : [];
+        text.length * 7.6 <= w ? [[text, w / 2, 19, w > 22 && numbered ? "main middle" : "small middle"]] : [];
       const style = { shade: shadeOf(node), texts, id: `${name} ${from}` };
       shapes.push(bodyShape(`range ${from}`, kind, from * unit + (numbered ? 1 : 0), w, style));
     }
@@ -175,8 +176,8 @@ function ringShapes([{ name, owners, arcs }], width, { shadeOf, inRow }) {
   paths.forEach(({ d, share }, i) => {
     const shade = shadeOf(owners[i]);
     shapes.push({ key: `arc ${owners[i]}`, kind: inRow ? "thinarc" : "arc", ...center, d, shade });
-    const [x, y] = inRow ? [44 + 62 * i, 24] : [2 * radius + 24, 18 + 13.5 * i];
-    if (x + 56 > width || y > 2 * radius + 24) return;
+    const [x, y] = inRow ? [44 + 72 * i, 24] : [2 * radius + 24, 18 + 13.5 * i];
+    if (x + 64 > width || y > 2 * radius + 24) return;
     shapes.push({ key: `swatch ${owners[i]}`, kind: "solid", x, y, w: 8, h: 8, shade });
     shapes.push(
       textShape(`share ${owners[i]}`, `${fit(owners[i], 4)} ${Math.round(100 * share)}%`, x + 11, y + 8, "caption"),
@@ -189,10 +190,12 @@ function ringShapes([{ name, owners, arcs }], width, { shadeOf, inRow }) {
 
 const itemNote = (item) => item.note || (item.state === "active" ? "" : item.state);
 // Items without a name have no caption, and use its room to be larger.
-const itemZoom = ({ name }) => (name ? 1 : 1.25);
+const itemZoom = ({ name }) => (name ? 1 : 1.08);
 function itemWidth(figure) {
-  const widths = figure.items.map((item) => 10 + Math.max(ITEM_CHAR * item.label.length, 5.6 * itemNote(item).length));
-  return itemZoom(figure) * Math.min(110, Math.max(44, ...widths));
+  const widths = figure.items.map(
+    (item) => 8 + Math.max(ITEM_CHAR * item.label.length, NOTE_CHAR * itemNote(item).length),
+  );
+  return itemZoom(figure) * Math.min(130, Math.max(40, ...widths));
 }
 const missingItems = ({ desired, items }) =>
   Math.max(0, Math.min(24, (desired ?? 0) - items.filter((item) => item.state !== "stopping").length));
@@ -205,7 +208,7 @@ function itemShapes([figure], width, { inRow, allOf, copies, dead }) {
   const { name, items, count } = figure;
   const total = items.length + missingItems(figure);
   const w = inRow
-    ? Math.max(0.8 * itemWidth(figure), Math.min(itemWidth(figure), width / total - 4))
+    ? Math.max(0.9 * itemWidth(figure), Math.min(itemWidth(figure), width / total - 4))
     : Math.min(itemWidth(figure), width);
   const zoom = itemZoom(figure);
   const [top, h] = name ? [BODY_TOP, BODY_HEIGHT] : [3, BODY_TOP + BODY_HEIGHT - 3];
@@ -224,10 +227,10 @@ function itemShapes([figure], width, { inRow, allOf, copies, dead }) {
       continue;
     }
     const isDuplicate = figure.exclusive && !dead && copies.get(item.label) > 1;
-    const note = fit(isDuplicate ? "duplicate" : itemNote(item), charsIn(w - 3, name ? 5.5 : 5.9));
+    const note = fit(isDuplicate ? "duplicate" : itemNote(item), charsIn(w - 3, NOTE_CHAR));
     const [labelStyle, noteStyle] = name ? ["name", "tiny"] : ["main", "note"];
-    const texts = [[short.get(item.label), w / 2, note ? 0.45 * h : 0.64 * h, `${labelStyle} middle`]];
-    if (note) texts.push([note, w / 2, 0.83 * h, `${noteStyle} middle`]);
+    const texts = [[short.get(item.label), w / 2, note ? 0.43 * h : 0.64 * h, `${labelStyle} middle`]];
+    if (note) texts.push([note, w / 2, 0.87 * h, `${noteStyle} middle`]);
     const partial = item.progress !== null && item.progress < 1;
     const kind = isDuplicate ? "failing" : (ITEM_KINDS[item.state] ?? (partial ? "partial" : "solid"));
     const twins = items.slice(0, i).filter((other) => other.label === item.label).length;
@@ -266,9 +269,9 @@ function leaseShapes([lease], width, context) {
   const left = leaseLeft(lease, context);
   const expired = left !== null && left[0] <= 0;
   const time = left === null ? "" : expired ? ": expired" : `: ${msText(left[0])} left`;
-  const w = Math.min(width, 140) - 23;
+  const w = Math.min(width, 160) - 23;
   const number = token === null ? "" : `token ${token}`;
-  const texts = [[fit(holder ?? "not held", charsIn(w - 12 - 5.8 * number.length, VALUE_CHAR)), 7, 16, "main"]];
+  const texts = [[fit(holder ?? "not held", charsIn(w - 12 - 6.9 * number.length, VALUE_CHAR)), 7, 16, "main"]];
   texts.push([number, w - 6, 16, "small end"]);
   const held = holder !== null && !expired;
   const kind = held ? "solid" : expired ? "lost" : "empty";
@@ -291,7 +294,7 @@ function leaseShapes([lease], width, context) {
 }
 
 function errorShapes([{ text }], width) {
-  const chars = charsIn(width, 5.8);
+  const chars = charsIn(width, CAPTION_CHAR);
   const lines = [text.slice(0, chars), text.slice(chars, 2 * chars), fit(text.slice(2 * chars), chars)];
   return lines.map((line, i) => textShape(`line ${i}`, line, 0, 12 + 13 * i, "small"));
 }
@@ -340,7 +343,7 @@ export const FIGURES = {
   stream: { shapes: streamShapes, width: () => 180, grows: true, words: describeStream },
   lease: {
     shapes: leaseShapes,
-    width: () => 140,
+    width: () => 160,
     words: ({ name, holder, token }) =>
       `${name}: ${holder === null ? "not held" : `held by ${holder}`}${token === null ? "" : `, token ${token}`}`,
   },

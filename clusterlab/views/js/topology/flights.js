@@ -84,8 +84,11 @@ export class MessageLayer {
       }
       const route = this.stage.routeOf(m.src, m.dst);
       if (!route) return;
+      // After a jump in time, the wall is placed later than the message was lost.
+      if (m.end === "partition" && m.until > m.t1 && m.stopsIn !== this.stage.layout)
+        Object.assign(m, { stop: this.stage.atWall(m) ?? m.stop, stopsIn: this.stage.layout });
       const part = this.partOf(m, model, now);
-      const [x, y] = pointOn(route, reducedMotion ? 0.5 : part);
+      const [x, y] = pointOn(route, reducedMotion ? Math.min(0.5, m.stop) : part);
       this.drawn.push({ m, part, x, y });
       const { appearance: style } = m;
       // Repeated messages, such as heartbeats, are small and pale.
@@ -105,7 +108,7 @@ export class MessageLayer {
           addCross(no, x, y, 2.4);
         }
       }
-      if (reducedMotion) addRoutePart(group.tails, route, 0, 0.5);
+      if (reducedMotion && !quiet) addRoutePart(group.tails, route, 0, Math.min(0.5, m.stop));
       else if (part > 0 && few && !quiet) addRoutePart(group.tails, route, Math.max(0, part - TAIL), part);
       if (m.late) {
         rings.moveTo(x + 10, y);
@@ -194,7 +197,7 @@ export class MessageLayer {
   // Show how many messages are waiting for each paused node.
   drawWaiting(c, waiting, theme) {
     if (!waiting.size) return; // setting a font makes the browser recalculate the page's styles
-    c.font = `11px ${theme.font}`;
+    c.font = `12px ${theme.font}`;
     for (const [name, count] of waiting) {
       const [x, y] = this.stage.places.get(name);
       writeText(c, `${count} waiting`, x, y + this.stage.layout.radius + 25, theme.muted, "center", theme.ground);
@@ -211,6 +214,7 @@ export class MessageLayer {
   clearEffects() {
     this.crosses = [];
     this.glows = [];
+    this.stage.names.clear();
   }
 
   // Draw the fading routes of messages that were too fast to see.
@@ -222,14 +226,18 @@ export class MessageLayer {
       const route = this.stage.routeOf(m.src, m.dst);
       if (!route) continue;
       const age = Math.floor((4 * (this.time - born)) / GLOW_MS);
-      const key = m.appearance.id * 4 + age;
-      if (!groups.has(key)) groups.set(key, { routes: new Set(), age, appearance: m.appearance });
+      const key = (m.appearance.id * 4 + age) * 2 + m.again;
+      if (!groups.has(key)) groups.set(key, { routes: new Set(), age, appearance: m.appearance, again: m.again });
       groups.get(key).routes.add(route);
     }
-    for (const { routes, age, appearance: style } of groups.values()) {
+    for (const { routes, age, appearance: style, again } of groups.values()) {
       const path = new Path2D();
       for (const route of routes) addRoutePart(path, route, 0, 1);
-      drawPath(c, path, { line: forBackground(style.colour, theme), width: 2, alpha: 0.45 * (1 - age / 4) });
+      drawPath(c, path, {
+        line: forBackground(style.colour, theme),
+        width: 2,
+        alpha: (again ? 0.2 : 0.45) * (1 - age / 4),
+      });
     }
   }
 

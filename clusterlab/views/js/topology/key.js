@@ -1,10 +1,10 @@
-// The key below the rows, which explains the marks that are currently visible.
+// What the marks in the rows mean. Tooltips say it, and so does a key below the rows if Details is on.
 
 import { MATCH_MARK, NEXT_MARK } from "./logs.js";
 import { textShape } from "./shape_parts.js";
 import { textWidth } from "./text_width.js";
 
-const BOX = { w: 13, h: 11 };
+const BOX = { w: 13, h: 12 };
 const inLog = (test) => (shape) => shape.key.includes("\u0000log ") && test(shape);
 const ofKind = (wanted) => inLog(({ kind }) => kind === wanted);
 const named = (name) => inLog(({ key }) => key.endsWith(`\u0000${name}`));
@@ -12,7 +12,7 @@ const pointer = (d) => ({ kind: "pointer", d, dx: 8, dy: 6 });
 
 // Each entry is [which shapes it explains, its text, a sample]. If there is no room, the first ones are left out.
 const entriesFor = ({ epochWord, lostWords, commits }) => [
-  [inLog(({ tab }) => tab), epochWord, { kind: "neutral", ...BOX, texts: [["2", 6.5, 9, "tiny middle"]] }],
+  [inLog(({ tab }) => tab), epochWord, { kind: "neutral", ...BOX, texts: [["2", 6.5, 10.5, "tiny middle"]] }],
   [named("applied"), "applied up to here", { kind: "bar", w: 2.5, h: 13, dx: 8, dy: -1 }],
   [named("match"), "matchIndex", pointer(MATCH_MARK)],
   [named("next"), "nextIndex", pointer(NEXT_MARK)],
@@ -23,8 +23,14 @@ const entriesFor = ({ epochWord, lostWords, commits }) => [
   [ofKind("overwritten"), "overwritten", { kind: "overwritten", ...BOX, d: "M2 5.5 H11" }],
   [ofKind("lost"), "removed", { kind: "lost", ...BOX, d: "M1 10 L12 1" }],
   [ofKind("gone"), lostWords, { kind: "gone", ...BOX }],
-  [({ kind }) => kind === "alert", "differs", { kind: "alert", w: 12, h: 12, texts: [["≠", 6, 9, "tiny middle"]] }],
+  [({ kind }) => kind === "alert", "differs", { kind: "alert", w: 12, h: 12, texts: [["≠", 6, 10, "tiny middle"]] }],
 ];
+
+// What one shape means, or "" if it needs no explanation.
+export function meaningOf(shape, words) {
+  const [, ...marks] = entriesFor(words);
+  return [shape.about, marks.find(([explains]) => explains(shape))?.[1]].filter(Boolean).join(": ");
+}
 
 // `area` is {left, top, width, lines, pitch, font}.
 // `seen` remembers the states of entries that have occurred. They come and go too fast for the key to follow.
@@ -37,7 +43,7 @@ export function keyShapes(shapes, area, words, seen) {
     const y = area.top + line * area.pitch;
     return [
       { key: `sample ${text}`, ...sample, x: x + dx, y: y + dy },
-      textShape(`key ${text}`, text, x + 17, y + 9.5, "caption"),
+      textShape(`key ${text}`, text, x + 17, y + 10.5, "caption"),
     ];
   });
 }
@@ -46,7 +52,7 @@ export function keyShapes(shapes, area, words, seen) {
 function flow(entries, { left, width, font }) {
   let [x, line] = [0, 0];
   return entries.map(([, text]) => {
-    const needed = 17 + textWidth(text, `10.5px ${font}`);
+    const needed = 17 + textWidth(text, `12px ${font}`);
     if (x && x + needed > width) [x, line] = [0, line + 1];
     const place = { x: left + x, line };
     x += needed + 10;

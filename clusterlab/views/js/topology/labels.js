@@ -1,25 +1,35 @@
 // Places the nodes' labels so that they overlap as little as possible.
 
 import { leads } from "../dom.js";
-import { NARROW } from "./layout.js";
 import { describeOperation, fit, nodeHeadline } from "./node_text.js";
 import { lengthIn, shared } from "./routes.js";
-import { CLIENT_CHARS, CLIENT_RADIUS, clientHalfWidth, LABELED_NODES_MAX, MIN_NAMED_RADIUS } from "./sizes.js";
+import {
+  CLIENT_CHARS,
+  CLIENT_RADIUS,
+  clientHalfWidth,
+  LABELED_NODES_MAX,
+  MIN_NAMED_RADIUS,
+  nameChars,
+} from "./sizes.js";
 import { textWidth } from "./text_width.js";
 
-const SMALL_CHAR_WIDTH = 6.5; // px per character in a label's second line
-const NAME_CHAR_WIDTH = 6.6; // px per character in small labels
-const LINE_HEIGHT = 14;
+const SMALL_CHAR_WIDTH = 6.7; // px per character in a label's second line
+const NAME_CHAR_WIDTH = 7.2; // px per character in small labels
+const LINE_HEIGHT = 15;
 const SHORT_LINE_CHARS = 15; // characters in a shortened line
-const NODE_GAP = 17; // px from the edge of a node
-const SHORTENING_COST = 60; // px²: the cost of each step of shortening a label
-const SIDE_COST = 10; // px²: the cost of each less preferred side
+const CLIENT_LINE_CHARS = [26, 17, 11];
+const DIAGONALS = ["left up", "right up", "left down", "right down"];
+const NODE_GAP = 16; // px from the edge of a node
+const WRAPPING_COST = 30; // px²: the cost of each step of wrapping or shortening a label
+const LOSS_COST = 40; // px²: the cost of each character that is left out
+const SIDE_COST = 6; // px²: the cost of each less preferred side
 const MOVE_COST = 40; // px²: the cost of moving a label to another side
-const OVERLAP_WEIGHT = 2; // the weight of overlapping a static element, relative to overlapping a route
-const ROUTE_MARGIN = 8; // px on either side of a route that messages cover
+const OVERLAP_WEIGHT = 25; // the weight of overlapping a static element, relative to overlapping a route
+const ROUTE_MARGIN = 5; // px on either side of a route that messages cover
 const CROSSING_COST = 1; // px²: the cost of each px of a route that crosses a label
 const TOUCH_AREA = 20; // px²: labels that overlap by less than this only touch
-const OMISSION_COST = 300; // px²: the cost of omitting a label
+
+const lettersIn = (lines) => lines.join("").replace(/[ ·]/g, "").length;
 
 // `items` are {name, head, label, x, y, radius, crown, sides, was, within}, in order of priority. `taken` has boxes
 // {left, top, right, bottom, name}, and `busyRoutes` has route segments. Returns each label's lines, position and side.
@@ -29,16 +39,17 @@ function placeLabels(items, taken, cards, busyRoutes) {
   for (const item of items) {
     let best = null;
     let least = Infinity;
-    for (const [shorter, lines] of shortenedLabels(item).entries()) {
+    const versions = shortenedLabels(item);
+    for (const [shorter, lines] of versions.entries()) {
+      const less = shorter * WRAPPING_COST + LOSS_COST * (lettersIn(versions[0]) - lettersIn(lines));
       for (const [k, side] of item.sides.entries()) {
         const text = labelBoxAt(item, lines, side);
         const moved = item.was && item.was !== side ? MOVE_COST : 0;
-        const less = shorter * SHORTENING_COST + (lines.length ? 0 : OMISSION_COST);
         const cost =
           coveredArea(text.box, covered, item) + crossed(text.box, busyRoutes) + less + k * SIDE_COST + moved;
         if (cost < least) [best, least] = [text, cost];
       }
-      if (least < (shorter + 1) * SHORTENING_COST) break;
+      if (least < (shorter + 1) * WRAPPING_COST) break;
     }
     placed.set(item.name, best);
     if (best.lines.length) covered.push({ ...best.box, name: item.name });
@@ -58,14 +69,14 @@ function shortenedLabels({ head, label, client, pid }) {
   const versions = [[head, label]];
   if (client) {
     // The outcome of an operation gets its own line, so that the rest doesn't move when the outcome changes.
-    const [outcome, ...call] = label.split(/(?<=:) /);
-    const wrapped = [outcome, call.join(" ")].flatMap((part) => wrapText(part, SHORT_LINE_CHARS + 2));
-    versions.push([head, ...wrapped.slice(0, 4)], []);
+    const [outcome, ...call] = parts[0].split(/(?<=:) /);
+    const wrapped = (chars) => [outcome, call.join(" "), ...parts.slice(1)].flatMap((part) => wrapText(part, chars));
+    versions.push([head, ...parts], ...CLIENT_LINE_CHARS.map((chars) => [head, ...wrapped(chars).slice(0, 5)]), []);
   } else {
     if (parts.length > 1) versions.push([head, ...parts]);
     // Leave out whole parts, because half a part may mislead.
     const wrapped = [...head.split(" · "), ...parts].filter(Boolean).map((part) => wrapText(part, SHORT_LINE_CHARS));
-    versions.push(...[3, 2, 1].map((count) => wrapped.slice(0, count).flat()));
+    versions.push(...[4, 3, 2, 1].map((count) => wrapped.slice(0, count).flat()));
   }
   // The process ID stays for as long as there is room for two other parts, such as the role and the epoch.
   if (pid)
@@ -85,15 +96,17 @@ function wrapText(text, maxChars) {
   return lines;
 }
 
-function labelBoxAt({ x, y, radius, wider, crown, client, aside, within, letters, font }, lines, side) {
-  const styleOf = (i) => (client ? "11px" : i ? "12px" : "600 13px"); // must match drawing.css
+function labelBoxAt({ x, y, radius, wider, crown, client, aside, within, letters, font }, lines, place) {
+  const [side, lean] = place.split(" ");
+  const shift = { up: -radius - 4, down: radius + 4 }[lean] ?? aside;
+  const styleOf = (i) => (client ? "13px" : i ? "12px" : "600 14px"); // must match drawing.css
   const boxWidth = letters * Math.max(0, ...lines.map((line, i) => 2 + textWidth(line, `${styleOf(i)} ${font}`)));
   const high = 2 + LINE_HEIGHT * lines.length;
   const away = radius + wider + NODE_GAP;
   const over = crown ? 12 : 0;
   const top = {
-    left: -high / 2 + aside,
-    right: -high / 2 + aside,
+    left: -high / 2 + shift,
+    right: -high / 2 + shift,
     below: radius + 12,
     above: -radius - 12 - over - high,
   }[side];
@@ -103,13 +116,20 @@ function labelBoxAt({ x, y, radius, wider, crown, client, aside, within, letters
     left = Math.max(within.left - x, Math.min(within.right - x - boxWidth, left));
   const box = { left: x + left, right: x + left + boxWidth, top: y + top, bottom: y + top + high };
   const anchor = { left: "end", right: "start" }[side] ?? "middle";
-  return { side, lines, box, anchor, dx: { left: -away, right: away }[side] ?? left + boxWidth / 2, dy: top + 11 };
+  return {
+    side: place,
+    lines,
+    box,
+    anchor,
+    dx: { left: -away, right: away }[side] ?? left + boxWidth / 2,
+    dy: top + 12.5,
+  };
 }
 
 // The area of a box, in px², that overlaps something else or lies outside its region.
 function coveredArea(box, taken, { name, within }) {
   const area = (box.right - box.left) * (box.bottom - box.top);
-  let sum = 5 * (area - shared(box, within));
+  let sum = 2 * OVERLAP_WEIGHT * (area - shared(box, within));
   for (const other of taken) if (other.name !== name) sum += OVERLAP_WEIGHT * shared(box, other);
   return sum;
 }
@@ -126,7 +146,8 @@ function crossed({ left, top, right, bottom }, busyRoutes) {
   return busyRoutes.reduce((sum, piece) => sum + CROSSING_COST * lengthIn(near, piece), 0);
 }
 
-// The labels of all nodes: name -> {lines, dx, dy, anchor, side}. `sides` has their current sides.
+// Returns the `labels` of all nodes, as name -> {lines, dx, dy, anchor, side, box}, and the boxes that were `taken`
+// before them. `sides` has the labels' current sides.
 export function nodeLabels({ model, layout, targets, width, corner, data, view }, sides, busyRoutes) {
   const coveredArea = layout.radius < MIN_NAMED_RADIUS; // names don't fit inside the nodes
   const items = [];
@@ -134,7 +155,7 @@ export function nodeLabels({ model, layout, targets, width, corner, data, view }
   const written = [];
   // Crashed nodes get their labels first. Names that don't fit are still available as tooltips.
   for (const state of [...model.nodes.values()].sort((a, b) => b.dead - a.dead)) {
-    const node = { ...state, pid: view.processes.labelOf(state) };
+    const node = { ...state, pid: view.showsDetail("PID") ? view.processes.labelOf(state) : "" };
     if (layout.bandHeight && layout.rows.has(node.name)) outside.set(node.name, rowLabel(node, layout, targets, data));
     else if (coveredArea && !node.client) outside.set(node.name, nameOutside(node, layout, targets, written));
     else items.push(itemOf({ ...node, label: labelOf(node, data) }, layout, targets, width, sides));
@@ -143,10 +164,8 @@ export function nodeLabels({ model, layout, targets, width, corner, data, view }
   if (corner.width && !layout.bandHeight)
     above.push({ name: "", left: width - corner.width, top: 0, right: width, bottom: 38 });
   items.sort((a, b) => b.client - a.client);
-  return new Map([
-    ...outside,
-    ...placeLabels(items, [...occupiedAreas(model, layout, targets), ...above], data.cards.values(), busyRoutes),
-  ]);
+  const taken = [...occupiedAreas(model, layout, targets), ...above];
+  return { labels: new Map([...outside, ...placeLabels(items, taken, data.cards.values(), busyRoutes)]), taken };
 }
 
 // The words below a node's role: what is wrong with its disk, and its own label if it is running.
@@ -156,18 +175,18 @@ const labelOf = (node, data) =>
 // In the rows layout, a node's label is in a column before its figures, or on one line above them.
 function rowLabel(node, layout, targets, data) {
   const { labelX, labelWidth, beside, bandHeight, radius } = layout;
-  const head = [node.name.length > 4 || radius < MIN_NAMED_RADIUS ? node.name : "", nodeHeadline(node)]
+  const head = [node.name.length > nameChars(radius) || radius < MIN_NAMED_RADIUS ? node.name : "", nodeHeadline(node)]
     .filter(Boolean)
     .join(" · ");
   const label = [node.pid, labelOf(node, data)].filter(Boolean).join(" · ");
   const at = { dx: labelX - targets.get(node.name)[0], anchor: "start" };
   const chars = Math.floor((labelWidth - 8) / (SMALL_CHAR_WIDTH * layout.letters));
-  const headChars = Math.floor((labelWidth - 8) / (7.9 * layout.letters));
+  const headChars = Math.floor((labelWidth - 8) / (8.4 * layout.letters));
   if (!beside) {
     const parts = [head, label].join(" · ").split(" · ").filter(Boolean);
     const room = Math.floor((labelWidth - 16) / (NAME_CHAR_WIDTH * layout.letters));
     while (parts.length > 1 && parts.join(" · ").length > room) parts.pop();
-    return { ...at, dy: 12 - bandHeight / 2, lines: [fit(parts.join(" · "), room)], small: "row" };
+    return { ...at, dy: 14 - bandHeight / 2, lines: [fit(parts.join(" · "), room)], small: "row" };
   }
   const [first, ...rest] = head.length > headChars ? head.split(" · ") : [head];
   const more = [...rest, ...label.split(" · ")]
@@ -183,7 +202,7 @@ function itemOf(node, layout, targets, width, sides) {
   // In a tight ring, only the nodes that stand out are labeled.
   const standsOut = leads(node.role) || node.dead || node.paused || node.isolated || PALETTE.disks[node.disk];
   const crowd = layout.places.size > LABELED_NODES_MAX || (layout.tight && !standsOut);
-  const tellsName = name.length > (client ? CLIENT_CHARS : 4) && name !== node.role;
+  const tellsName = name.length > (client ? CLIENT_CHARS : nameChars(layout.radius)) && name !== node.role;
   const text = client || !crowd ? nodeHeadline(node) : "";
   const isIn = (box) => x > box.x && x < box.x + box.width && y > box.y && y < box.y + box.height;
   const within = layout.boxes.find(isIn) ?? { x: 4, y: 0, width: width - 8, height: layout.height };
@@ -194,13 +213,13 @@ function itemOf(node, layout, targets, width, sides) {
     font: layout.font,
     x,
     y,
-    radius: (client ? CLIENT_RADIUS - 6 : layout.radius) + (node.isolated ? 10 : 0),
+    radius: (client ? CLIENT_RADIUS - 9 : layout.radius) + (node.isolated ? 10 : 0),
     wider: client ? clientHalfWidth(name) - CLIENT_RADIUS : 0,
     crown: leads(node.role) && !node.dead,
     head: [tellsName ? name : "", client ? "" : text].filter(Boolean).join(" · "),
     label: client ? text || describeOperation(node) || taskOf(node) : crowd ? "" : node.label,
     pid: crowd ? "" : node.pid,
-    sides: labelSides(name, client, x, layout, width),
+    sides: labelSides(name, client, x, layout),
     was: sides.get(name),
     // At the top and bottom of a ring, shift the label out of the route to the next node.
     aside: !client && !layout.fixed && Math.abs(x - layout.middle[0]) < 20 ? 9 * Math.sign(y - layout.middle[1]) : 0,
@@ -212,15 +231,15 @@ function itemOf(node, layout, targets, width, sides) {
 const taskOf = (node) => (node.role === "client" ? "" : (node.label ?? ""));
 
 // The sides on which a node's label can go, best first.
-function labelSides(name, client, x, layout, width) {
-  if (client)
-    return width < NARROW || layout.walls.length || layout.table
-      ? ["below", "right", "left", "above"]
-      : ["below", "above"];
+function labelSides(name, client, x, layout) {
   const outwards = x < layout.middle[0] - 20 ? ["left", "right"] : ["right", "left"];
-  if (!layout.fixed) return [outwards[0], "below", "above", outwards[1]];
+  // Between two clients, a label could belong to either.
+  const inwards = [...layout.clients.values()].every(([other]) => other <= x) && x < layout.middle[0] ? ["right"] : [];
+  if (client)
+    return layout.clientsOnTop ? [outwards[0], "above", "below", ...inwards] : ["below", "above", ...outwards];
+  if (!layout.fixed) return [outwards[0], "below", "above", outwards[1], ...DIAGONALS];
   const first = layout.words[name] ?? (isOdd(name, layout) ? "above" : "below");
-  return [first, ...["below", "right", "left", "above"].filter((side) => side !== first)];
+  return [first, ...["below", "right", "left", "above"].filter((side) => side !== first), ...DIAGONALS];
 }
 
 // In the line layout, labels alternate between above and below. Returns whether this one goes above.
@@ -232,7 +251,7 @@ function occupiedAreas(model, layout, targets) {
   const add = (name, x, y, reach, above = 0, wide = reach) =>
     boxes.push({ name, left: x - wide, top: y - reach - above, right: x + wide, bottom: y + reach });
   for (const node of model.nodes.values()) {
-    const reach = (node.client ? CLIENT_RADIUS + 8 : layout.radius + 9) + (node.isolated ? 10 : 0);
+    const reach = (node.client ? CLIENT_RADIUS + 2 : layout.radius + 9) + (node.isolated ? 10 : 0);
     const wide = node.client ? clientHalfWidth(node.name) + 5 : reach;
     add(node.name, ...targets.get(node.name), reach, leads(node.role) && !node.dead ? 15 : 0, wide);
   }
@@ -265,10 +284,10 @@ function nameOutside({ name, role }, layout, targets, written) {
       };
   if (leads(role) && at.dy < 0) at.dy = Math.min(at.dy, -radius - 20); // above the crown
   const text = fit(name, fixed ? 8 : SHORT_LINE_CHARS + 1);
-  const boxWidth = 2 + textWidth(text, `600 10px ${layout.font}`);
+  const boxWidth = 2 + textWidth(text, `600 12px ${layout.font}`);
   const left = x + at.dx - { start: 0, middle: boxWidth / 2, end: boxWidth }[at.anchor];
-  const box = { left, right: left + boxWidth, top: y + at.dy - 8, bottom: y + at.dy + 1 };
+  const box = { left, right: left + boxWidth, top: y + at.dy - 10, bottom: y + at.dy + 2 };
   if (written.some((other) => shared(box, other))) return { ...at, lines: [], small: true };
   written.push(box);
-  return { ...at, lines: [text], small: true };
+  return { ...at, lines: [text], small: true, box };
 }

@@ -2,7 +2,7 @@
 
 import { svg } from "../dom.js";
 import { pointOn, routePath } from "./routes.js";
-import { clientHalfWidth } from "./sizes.js";
+import { CLIENT_RADIUS, clientHalfWidth } from "./sizes.js";
 
 const GAP = 0.8;
 const LABEL_ROOM = 190;
@@ -12,7 +12,7 @@ const MARGINS = [140, 62, 110, 52];
 const WALL_POINTS = 24;
 // In a narrow view (at 200% zoom, or next to other panels), labels go below the nodes in short lines,
 // and the clients go at the top.
-export const NARROW = 600;
+export const NARROW = 640;
 const COMPACT_NARROW = 420; // px; the same for a ring that shares the view with a table
 const NARROW_MARGINS = [30, 92, 30, 72];
 const SIDE_LABEL_WIDTH = 120; // px for the labels of a column whose nodes are too close together for labels below them
@@ -20,6 +20,10 @@ const CLIENT_X = 64;
 const LABEL_HEIGHT = 66; // px for a two-line label and a crown
 const CLIENT_TOP = 26; // px from the top to the clients at the end of a wall
 const WALL_TOP = 62; // px from the top to the end of a wall, which leaves room for clients that reach both sides
+const BANDS = { labelsBeside: 42, labelsAbove: 66 }; // px for the row of clients above a ring
+const BAND_BESIDE_FROM = 520; // px; in a narrower view, there is no room for labels beside those clients
+const BAND_SLOT = 115; // px that each of those clients needs
+const BAND_PITCH = 210; // px between them, at most
 const FREE_MAX = 4; // the maximum number of clients at the end of a wall
 
 // An ellipse. `point` returns the position at a fraction of its length, clockwise from the top.
@@ -59,20 +63,61 @@ function sidesOf(servers, groups) {
 export function layOut(cluster, width, height, arrangement) {
   const { servers, compact } = cluster;
   const fixed = arrangement && servers.every((name) => arrangement.places[name]);
-  const layout = fixed ? arranged(arrangement, cluster, width, height) : onRing(cluster, width, height);
-  layout.clientsOnTop = width < (compact ? COMPACT_NARROW : NARROW);
-  layout.clients = clientPlaces(cluster, layout, arrangement, width, height);
+  const hasBand =
+    !fixed &&
+    servers.length > 1 &&
+    !cluster.cards &&
+    cluster.clients.length > 0 &&
+    cluster.clients.length <= width / BAND_SLOT;
+  const band = !hasBand
+    ? 0
+    : cluster.clients.length > 2 || width < BAND_BESIDE_FROM
+      ? BANDS.labelsAbove
+      : BANDS.labelsBeside;
+  const layout = fixed ? arranged(arrangement, cluster, width, height) : onRing({ ...cluster, band }, width, height);
+  layout.clientsOnTop =
+    hasBand || width < ((compact && !layout.boxes.length) || servers.length === 1 ? COMPACT_NARROW : NARROW);
+  layout.clients = hasBand
+    ? inBand(cluster, layout, width, band)
+    : clientPlaces(cluster, layout, arrangement, width, height);
   return layout;
 }
 
-// The center and the radii of the ring.
-function ringSize({ servers, clients, groups, cards, compact }, width, height) {
+// A few clients stand in a row above the ring, where their messages cross no labels. During a partition, each is on its
+// own side, and those that reach both sides are in the middle.
+function inBand({ clients, groups }, layout, width, band) {
+  const sideOf = (name) => {
+    const group = layout.walls.length && groups.find((one) => one.includes(name));
+    return !group ? 0 : meanX(group, layout) > layout.middle[0] ? 1 : -1;
+  };
+  const [left, free, right] = [-1, 0, 1].map((side) => clients.filter((name) => sideOf(name) === side));
+  while (left.length + free.length < right.length) left.push(null);
+  while (right.length + free.length < left.length) right.unshift(null);
+  const slots = [...left, ...free, ...right];
+  if (slots.length === 1 && !layout.walls.length) slots.push(null); // a server is at the top of the ring
+  const pitch = Math.min(BAND_PITCH, width / slots.length);
+  const places = slots.map((name, i) => [
+    name,
+    [width / 2 + pitch * (i - (slots.length - 1) / 2), band - CLIENT_RADIUS],
+  ]);
+  return new Map(places.filter(([name]) => name !== null));
+}
+
+// The center and the radii of the ring. `band` is the height of the row of clients above it.
+function ringSize({ servers, clients, groups, cards, compact, band }, width, height) {
   const count = servers.length;
   const narrow = width < NARROW;
+  if (band) {
+    const slim = width < COMPACT_NARROW;
+    const [top, bottom] = [band + 52, slim || height > 380 ? 62 : 38];
+    const half = width / 2 - (slim ? 54 : 132);
+    const ry = Math.min((height - top - bottom) / 2, 1.15 * half);
+    return [width / 2, (height + top - bottom) / 2, Math.min(half, 2.1 * ry), ry];
+  }
   if (compact) {
     // A tall area has room for labels above and below the nodes. A flat one has them at the sides.
     const [tall, slim] = [height > 300, width < COMPACT_NARROW];
-    const [top, bottom] = [slim && clients.length ? 84 : height < 300 ? 48 : 58, tall ? 46 : 33];
+    const [top, bottom] = [slim && clients.length ? 84 : height < 300 ? 48 : height > 400 ? 66 : 58, tall ? 46 : 33];
     const roomFor = (hasClients) => (slim ? 50 : hasClients ? (tall && width < 520 ? 114 : 140) : tall ? 70 : 104);
     const [left, right] = [roomFor(clients.length), roomFor(clients.length > (groups.length ? 0 : 1))];
     const half = (width - left - right) / 2;
@@ -83,8 +128,16 @@ function ringSize({ servers, clients, groups, cards, compact }, width, height) {
   const ry = height / 2 - (narrow ? 76 : 62);
   const stretch = count > 9 ? 2.3 : cards ? 1.1 : 1.5;
   const room = count <= 9 || clients.length ? (cards ? CARD_ROOM : LABEL_ROOM) : NAME_ROOM;
-  const rx = narrow ? Math.min(width / 2 - 54, ry * 1.5) : Math.max(ry * 0.8, Math.min(width / 2 - room, ry * stretch));
+  const rx = narrow
+    ? Math.min(width / 2 - (count > 9 || width < BAND_BESIDE_FROM ? 54 : 130), ry * 1.5)
+    : Math.max(ry * 0.8, Math.min(width / 2 - room, ry * stretch));
   return [width / 2, height / 2 + (narrow ? 0 : 6), rx, ry];
+}
+
+function largestRadius(count, hasCards, width, height) {
+  if (height < 260) return 20;
+  if (width < COMPACT_NARROW || (height < 340 && count > 3)) return 24;
+  return !hasCards && width > BAND_BESIDE_FROM && height > 400 && count <= 5 ? 34 : 28;
 }
 
 function onRing(cluster, width, height) {
@@ -100,7 +153,7 @@ function onRing(cluster, width, height) {
   const isTurned = cards || (compact && count === 4);
   const first = count === 2 ? 0.75 : isTurned ? -(count % 2 ? 0.25 : 0.5) / count : 0;
   const home = servers.map((_, i) => first + i / count);
-  const largest = tight || (compact && height < 300) ? 20 : width < NARROW ? 24 : 28;
+  const largest = tight ? 20 : largestRadius(count, cards, width, height);
   const radiusOf = (slots) => Math.max(7, Math.min(largest, (0.36 * ring.length) / slots - 4));
   const sides = sidesOf(servers, groups);
   if (sides.length < 2 || sides.flat().length !== count) {
@@ -131,7 +184,10 @@ function onRing(cluster, width, height) {
   const ends = borders.map((border) => {
     const [px, py] = ring.point(border + turn);
     const beyond = ring.cy + 1.36 * (py - ring.cy);
-    return [ring.cx + 1.36 * (px - ring.cx), Math.min(Math.max(beyond, upright ? WALL_TOP : 10), height - 10)];
+    return [
+      ring.cx + 1.36 * (px - ring.cx),
+      Math.min(Math.max(beyond, upright ? Math.max(WALL_TOP, cluster.band + 10) : 10), height - 10),
+    ];
   });
   const points = sides.map((side) => side.map((i) => places.get(servers[i])));
   return { ...plain, places, radius: radiusOf(total), walls: wallsOf(ring, ends, points) };
@@ -171,7 +227,8 @@ export const straightWall = (a, b) => ({ d: `M${a} L${b}`, points: [a, b] });
 function arranged(arrangement, { servers, clients, groups, compact }, width, height) {
   const hasOutsideClients = clients.some((name) => !arrangement.places[name]);
   const beside = compact && width >= COMPACT_NARROW ? [hasOutsideClients ? 84 : 8, 58, 8, 26] : null;
-  const [left, top, right, bottom] = beside ?? (width < NARROW ? NARROW_MARGINS : MARGINS);
+  const grouped = arrangement.boxes.length && width < NARROW ? [0, hasOutsideClients ? 84 : 30, 0, 26] : null;
+  const [left, top, right, bottom] = grouped ?? beside ?? (width < NARROW ? NARROW_MARGINS : MARGINS);
   const column = Object.values(arrangement.words).filter((side) => side === "right").length > 2;
   const boxWidth = width - left - right - (width < NARROW && column ? SIDE_LABEL_WIDTH : 0);
   const high = height - top - bottom;

@@ -1,19 +1,21 @@
 // The static background of the topology: regions, links, faulty links with their labels, and partition walls.
 
-import { svg } from "../dom.js";
+import { put, svg } from "../dom.js";
 import { LOSS_POSITIONS } from "../run/model.js";
 import { fit } from "./node_text.js";
-import { distanceTo, labelPositionFor, pointOn, routePath, turnAt } from "./routes.js";
+import { distanceTo, labelPositionFor, pointOn, routePath, shared, turnAt } from "./routes.js";
 import { LABELED_NODES_MAX } from "./sizes.js";
 import { textWidth } from "./text_width.js";
 
 const LINKED_NODES_MAX = 24; // the maximum number of servers for which links are drawn in a fixed layout
+const WEB_FROM = 10; // the plain view shows this many links only while the pointer is over it
 const LINK_REACH = 9; // px within which the pointer hits a link
-const LINE_HEIGHT = 13; // px per line of a link's label
+const LINE_HEIGHT = 14; // px per line of a link's label
 
 export class Links {
   constructor(stage) {
     this.stage = stage;
+    this.labelBoxes = [];
     this.boxes = svg("g", { class: "cl-regions" });
     this.lines = svg("g", { class: "cl-links" });
     this.walls = svg("g", { class: "cl-walls" });
@@ -71,44 +73,42 @@ export class Links {
       lines.push(svg("path", { class: "cl-arrow", d: routePath(route) }));
       lines.push(svg("path", { class: "cl-arrow", d: "M-9 -6 L0 0 L-9 6", transform: head }));
     }
-    const taken = model.links.size ? this.taken() : [];
+    this.labelBoxes = [];
     for (const link of model.links.values()) {
       const route = this.stage.routeOf(link.src, link.dst);
-      if (route) lines.push(this.drawFault(link, route, taken));
+      if (route) lines.push(this.drawFault(link, route));
     }
+    const isWeb = this.pairs(model).length >= WEB_FROM || (!layout.fixed && model.servers.length > 4);
+    put(this.lines, "data-recede", layout.isPlain && isWeb && !this.stage.view.game);
     this.lines.replaceChildren(...lines);
   }
 
-  // The areas that link labels must avoid: nodes, their labels and the buttons in the corner.
-  taken() {
-    const { under, nodes, corner, width, layout, data } = this.stage;
-    const frame = under.getBoundingClientRect();
-    const scale = width / (frame.width || 1);
-    const boxes = [...nodes.element.children, ...nodes.tags.children, corner.element].map((part) => {
-      const { left, top, right, bottom } = part.getBoundingClientRect();
-      return {
-        left: (left - frame.left) * scale,
-        right: (right - frame.left) * scale,
-        top: (top - frame.top) * scale,
-        bottom: (bottom - frame.top) * scale,
-      };
-    });
-    return [...boxes, ...(layout.reserved ?? []), ...data.cards.values()];
+  // Where a label or a card has found no place clear of the links, they leave a gap for it.
+  leaveGaps() {
+    const boxes = [...this.stage.nodes.labelBoxes, ...this.stage.data.cardBoxes];
+    const rectangle = (...edges) => `M${edges[0]} ${edges[1]}H${edges[2]}V${edges[3]}H${edges[0]}Z`;
+    const gaps = boxes.map(({ left, top, right, bottom }) => rectangle(...[left, top, right, bottom].map(Math.round)));
+    // The labels of faulty links have to move out of the way.
+    if (this.labelBoxes.some((own) => this.stage.nodes.obstacles.some((box) => shared(own, box))))
+      this.stage.rewire = true;
+    const outline = rectangle(0, 0, this.stage.width, this.stage.height) + gaps.join("");
+    put(this.stage.under, "style", `clip-path: path(evenodd, "${outline}")`);
   }
 
   // Draw a faulty link as an arrow, with a bar if it is blocked, and a label that lists its faults.
-  drawFault(link, route, taken) {
+  drawFault(link, route) {
     const kind = link.block ? "cl-blocked" : link.loss ? "cl-lossy" : link.delay_ms ? "cl-slow" : "cl-odd";
     const [x, y] = pointOn(route, LOSS_POSITIONS.blocked);
     const turn = turnAt(route, LOSS_POSITIONS.blocked);
     const sign = link.block ? "M0 -9 L0 9 M-12 -5 L-6 0 L-12 5" : "M-4 -5 L4 0 L-4 5";
     const lines = link.words.split(", ");
     const size = [
-      Math.max(...lines.map((line) => textWidth(line, `11px ${this.stage.layout.font}`))),
+      Math.max(...lines.map((line) => textWidth(line, `12px ${this.stage.layout.font}`))),
       LINE_HEIGHT * lines.length,
     ];
+    const taken = [...this.stage.nodes.obstacles, ...this.labelBoxes];
     const box = labelPositionFor(route, size, [this.stage.width, this.stage.height], taken);
-    taken.push(box);
+    this.labelBoxes.push(box);
     const place = (i) => ({ x: (box.left + box.right) / 2, y: box.top + i * LINE_HEIGHT + 10 });
     return svg(
       "g",

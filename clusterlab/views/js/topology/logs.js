@@ -1,20 +1,23 @@
 // Draws logs as rows of cells that line up across nodes. log_rows.py does the same for static SVG.
 // A cell is [epoch, label, writer]. See figures.js for shapes.
 
-import { differsShape, SMALL_CHAR, textShape, writerShape } from "./shape_parts.js";
+import { CAPTION_CHAR, differsShape, SMALL_CHAR, textShape, writerShape } from "./shape_parts.js";
 import { shortenAll, withoutKey } from "./shorten.js";
 import { BODY_TOP, COMPACT_HEIGHT } from "./sizes.js";
 
 const LABEL_CHARS = [5, 10]; // the narrowest and the widest label of a cell
 const WHOLE_CHARS = 14; // the widest label that has no key to leave out, such as `#1234 Margaret`
 const CELLS_WANTED = 3; // labels are shortened until this many cells fit
+const SPELLED_OUT_CELLS = 6; // an epoch's name is left out unless this many cells fit with it
+const TITLE_WIDTH = 108; // px for the longest title of a column
+const FEW_LOGS = 3;
 const PINNED_MAX = 4; // cells at the divergence, starting with the last one on which the logs agree
 const CELL_GAP = 3;
 const SKIP_WIDTH = 16; // px for the marker of skipped entries
 const END_ROOM = 6; // px after the last cell, for a nextIndex that points past it
-const WAS = { y: -4, h: 12, baseline: 9.5 }; // px; the tag of an overwritten entry covers the top of its cell
+const WAS = { y: -4, h: 13, baseline: 10.5 }; // px; the tag of an overwritten entry covers the top of its cell
 export const ERASED_LIFT = COMPACT_HEIGHT + 3; // px; in a tall row, an overwritten entry has a full cell above its place
-const BASELINES = { alone: 15, belowTag: 19 };
+const BASELINES = { alone: 15.3, belowTag: 20 };
 export const MATCH_MARK = "M-3.5 0 a3.5 3.5 0 1 0 7 0 a3.5 3.5 0 1 0 -7 0";
 export const NEXT_MARK = "M0 -4.5 L5 3.5 H-5 Z";
 
@@ -36,7 +39,7 @@ export function labelChars(label) {
   return Math.min(LABEL_CHARS[1], (label.length > LABEL_CHARS[1] ? withoutKey(label) : label).length);
 }
 
-const tabWidth = ({ epochDigits }) => (epochDigits ? 6 + 7 * epochDigits : 0);
+const tabWidth = ({ epochDigits, prefix = "" }) => (epochDigits ? 6 + 8 * epochDigits + 7 * prefix.length : 0);
 const writerRoom = ({ marksWriters }) => (marksWriters ? 11 : 0);
 const pitchOf = (style, chars) => Math.ceil(tabWidth(style) + chars * SMALL_CHAR + 5 + writerRoom(style) + CELL_GAP);
 
@@ -63,16 +66,25 @@ export function logWindow(logs, width, style) {
   const cells = style.thin ? [] : logs.flatMap((log) => [...knownCells(log), ...log.lost.map(([i, ...c]) => [i, c])]);
   const losses = cells.filter(([index, cell]) => fork !== null && index >= fork && style.lostLabels.has(cell?.[1]));
   const pin = losses.length ? Math.min(...losses.map(([index]) => index)) : fork;
-  const room = width - END_ROOM;
+  const most = style.isBrief ? CELLS_WANTED + Number(logs.length <= FEW_LOGS) : Infinity;
+  // If there is room, an entry says "term 2" instead of "2".
+  const spelledOut = { ...style, prefix: `${style.epochWord} ` };
+  const wanted = Math.max(CELLS_WANTED, Math.min(most, style.length, SPELLED_OUT_CELLS));
+  if (style.isPlain && logWidth(spelledOut, wanted) + (style.length > wanted ? SKIP_WIDTH : 0) <= width)
+    style = spelledOut;
   for (let chars = style.thin ? 0 : LABEL_CHARS[0]; ; chars++) {
-    const pitch = Math.max(20, pitchOf(style, chars));
+    const roomy = style.isPlain ? Math.min(TITLE_WIDTH, Math.floor((width - END_ROOM - SKIP_WIDTH) / wanted)) : 0;
+    const pitch = Math.max(20, roomy, pitchOf(style, chars));
+    const room = Math.min(width - END_ROOM, most * pitch + SKIP_WIDTH);
     const { indexes, pinned } = chooseIndexes(newest, pin, losses.length > 0, room, pitch);
     const places = new Map(indexes.map((index, i) => [index, i * pitch + (pinned && i >= pinned ? SKIP_WIDTH : 0)]));
     const labels = cells.filter(([index, cell]) => cell && places.has(index)).map(([, cell]) => cell[1]);
-    const canGrow = Math.min(newest, CELLS_WANTED) * pitchOf(style, chars + 1) <= room - SKIP_WIDTH;
+    const canGrow = Math.min(newest, CELLS_WANTED) * pitchOf(style, chars + 1) <= width - END_ROOM - SKIP_WIDTH;
     if (canGrow && labels.some((label) => labelChars(label) > chars)) continue;
     return {
       indexes,
+      prefix: style.prefix ?? "",
+      titleOf: (index) => (style.isPlain ? titleOf(index, logs, pitch) : String(index)),
       x: (index) => places.get(index),
       cell: pitch - CELL_GAP,
       tab: style.thin ? 0 : tabWidth(style),
@@ -83,6 +95,15 @@ export function logWindow(logs, width, style) {
   }
 }
 
+// The title of a column, which says so if none of its entries is committed.
+function titleOf(index, logs, width) {
+  if (logs.every((log) => index > lastIndexOf(log))) return "";
+  const isOpen = (log) => log.committed !== null && index > log.committed && !log.unheard?.includes(index);
+  const isUncommitted = logs.every(isOpen) && logs.some((log) => index <= endOf(log));
+  const titles = [...(isUncommitted ? [`${index}: uncommitted`] : []), `entry ${index}`];
+  return titles.find((text) => text.length * CAPTION_CHAR <= width) ?? String(index);
+}
+
 export function logShapes([log], width, context) {
   const { usual, dead, compact } = context;
   const window = context.windowOf(log.name, width);
@@ -91,12 +112,20 @@ export function logShapes([log], width, context) {
   const lost = new Map(log.lost.map(([index, ...cell]) => [index, cell]));
   const shapes = snapshotShapes(log, window);
   let diverged = dead;
+  let previous = null;
   for (const index of indexes.filter((index) => index > log.start)) {
     const [cell, gone] = [cells.get(index), lost.get(index)];
     const box = { x: x(index), y: 0, w, h: COMPACT_HEIGHT };
-    const isOverwritten = cell && gone && !context.thin;
+    const isOverwritten = cell && gone && !context.thin && (context.isTall || !context.isPlain);
+    // In a brief table of many logs, only the first of several entries with the same epoch and color states that epoch.
+    const continues =
+      context.isBrief && context.allOf("log", log.name).length > FEW_LOGS && cell && cell[0] === previous?.[0];
+    previous = log.refused?.includes(index) ? previous : cell;
     const baseline = isOverwritten && !context.isTall ? BASELINES.belowTag : BASELINES.alone;
-    if (cell) shapes.push(...entryShapes(log, index, cell, box, window, { ...context, baseline }));
+    if (cell)
+      shapes.push(
+        ...entryShapes(log, index, cell, box, continues ? { ...window, tab: 0 } : window, { ...context, baseline }),
+      );
     else if (gone && (index > last || cells.has(index))) {
       const look = context.lostLabels.has(gone[1]) ? { kind: "gone" } : { kind: "lost", d: strike(w) };
       shapes.push({ key: `lost ${index}`, ...look, ...box, texts: cellTexts(gone, window, context) });
@@ -115,12 +144,12 @@ export function logShapes([log], width, context) {
   ];
 }
 
-function cellTexts([epoch, label], { cell: w, tab, labels }, style) {
+function cellTexts([epoch, label], { cell: w, tab, labels, prefix }, style) {
   const { epochDigits, thin, baseline = BASELINES.alone } = style;
   const number = epochDigits && epoch !== null ? String(epoch) : "";
   if (thin) return [[number, w / 2, 17, "main middle"]];
   return [
-    [number, tab / 2, baseline, "name middle"],
+    [tab && number ? prefix + number : "", tab / 2, baseline, prefix ? "small middle" : "name middle"],
     [labels.get(label), (tab + w - writerRoom(style)) / 2, baseline, "small middle"],
   ];
 }
@@ -156,9 +185,13 @@ function entryShapes(log, index, cell, box, window, context) {
     tab: hasEpoch ? window.tab : 0,
     shade: hasEpoch ? epoch - 1 : number + 1,
     value: label,
+    about: `Entry ${index}${hasEpoch ? ` from ${context.epochWord} ${epoch}` : ""}, ${label}`,
     texts: cellTexts(cell, window, context),
     id: `${log.name} ${index} ${cell}`,
   };
+  const refusal = `${label} refused`;
+  if (entry.kind === "refused" && context.isPlain && refusal.length * CAPTION_CHAR <= box.w)
+    return [{ ...entry, tab: 0, texts: [[refusal, box.w / 2, context.baseline, "small middle"]] }];
   if (number < 0 || !context.marksWriters) return [entry];
   return [entry, writerShape(`writer ${index}`, number, box.x + box.w - 7, context.baseline - 4)];
 }
@@ -167,7 +200,7 @@ function snapshotShapes({ start }, { indexes, x, cell }) {
   const covered = indexes.filter((index) => index <= start);
   if (!covered.length) return [];
   const w = x(covered.at(-1)) + cell;
-  const text = w > 140 ? `snapshot of 1–${start}` : w > 52 ? "snapshot" : "snap";
+  const text = w > 150 ? `snapshot of 1–${start}` : w > 60 ? "snapshot" : "snap";
   const texts = [[text, w / 2, 15, "small middle"]];
   return [{ key: "snapshot", kind: "snapshot", x: 0, y: 0, w, h: COMPACT_HEIGHT, texts }];
 }

@@ -3,7 +3,7 @@
 import { bodyPath, leads, roleStyle, svg } from "../dom.js";
 import { CARD_PADDING, cardContent, placeCards } from "./cards.js";
 import { describeFigure, FIGURES, groupFigures, valuesKey } from "./figures.js";
-import { keyShapes } from "./key.js";
+import { keyShapes, meaningOf } from "./key.js";
 import { NARROW } from "./layout.js";
 import { cellKey, hasSeveralWriters, knownCells, logWindow } from "./logs.js";
 import { fit } from "./node_text.js";
@@ -19,8 +19,13 @@ const STILL_MS = 2000; // how long nothing is animated after that
 const GRID_REPAINT_MS = 250; // repainting fifty rows takes more than one frame
 const CROWDED_REPAINT_MS = 1200; // the same while hundreds of messages leave no time to spare
 const COLUMN_GAP = 14;
+const MARK_REACH = 5; // px around a mark that has no box
+const CARD_WIDTH = { least: 130, step: 30 }; // px
+const CARD_TOUCH = 300; // px² of the space around nodes that a card may cover
 const CARDS_MAX = 12;
 const SMALL_CROWN = "M-6.5 4.5 L-7 -3 L-3.2 0 L0 -5.5 L3.2 0 L7 -3 L6.5 4.5 Z";
+
+const cardWidthIn = ({ width }) => Math.max(150, Math.min(230, 0.34 * width));
 
 export class NodeData {
   constructor(stage) {
@@ -37,6 +42,7 @@ export class NodeData {
     this.cardSizes = new Map(); // name -> [width, height]; cards only grow, too
     this.cards = new Map(); // name -> its box on the stage
     this.explained = new Set(); // the entries of the key that stay
+    this.painted = [];
     this.layout = null;
     this.paintedAt = -Infinity;
     this.burst = 0;
@@ -81,6 +87,25 @@ export class NodeData {
     return null;
   }
 
+  get cardBoxes() {
+    const cards = this.painted.filter(({ kind }) => kind === "card");
+    return cards.map(({ x, y, w, h }) => ({ left: x, top: y, right: x + w, bottom: y + h }));
+  }
+
+  // The meaning of the mark at this point, or "".
+  markAt(x, y) {
+    const isHit = ({ x: left, y: top, w, h, scale = 1 }) =>
+      w
+        ? x > left && x < left + w * scale && y > top && y < top + h * scale
+        : Math.hypot(x - left, y - top) < MARK_REACH;
+    return (
+      this.painted
+        .filter(isHit)
+        .map((shape) => meaningOf(shape, this.words))
+        .findLast(Boolean) ?? ""
+    );
+  }
+
   // Show the figures after event `seq`. Returns whether they changed.
   update(model, seq, now, reducedMotion) {
     const { layout } = this.stage;
@@ -122,34 +147,31 @@ export class NodeData {
     const { figures, layout, now } = this;
     const groups = new Map([...figures].map(([name, own]) => [name, groupFigures(own)]));
     const thin = Boolean(layout.grid);
-    const marksWriters = !thin && hasSeveralWriters([...figures.values()].flat());
+    const { isPlain } = layout;
+    const marksWriters = !thin && !isPlain && hasSeveralWriters([...figures.values()].flat());
     const { damage, history } = this.stage.view;
-    const style = { ...this.figureHistory.logs, thin, marksWriters, lostLabels: damage.lost };
+    const isBrief = isPlain && this.stage.width < NARROW;
+    const words = { lostLabels: damage.lost, epochWord: history.epochWord };
+    const style = { ...this.figureHistory.logs, ...words, thin, marksWriters, isPlain, isBrief };
+    const showsProgress = layout.table && (!this.figureHistory.live || this.stage.view.showsDetail("nextIndex"));
     const common = { ...compareNodes(model, groups, style), ...style, now };
     const contextOf = (name, inRow) => {
       const { dead, timers } = model.nodes.get(name);
-      const progress = layout.table ? this.progressOf(name, model) : null;
+      const progress = showsProgress ? this.progressOf(name, model) : null;
       const isTall = inRow && Boolean(layout.rows?.get(name)?.lift);
       return { ...common, node: name, dead, timers, inRow, compact: inRow && layout.compact, progress, isTall };
     };
     const shapes = [...this.rowShapes(model, groups, contextOf), ...this.cardShapes(model, groups, contextOf, fresh)];
     const area = layout.table?.key ?? layout.key;
-    if (area) {
-      const commits = [...figures.values()].flat().some(({ kind, committed }) => kind === "log" && committed !== null);
-      shapes.push(
-        ...keyShapes(
-          shapes,
-          { ...area, font: layout.font },
-          { epochWord: history.epochWord, lostWords: damage.lostWords, commits },
-          this.explained,
-        ),
-      );
-    }
+    const commits = [...figures.values()].flat().some(({ kind, committed }) => kind === "log" && committed !== null);
+    this.words = { epochWord: history.epochWord, lostWords: damage.lostWords, commits };
+    this.painted = [...shapes];
+    if (area && !isPlain) shapes.push(...keyShapes(shapes, { ...area, font: layout.font }, this.words, this.explained));
     // Thin rows stay on their own layer, where no message flies, so that repainting them doesn't repaint the nodes.
     const parent = layout.grid ? this.element : this.stage.figureLayer;
     if (this.shapes.front.parentNode !== parent) parent.append(this.shapes.front);
     const isRushing = this.scrollsFast(common.windows);
-    this.shapes.paint(shapes, animate && !isRushing);
+    this.shapes.paint(shapes, animate && !isRushing && !(isPlain && common.windows.size)); // sliding entries would overlap
   }
 
   // Note where the logs have scrolled to, and return whether they have lately scrolled too often to be animated.
@@ -284,7 +306,9 @@ export class NodeData {
       const window = windowOf(name, width);
       if (!x && compact) shapes.push(textShape("header", fit(name, 6), table.left + 4, table.top + 12, "caption"));
       for (const index of window.indexes)
-        shapes.push(title(`${key} ${index}`, String(index), x + window.x(index) + window.cell / 2, "caption middle"));
+        shapes.push(
+          title(`${key} ${index}`, window.titleOf(index), x + window.x(index) + window.cell / 2, "caption middle"),
+        );
       if (window.skipX !== null) shapes.push(title(`${key} skip`, "⋯", x + window.skipX, "caption middle"));
     }
     return shapes;
@@ -292,9 +316,12 @@ export class NodeData {
 
   // --- cards ---
 
-  cardShapes(model, groups, contextOf, fresh) {
-    const names = [...groups.keys()].filter((name) => groups.get(name).size && !this.layout.rows?.has(name));
-    const widest = this.stage.width < NARROW ? 150 : 204;
+  cardShapes(model, groups, contextOf, fresh, widest = fresh ? cardWidthIn(this.stage) : this.cardWidth) {
+    this.cardWidth = widest;
+    const omitted = this.layout.omitsPeers ? this.figureHistory.peers : [];
+    const names = [...groups.keys()].filter(
+      (name) => groups.get(name).size && !this.layout.rows?.has(name) && !omitted.includes(name),
+    );
     const contents = new Map();
     if (fresh) this.cardSizes.clear();
     let moved = fresh;
@@ -307,6 +334,10 @@ export class NodeData {
       contents.set(name, content);
     }
     if (moved) this.cards = placeCards(this.cardSizes, this.stage, model, (name) => this.has(name, "stream"));
+    // A plain view can't shrink the text of a card that is in the way, so the cards get narrower instead.
+    const isInTheWay = this.layout.isPlain && [...this.cards.values()].some(({ covered }) => covered > CARD_TOUCH);
+    if (isInTheWay && widest > CARD_WIDTH.least)
+      return this.cardShapes(model, groups, contextOf, true, widest - CARD_WIDTH.step);
     return [...contents].flatMap(([name, { parts, height }]) => {
       const { left, top, right, bottom, scale, above } = this.cards.get(name);
       const high = (height + 2 * CARD_PADDING) * scale;

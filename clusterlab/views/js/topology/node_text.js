@@ -1,8 +1,11 @@
 // The text that describes a node: its role, its disk and clock, and a client's latest operation.
 
 import { describeSkew, labelHasEpoch } from "../run/descriptions.js";
+import { outcomeOf } from "../run/model.js";
 
-const OUTCOMES = { ok: "done", fail: "failed", info: "unconfirmed" };
+const OUTCOMES = { waiting: "waiting", ok: "done", refused: "refused", fail: "failed", info: "unconfirmed" };
+const STAKE_VERBS = { waiting: "wants", ok: "got", refused: "was refused", fail: "didn't get", info: "may have" };
+const BRIEF = { call: 32, result: 12 }; // characters; anything longer is only in the tooltip
 
 export const fit = (text, length) => (text.length <= length ? text : `${text.slice(0, length - 1)}…`);
 
@@ -28,9 +31,22 @@ export function describeMarks(node) {
   return text.join(" · ");
 }
 
-// A client's current or most recent operation, such as `done: Put('x', 1)`. claims.py uses the same words.
-export function describeOperation(node) {
-  const o = node.asked[node.asked.length - 1] ?? node.last;
-  if (!o) return "";
-  return `${o.t1 === null ? "waiting" : OUTCOMES[o.outcome]}: ${o.text}`;
+const operationOf = (node) => node.asked.at(-1) ?? node.last;
+
+// A client's current or most recent operation, such as `done: Put('x', 1)` or `Ada got seat 7`.
+export function describeOperation(node, isWhole = false) {
+  const operation = operationOf(node);
+  if (!operation) return "";
+  const { stake, text, result } = operation;
+  const outcome = outcomeOf(operation);
+  if (stake) return `${stake[1]} ${STAKE_VERBS[outcome]} ${stake[0]}`;
+  const hasResult = outcome === "ok" && result && result !== "None" && (isWhole || result.length <= BRIEF.result);
+  const call = isWhole || text.length <= BRIEF.call ? text : text.split("(")[0];
+  return `${OUTCOMES[outcome]}: ${call}${hasResult ? ` · got ${result}` : ""}`;
+}
+
+// Whether the thing that a client has just got is also somebody else's, or lost.
+export function isHarmed(node, harmed) {
+  const operation = operationOf(node);
+  return Boolean(operation?.stake) && outcomeOf(operation) === "ok" && harmed.has(operation.stake[0]);
 }

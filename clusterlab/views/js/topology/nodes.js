@@ -1,14 +1,14 @@
 // The nodes as clickable, focusable SVG elements, each with a label that shows its role.
 
 import { bodyPath, leads, put, putAll, putText, roleStyle, svg } from "../dom.js";
-import { hides } from "../hiding.js";
 import { describeSkew } from "../run/descriptions.js";
 import { healthOf } from "../run/model.js";
 import { nodeLabels } from "./labels.js";
-import { describeMarks, nodeHeadline } from "./node_text.js";
+import { describeMarks, describeOperation, isHarmed, nodeHeadline } from "./node_text.js";
 import { writerMark } from "./shape_parts.js";
 import { shortNames } from "./shorten.js";
-import { CLIENT_CHARS, CLIENT_RADIUS, clientHalfWidth, MIN_NAMED_RADIUS, SERVER_CHARS } from "./sizes.js";
+import { CLIENT_CHARS, CLIENT_RADIUS, clientHalfWidth, MIN_NAMED_RADIUS, nameChars } from "./sizes.js";
+import { textWidth } from "./text_width.js";
 
 const clientBox = (half) =>
   `M${6 - half},-14 H${half - 6} q6,0 6,6 V8 q0,6 -6,6 H${6 - half} q-6,0 -6,-6 V-8 q0,-6 6,-6 Z`;
@@ -30,7 +30,7 @@ export class Nodes {
   make(node) {
     const name = node.name;
     const disc = svg("circle", { class: "cl-disc" });
-    const number = svg("text", { class: "cl-number", "text-anchor": "middle" });
+    const number = svg("text", { class: "cl-number", y: 4.3, "text-anchor": "middle" });
     const inside = {
       ground: svg("circle", { class: "cl-ground" }),
       focus: svg("circle", { class: "cl-focus" }),
@@ -74,9 +74,12 @@ export class Nodes {
     const { model, layout, data } = stage;
     // A long name is abbreviated inside its node, and the label has the full name.
     if (this.namedFor !== layout)
-      this.names = new Map([...shortNames(model.servers, SERVER_CHARS), ...shortNames(model.clients, CLIENT_CHARS)]);
+      this.names = new Map([
+        ...shortNames(model.servers, nameChars(layout.radius)),
+        ...shortNames(model.clients, CLIENT_CHARS),
+      ]);
     this.namedFor = layout;
-    this.hidesDisks = hides(model.past.hidden, "disk");
+    this.hidesDisks = !stage.view.showsDetail("disk");
     for (const node of model.nodes.values()) {
       const parts = this.parts.get(node.name) ?? this.make(node);
       const radius = node.client ? CLIENT_RADIUS : layout.radius;
@@ -89,8 +92,12 @@ export class Nodes {
       this.parts.delete(name);
     }
     const sides = new Map([...this.parts].map(([name, parts]) => [name, parts.side]));
-    for (const [name, text] of nodeLabels(stage, sides, busyRoutes)) {
+    const { labels, taken } = nodeLabels(stage, sides, busyRoutes);
+    this.labelBoxes = [...labels.values()].filter(({ box, lines }) => box && lines.length).map(({ box }) => box);
+    this.obstacles = [...taken, ...this.labelBoxes];
+    for (const [name, text] of labels) {
       const parts = this.parts.get(name);
+      put(parts.tag, "data-harmed", isHarmed(model.nodes.get(name), stage.view.damage.harmed));
       parts.side = text.side;
       this.putTag(parts, text);
     }
@@ -105,6 +112,7 @@ export class Nodes {
       node.dead ? "" : data.withoutBareValues(node),
       data.stage.view.processes.labelOf(node),
       describeMarks(node),
+      node.client && !node.dead ? describeOperation(node) : "",
     ];
     descriptions.push(...data.descriptionOf(node.name));
     putAll(parts.group, {
@@ -130,15 +138,20 @@ export class Nodes {
     put(parts.body, "style", plain ? "" : `fill: ${color}; stroke: ${color}; stroke-width: ${edge}`);
     const ink = plain || node.paused ? "" : style.ink;
     const name = this.names.get(node.name);
-    const size = node.client ? 11.5 : Math.min(16, radius * Math.min(0.62, 2.1 / name.length));
+    const size = node.client ? 13 : Math.max(12, Math.min(20, radius * Math.min(0.66, 2.05 / name.length)));
     putText(parts.name, name);
+    const room = radius * (style.sides ? 1.42 : 1.8);
+    const isSqueezed = !node.client && textWidth(name, `600 ${size}px ${data.stage.layout.font}`) > room;
+    if (isSqueezed) putAll(parts.name, { textLength: room, lengthAdjust: "spacingAndGlyphs" });
+    else parts.name.removeAttribute("textLength");
     const writer = data.figureHistory.logs.writers.indexOf(node.name);
-    const mark = writer < 0 || !node.client ? { d: "", color: "none" } : writerMark(writer);
+    const mark =
+      writer < 0 || !node.client || data.stage.layout.isPlain ? { d: "", color: "none" } : writerMark(writer);
     putAll(parts.writer, { d: mark.d, fill: mark.color });
     const small = radius < MIN_NAMED_RADIUS;
     putAll(parts.name, {
       style: `font-size: ${size}px; ${ink ? `fill: ${ink};` : ""} ${small ? "display: none" : ""}`,
-      y: node.client ? 4.2 : node.paused ? -radius * 0.06 : radius * 0.2,
+      y: node.client ? 4.2 : node.paused ? -radius * 0.06 : size * 0.35,
     });
     const above = radius + (small ? 10 : 14);
     put(parts.crown, "transform", `translate(0 ${-above}) scale(${Math.max(0.7, Math.min(1, radius / 24))})`);
@@ -173,12 +186,10 @@ export class Nodes {
   drawQueue(node, parts, radius) {
     put(parts.queue, "display", node.waiting ? "inline" : "none");
     if (!node.waiting) return;
-    const size = queueRadius(node.waiting, radius);
+    const size = Math.max(4 + 4 * String(node.waiting).length, queueRadius(node.waiting, radius));
     const aside = radius * 0.72 + size / 2;
-    const font = Math.min(13, size * (node.waiting < 100 ? 1.15 : 0.85));
     put(parts.queue, "transform", `translate(${aside.toFixed(1)} ${(-aside).toFixed(1)})`);
     put(parts.disc, "r", size.toFixed(1));
-    putAll(parts.number, { y: (font * 0.36).toFixed(1), style: `font-size: ${font.toFixed(1)}px` });
     putText(parts.number, String(node.waiting));
   }
 
@@ -213,7 +224,7 @@ export class Nodes {
     if (parts.label.key === key) return;
     parts.label.key = key;
     if (more.length < 2) parts.label.textContent = more[0] ?? "";
-    else parts.label.replaceChildren(...more.map((text, i) => svg("tspan", { x, dy: i ? 14 : 0, text })));
+    else parts.label.replaceChildren(...more.map((text, i) => svg("tspan", { x, dy: i ? 15 : 0, text })));
   }
 
   moveTo(places) {

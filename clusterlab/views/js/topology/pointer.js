@@ -91,7 +91,10 @@ export class Pointer {
 
   up() {
     const groups = this.cancel();
-    if (groups) this.view.command({ do: "partition", groups });
+    if (!groups) return;
+    this.view.command({ do: "partition", groups });
+    // Wait for the click that ends the drag, which must not hold a message.
+    if (this.view.isPlain) setTimeout(() => this.view.toolbar.choose("kill"));
   }
 
   // End the current gesture. Returns the groups that the drawn line separates, or null.

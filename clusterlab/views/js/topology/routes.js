@@ -33,12 +33,14 @@ export function routeBetween(a, b, gapA, gapB, bulge) {
   return { x1, y1, x2, y2, cx, cy };
 }
 
-// The least curved route that avoids the other nodes, each given as [position, radius].
-export function routeAvoiding(a, b, gapA, gapB, others) {
+// The least curved route that avoids the other nodes, each given as [position, radius]. With `onlyLeft`, it doesn't
+// bend to the right.
+export function routeAvoiding(a, b, gapA, gapB, others, onlyLeft) {
   let best = null;
   let least = Infinity;
   for (const bulge of CURVATURES) {
     const route = routeBetween(a, b, gapA, gapB, bulge);
+    if (onlyLeft && route.cx > Math.max(a[0], b[0])) continue;
     const hidden = others.reduce((sum, [[x, y], reach]) => sum + Math.max(0, reach - distanceTo(route, x, y)), 0);
     if (hidden < least - 0.5) [best, least] = [route, hidden];
     if (hidden === 0) break;
@@ -64,9 +66,20 @@ export function addRoutePart(path, route, from, to) {
     path.lineTo(...pointOn(route, to));
     return;
   }
-  // A part of a quadratic curve is also quadratic. Its control point is where the tangents at its ends meet.
+  path.quadraticCurveTo(...controlPoint(route, from, to), ...pointOn(route, to));
+}
+
+// A part of a quadratic curve is also quadratic. Its control point is where the tangents at its ends meet.
+function controlPoint(route, from, to) {
   const mix = (a, c, b) => (1 - from) * (1 - to) * a + (from + to - 2 * from * to) * c + from * to * b;
-  path.quadraticCurveTo(mix(route.x1, route.cx, route.x2), mix(route.y1, route.cy, route.y2), ...pointOn(route, to));
+  return [mix(route.x1, route.cx, route.x2), mix(route.y1, route.cy, route.y2)];
+}
+
+// The first part of a route, as a route.
+export function upTo(route, part) {
+  const [x2, y2] = pointOn(route, part);
+  const [cx, cy] = route.cx === null ? [null, null] : controlPoint(route, 0, part);
+  return { ...route, x2, y2, cx, cy };
 }
 
 export function routePath(route) {

@@ -10,7 +10,9 @@ const ROWS_BOTTOM = 28; // px for the key and the corner's buttons
 const WALL_GAP = 22;
 const PITCH_MAX = 104;
 const SIDE_LABEL_MIN_WIDTH = 400; // px; with less room, a row's label goes above its figures
-const SIDE_LABEL_WIDTH = 132;
+const SIDE_LABEL_WIDTH = 140;
+const TIGHT_LABEL_WIDTH = 88;
+const STACKED_FROM = 66; // px; a lower row has its label beside its figures, however narrow it is
 
 // `needs.width` is the width that the figures want. Messages get the rest.
 export function inRows({ servers, clients, groups }, peers, needs, [width, height]) {
@@ -18,13 +20,13 @@ export function inRows({ servers, clients, groups }, peers, needs, [width, heigh
   const others = servers.filter((name) => !peers.includes(name));
   const bands = bandsOf(peers, others, clients, groups);
   const units = bands.reduce((sum, band) => sum + band.units, 0);
-  const free = height - ROWS_TOP - ROWS_BOTTOM - WALL_GAP * (bands.length - 1);
+  const free = height - ROWS_TOP - (needs.isPlain ? 4 : ROWS_BOTTOM) - WALL_GAP * (bands.length - 1);
   const pitch = Math.min(PITCH_MAX, free / units);
   const clientRoom = !clients.length || (narrow && others.length) ? 0 : 100;
-  const radius = Math.max(8, Math.min(narrow ? 18 : 23, pitch / 2 - (pitch < 46 ? 1 : 8)));
-  const hasSideLabels = !needs.hasVoters || pitch < 54; // voters exchange so many messages that the links need the room
-  const labelRoom = !narrow && hasSideLabels ? SIDE_LABEL_WIDTH : pitch < 54 ? 72 : 0;
-  const wanted = Math.max(210, Math.min(needs.width * (narrow ? 1 : 1.1) + labelRoom, (narrow ? 0.44 : 0.52) * width));
+  const radius = Math.max(8, Math.min(width < 500 ? 18 : 23, pitch / 2 - (pitch < 46 ? 1 : 8)));
+  const hasSideLabels = !needs.hasVoters || pitch < STACKED_FROM; // voters exchange so many messages that the links need the room
+  const labelRoom = !narrow && hasSideLabels ? SIDE_LABEL_WIDTH : pitch < STACKED_FROM ? TIGHT_LABEL_WIDTH : 0;
+  const wanted = Math.max(210, Math.min(needs.width * (narrow ? 1 : 1.1) + labelRoom, (narrow ? 0.45 : 0.52) * width));
   const left = width - 14 - wanted;
   const columnX = left - radius - 22;
   const otherRoom = columnX - radius - clientRoom;
@@ -40,6 +42,7 @@ export function inRows({ servers, clients, groups }, peers, needs, [width, heigh
     rowHeight: FIGURE_HEIGHT,
     key: { left, top: height - 20, width: wanted, lines: 1, pitch: 0 },
     radius,
+    isCramped: narrow && pitch < STACKED_FROM,
     middle: [width / 2, height / 2],
     ...rowMetrics(left, width - 14, pitch),
   };
@@ -80,12 +83,12 @@ export function inRows({ servers, clients, groups }, peers, needs, [width, heigh
 // Where a row's label and figures go, and how much the figures are scaled.
 function rowMetrics(left, right, pitch) {
   const roomy = right - left >= SIDE_LABEL_MIN_WIDTH;
-  const beside = roomy || pitch < 54;
-  const labelWidth = !beside ? right - left : roomy ? SIDE_LABEL_WIDTH : 72;
-  const scale = Math.min(right - left > 640 ? 1.2 : roomy ? 1.1 : 1, (pitch - (beside ? 8 : 22)) / FIGURE_HEIGHT);
-  const bandHeight = Math.min(pitch - 4, FIGURE_HEIGHT * scale + (beside ? 16 : 28));
+  const beside = roomy || pitch < STACKED_FROM;
+  const labelWidth = !beside ? right - left : roomy ? SIDE_LABEL_WIDTH : TIGHT_LABEL_WIDTH;
+  const scale = Math.min(right - left > 640 ? 1.2 : roomy ? 1.1 : 1, (pitch - (beside ? 4 : 22)) / FIGURE_HEIGHT);
+  const bandHeight = Math.min(pitch - 2, FIGURE_HEIGHT * scale + (beside ? 16 : 28));
   const figuresX = beside ? left + labelWidth : left;
-  return { labelX: left, labelWidth, beside, figuresX, scale, bandHeight, drop: beside ? 0 : 8 };
+  return { labelX: left, labelWidth, beside, figuresX, scale, bandHeight, drop: beside ? 0 : 9 };
 }
 
 // One band for each side of a partition. `free` has the nodes that can reach every side.

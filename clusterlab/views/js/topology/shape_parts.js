@@ -2,8 +2,8 @@
 
 import { fit } from "./node_text.js";
 
-export const CAPTION_CHAR = 6.2; // px per character
-export const SMALL_CHAR = 6.2;
+export const CAPTION_CHAR = 6.9; // px per character
+export const SMALL_CHAR = 7.3;
 
 export const charsIn = (width, char) => Math.max(1, Math.floor(width / char));
 export const textShape = (key, text, x, y, style) => ({ key, kind: "text", x, y, texts: [[text, 0, 0, style]] });
@@ -11,7 +11,7 @@ export const textShape = (key, text, x, y, style) => ({ key, kind: "text", x, y,
 // The first of these captions that fits.
 export function captionShape(width, ...texts) {
   const chars = charsIn(width + 8, CAPTION_CHAR - 0.3);
-  return textShape("caption", texts.find((text) => text.length <= chars) ?? fit(texts.at(-1), chars), 0, 9, "caption");
+  return textShape("caption", texts.find((text) => text.length <= chars) ?? fit(texts.at(-1), chars), 0, 10, "caption");
 }
 
 export const differsShape = (x, y) => ({
@@ -21,7 +21,7 @@ export const differsShape = (x, y) => ({
   y,
   w: 14,
   h: 14,
-  texts: [["≠", 7, 10.8, "name middle"]],
+  texts: [["≠", 7, 11.2, "name middle"]],
   over: true,
 });
 

@@ -1,11 +1,12 @@
 // The topology view. Links, node data and nodes are SVG layers, and everything that moves is on a canvas between them.
 // Labels and figures are above the canvas, so that no message covers them.
 
-import { button, html, leads, msText, pointIn, put, putText, svg } from "../dom.js";
+import { button, html, msText, pointIn, put, putText, svg } from "../dom.js";
 import { figureHistoryOf } from "./figure_history.js";
 import { describeMessage, MessageLayer } from "./flights.js";
 import { layOut } from "./layout.js";
 import { Links } from "./links.js";
+import { MessageNames } from "./message_names.js";
 import { NodeData } from "./node_data.js";
 import { describeMarks, describeOperation, nodeHeadline } from "./node_text.js";
 import { Nodes } from "./nodes.js";
@@ -15,6 +16,7 @@ import { inRows } from "./rows.js";
 import { clientHalfWidth, LABELED_NODES_MAX, STAGE_HEIGHT } from "./sizes.js";
 import { besideGrid, ROWS_MAX, withTable } from "./table.js";
 
+const STAGE_HEIGHTS = [STAGE_HEIGHT, 420, 460, 500, 540];
 const MOVE_MS = 380;
 const CLICK_REACH = 40; // px
 const DOCKED_CHARS = 1.25; // how much larger text is in the docked view; must match dock.css
@@ -27,6 +29,7 @@ export class Stage {
   constructor(view) {
     this.view = view;
     this.flights = new MessageLayer(this);
+    this.names = new MessageNames(this);
     this.links = new Links(this);
     this.data = new NodeData(this);
     this.data.element.prepend(this.links.boxes); // regions are behind the cards
@@ -37,12 +40,13 @@ export class Stage {
       key: (event, name) => this.pointerInput.key(event, name) || view.key(event, name),
       focus: (name) => this.select(name),
     });
-    this.under = svg("svg", { class: "cl-svg", "aria-hidden": "true" }, this.links.element);
+    this.under = svg("svg", { class: "cl-svg", "aria-hidden": "true" }, this.links.element, this.names.arrows);
     this.figureLayer = svg("g");
     this.over = svg(
       "svg",
       { class: "cl-svg" },
       this.figureLayer,
+      this.names.element,
       this.nodes.tags,
       this.nodes.element,
       this.pointerInput.spot,
@@ -75,6 +79,9 @@ export class Stage {
     this.arrangement = null;
     this.seen = ""; // identifies the state that was drawn last
     this.element.addEventListener("pointermove", (e) => this.point(e));
+    this.element.addEventListener("keyup", ({ key }) => {
+      if (/^(Tab|Arrow)/.test(key)) this.clickedAt = null;
+    });
     this.element.addEventListener("pointerleave", () => this.hideTip());
     this.element.addEventListener("pointerdown", (e) => {
       this.clickedAt = pointIn(this.element, e);
@@ -112,13 +119,27 @@ export class Stage {
       this.corner.take(model.past, this.figureHistory.peers.length > 0);
       this.choose(this.corner.chosen);
     }
+    this.askForHeight(model, width);
     const height = this.element.clientHeight || STAGE_HEIGHT;
     const seen = `${model.version} ${width} ${height} ${this.selected} ${this.corner.width} ${this.figureHistory.outline}`;
     const changed = seen !== this.seen;
     this.seen = seen;
     if (changed) this.arrange(model, width, height, reducedMotion);
-    if (this.data.update(model, this.view.cursor.seq, this.view.clock.shown, reducedMotion) || changed)
-      this.nodes.update(this, this.busyRoutes(model));
+    if (!this.data.update(model, this.view.cursor.seq, this.view.clock.shown, reducedMotion) && !changed) return;
+    this.nodes.update(this, this.busyRoutes());
+    this.links.leaveGaps();
+  }
+
+  // In a cell or on a page, the stage grows until its figures fit at full size. A panel sets the height itself.
+  askForHeight({ servers, clients }, width) {
+    const key = `${width} ${servers.length} ${this.corner.chosen} ${this.figureHistory.outline}`;
+    if (key === this.heightKey) return;
+    this.heightKey = key;
+    const fits = (height) => {
+      const { isCramped, rows } = this.layoutFor({ servers, clients, groups: [] }, width, height, true);
+      return !isCramped && (!rows || rows.size <= ROWS_MAX);
+    };
+    this.element.style.setProperty("--cl-stage-height", `${STAGE_HEIGHTS.find(fits) ?? STAGE_HEIGHT}px`);
   }
 
   arrange(model, width, height, reducedMotion) {
@@ -131,12 +152,17 @@ export class Stage {
       clients,
       groups,
       this.corner.chosen,
+      this.view.isPlain,
       this.figureHistory.outline,
     ]);
     if (key !== this.layoutKey) {
       const resized = this.width !== width || this.height !== height;
       this.height = height;
-      this.layout = { ...this.layoutFor({ servers, clients, groups }, width), height };
+      this.layout = {
+        ...this.layoutFor({ servers, clients, groups }, width, height),
+        height,
+        isPlain: this.view.isPlain,
+      };
       this.place(model, width, reducedMotion || resized);
     }
     this.layoutKey = key;
@@ -147,13 +173,23 @@ export class Stage {
   }
 
   // Replicas get a table. Servers that only work for other nodes get a row each, and otherwise every node gets a card.
-  layoutFor(cluster, width) {
-    const { height, arrangement, figureHistory } = this;
-    const { needs } = figureHistory;
+  // The plain view leaves out figures that it would have to shrink.
+  layoutFor(cluster, width, height, isPlain = this.view.isPlain) {
+    const layout = this.layoutWithFigures(cluster, width, height, isPlain);
+    if (!isPlain || !(layout.grid || layout.scale < 1)) return layout;
+    return { ...layOut(cluster, width, height, this.arrangement), isCramped: true, omitsPeers: true };
+  }
+
+  layoutWithFigures(cluster, width, height, isPlain) {
+    const { arrangement, figureHistory } = this;
+    const needs = { ...figureHistory.needs, isPlain };
+    const order = Object.keys(arrangement?.places ?? {});
+    const isGrouped = arrangement?.boxes.length > 0;
     const size = [width, height];
     const peers = figureHistory.peers.filter((name) => cluster.servers.includes(name));
+    if (isGrouped) peers.sort((a, b) => order.indexOf(a) - order.indexOf(b));
     const others = cluster.servers.length - peers.length;
-    const automatic = this.corner.chosen === AUTO;
+    const automatic = this.corner.chosen === AUTO && !isGrouped;
     // Arrows are easiest to follow with the data next to the nodes, as long as there is room for cards around them.
     const hasRoom = figureHistory.onlyArrows || (width >= RING_WITH_CARDS && peers.length <= 6);
     const inCards =
@@ -198,6 +234,7 @@ export class Stage {
     this.movedAt = performance.now();
     this.replaced = true;
     this.routes.clear();
+    this.names.clear();
     this.busyRoutesKey = "";
     for (const part of [this.data.element, this.under, this.over]) put(part, "viewBox", `0 0 ${width} ${this.height}`);
     this.sides.clear();
@@ -229,6 +266,7 @@ export class Stage {
     return routeAvoiding(
       ...ends,
       others.map(([name, at]) => [at, this.reach(name)]),
+      Boolean(this.layout.bandHeight), // the rows are on the right
     );
   }
 
@@ -243,22 +281,21 @@ export class Stage {
     return one !== other && one !== undefined && other !== undefined;
   }
 
-  // The busiest routes, as line segments. If there is a leader, these are the routes to and from it.
-  busyRoutes({ nodes }) {
-    const names = [...this.targets.keys()].filter((name) => !nodes.get(name).dead);
+  // The routes that messages take, as line segments.
+  busyRoutes() {
+    const names = [...this.targets.keys()];
     if (names.length > 2 * LABELED_NODES_MAX) return [];
     const arrows = [...this.figureHistory.arrows.values()].map((ends) => this.routeAround(this.targets, ...ends));
     if (arrows.length) return arrows.filter(Boolean).flatMap(segmentsOf);
-    const leading = names.filter((name) => leads(nodes.get(name).role));
-    const key = JSON.stringify([names, leading, this.known.size]);
+    const key = JSON.stringify([names, this.known.size]);
     if (key === this.busyRoutesKey) return this.kept;
     this.busyRoutesKey = key;
     this.kept = names.flatMap((a, i) =>
       names.slice(i + 1).flatMap((b) => {
-        const quiet = leading.length && !leading.includes(a) && !leading.includes(b);
-        return this.isPartitioned(a, b) || quiet || !this.isLinked(a, b)
-          ? []
-          : segmentsOf(this.routeAround(this.targets, a, b));
+        if (this.isPartitioned(a, b) || !this.isLinked(a, b)) return [];
+        const segments = segmentsOf(this.routeAround(this.targets, a, b));
+        // Servers talk to each other all the time, so their routes count twice.
+        return this.layout.clients.has(b) ? segments : [...segments, ...segments];
       }),
     );
     return this.kept;
@@ -301,14 +338,23 @@ export class Stage {
     if (moving || this.rewire) this.links.draw(model);
     this.rewire = false;
     this.flights.draw(model, now, dt, theme, reducedMotion);
-    const { canAct, acted, toolbar } = this.view;
-    this.corner.undo.hidden = !canAct || !acted;
+    const { canAct, acted, toolbar, isPlain, clock } = this.view;
+    this.names.draw(model, theme, clock.moving);
+    this.corner.undo.hidden = !canAct || !acted || isPlain;
     put(this.element, "data-in-hand", canAct ? toolbar.tool : "");
     const lit = this.pointerInput.update();
     if (lit && document.activeElement === this.pointerInput.spot)
       showTip(this.hint, describeMessage(lit.m), lit.x, lit.y, this.width, this.height);
     else if (this.pointerInput.menu.isOpen) this.hint.hidden = true;
-    else if (this.pointer) this.showTip(model, now);
+    else this.showTip(model, now, this.pointer ?? this.keyboardFocus());
+  }
+
+  // The node that the keyboard has moved to, in the form of a pointer, or null.
+  keyboardFocus() {
+    const element = this.nodes.elementOf(this.selected);
+    if (element !== document.activeElement || !element.matches(":focus-visible") || this.clickedAt) return null;
+    const [x, y] = this.places.get(this.selected);
+    return { x: x + this.layout.radius, y: y + this.layout.radius, node: this.selected };
   }
 
   moveNodes(reducedMotion) {
@@ -350,21 +396,24 @@ export class Stage {
   }
 
   // Describe whatever is under the pointer.
-  showTip(model, now) {
-    const { x, y, node: name } = this.pointer;
+  showTip(model, now, pointer) {
+    if (!pointer) return showTip(this.hint, "");
+    const { x, y, node: name } = pointer;
     const node = name === null ? null : model.nodes.get(name);
     const message = node || this.pointerInput.busy ? null : this.flights.nearest(x, y, GRAB_REACH);
     const text = this.pointerInput.cut.active
       ? ""
       : node
-        ? tipOf({ ...node, label: this.data.withoutBareValues(node) }, now, [
-            ...this.data.descriptionOf(name),
-            ...this.view.processes.describe(node),
-          ])
+        ? tipOf(
+            { ...node, label: this.data.withoutBareValues(node), ringTimer: !node.client && model.longestTimer(node) },
+            now,
+            [...this.data.descriptionOf(name), ...this.view.processes.describe(node)],
+          )
         : message
           ? describeMessage(message.m)
           : "";
-    showTip(this.hint, text, x, y, this.width, this.height);
+    const mark = text && pointer === this.pointer && this.data.markAt(x, y);
+    showTip(this.hint, mark ? `${mark}\n\n${text}` : text, x, y, this.width, this.height);
   }
 }
 
@@ -415,10 +464,12 @@ function tipOf(node, now, held) {
   const lines = [`${node.name}  ${nodeHeadline(node)}`.trim()];
   if (node.dead) return [...lines, describeMarks(node), ...held].filter(Boolean).join("\n");
   if (node.label) lines.push(node.label);
-  if (node.client) lines.push(describeOperation(node));
+  if (node.client) lines.push(describeOperation(node, true));
   lines.push(describeMarks(node), ...held);
-  for (const timer of node.timers.values())
-    lines.push(`${timer.name} in ${msText(Math.max(0, timer.from + timer.after - now))}`);
+  for (const timer of node.timers.values()) {
+    const mark = timer === node.ringTimer ? " (the ring around the node)" : "";
+    lines.push(`${timer.name} in ${msText(Math.max(0, timer.from + timer.after - now))}${mark}`);
+  }
   return lines.filter(Boolean).join("\n");
 }
 

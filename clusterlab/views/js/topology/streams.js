@@ -5,8 +5,8 @@ import { captionShape, charsIn, SMALL_CHAR } from "./shape_parts.js";
 import { shortenAll } from "./shorten.js";
 import { BODY_HEIGHT, BODY_TOP } from "./sizes.js";
 
-const RECORD_WIDTHS = [25, 56]; // px for the narrowest and the widest record
-const OFFSET_CHAR = 5.5;
+const RECORD_WIDTHS = [26, 64]; // px for the narrowest and the widest record
+const OFFSET_CHAR = 7.6;
 const GAP = 4; // px between records, which leaves room for the bar
 
 const lagOf = ({ end, offset }) => Math.max(0, end - offset);
@@ -15,7 +15,7 @@ export function streamShapes([stream], width, { allOf }) {
   const { name, items, first, end, offset, reader } = stream;
   const labels = allOf("stream", name).flatMap((other) => other.items.map((item) => item.label));
   const wanted = Math.max(OFFSET_CHAR * String(end).length, ...labels.map((label) => SMALL_CHAR * label.length));
-  const w = Math.max(RECORD_WIDTHS[0], Math.min(RECORD_WIDTHS[1], wanted + 6));
+  const w = Math.max(RECORD_WIDTHS[0], Math.min(RECORD_WIDTHS[1], wanted + 9));
   const short = shortenAll(labels, charsIn(w - 4, SMALL_CHAR));
   const room = charsIn(width + GAP, w + GAP);
   // Most of the room goes to the records that are waiting, if there are enough of them.
@@ -29,8 +29,8 @@ export function streamShapes([stream], width, { allOf }) {
   shown.forEach(({ label, group, shade }, i) => {
     const at = first + skipped + i;
     const texts = [
-      [short.get(label), w / 2, 13, "name middle"],
-      [String(at), w / 2, 24, "tiny middle"],
+      [short.get(label), w / 2, 12.5, "name middle"],
+      [String(at), w / 2, 25.5, "tiny middle"],
     ];
     const style = { kind: at < offset ? "solid" : "outline", shade, value: `${label} ${group}`, texts };
     shapes.push({ key: `record ${at}`, x: i * (w + GAP), w, ...box, ...style });

@@ -1,13 +1,13 @@
 // The layout for replicas: the nodes have most of the view, and a table below or beside them lines up their data.
 
-import { layOut, NARROW } from "./layout.js";
+import { layOut } from "./layout.js";
 import { ERASED_LIFT } from "./logs.js";
 import { COMPACT_HEIGHT, FIGURE_HEIGHT } from "./sizes.js";
 
 export const ROWS_MAX = 12;
 const HEADER_HEIGHT = 18; // px for indexes and column names
 const KEY_LINE = 17; // px for each line of the key
-const ROW_GAPS = [6, 14]; // px; rows move apart if there is room
+const ROW_GAPS = [4, 12]; // px; rows move apart if there is room
 const SIDE_GAP = 5; // px of extra room between the sides of a partition
 const MARGIN = 10;
 const CORNER_HEIGHT = 36; // px for the buttons in the top right corner
@@ -16,8 +16,11 @@ const SCALES = { below: [0.8, 1.1], beside: [0.5, 1.1] };
 const TALL_ROWS_FROM = 0.88; // the smallest scale that full cells for overwritten entries may cost
 const ZOOM_MAX = 1.7; // the largest scale for short logs
 const RING_WIDTH = { least: 290, zoomed: 340, roomy: 430, perClientColumn: 70 };
+const RING_HEIGHT = { least: 270, roomy: 356 }; // px above a table in the plain view
+const FIVE_ROWS = 157; // px; a table of up to this height may take room from a roomy ring
 const WIDE = { ratio: 1.75, width: 640 }; // from this ratio of width to height on, the table goes beside the nodes
-const TALLY = { width: 135, height: 31, besideFrom: 540 }; // px; tallies are beside the logs in a table this wide
+const TALLY = { width: 160, height: 31, besideFrom: 540 }; // px; tallies are beside the logs in a table this wide
+const GRID_FROM = 600; // px
 const GRID_ROWS = 25;
 
 const clamp = (value, [low, high]) => Math.max(low, Math.min(high, value));
@@ -28,20 +31,26 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
   const size = {
     count: peers.length,
     rowHeight: needs.compact ? COMPACT_HEIGHT : FIGURE_HEIGHT,
-    nameWidth: 30 + 7.6 * Math.min(12, Math.max(...peers.map((name) => name.length))),
+    nameWidth: 28 + 8.2 * Math.min(12, Math.max(...peers.map((name) => name.length))),
     // The room for one partition is always there, so that the ring keeps its size.
-    extra: HEADER_HEIGHT + SIDE_GAP * Math.max(1, sides.length - 1) + KEY_LINE + 2,
+    extra: HEADER_HEIGHT + SIDE_GAP * Math.max(1, sides.length - 1) + (needs.isPlain ? 3 : KEY_LINE + 2),
     lifts: 0, // px that the rows with overwritten entries have in addition
   };
+  const roomBelow = needs.isPlain
+    ? clamp(FIVE_ROWS, [height - RING_HEIGHT.roomy, height - RING_HEIGHT.least])
+    : BELOW_SHARE * height;
+  const smallest = needs.isPlain ? 1 : SCALES.below[0];
   // The key needs a second line for all that a log can show.
-  if (needs.hasLogs && scaleIn(BELOW_SHARE * height - KEY_LINE, size) >= 1) size.extra += KEY_LINE;
+  if (!needs.isPlain && needs.hasLogs && scaleIn(roomBelow - KEY_LINE, size) >= 1) size.extra += KEY_LINE;
   const isWide = width > Math.max(WIDE.width, WIDE.ratio * height);
-  const isBeside = width > 1.8 * RING_WIDTH.least && (isWide || scaleIn(BELOW_SHARE * height, size) < SCALES.below[0]);
+  const isBeside =
+    width > 1.8 * RING_WIDTH.least &&
+    (isWide || (scaleIn(roomBelow, size) < smallest && !(needs.isPlain && arrangement?.boxes.length)));
   const erasers = needs.compact ? needs.erasers.filter((name) => peers.includes(name)) : [];
-  const room = isBeside ? height - CORNER_HEIGHT - KEY_LINE : BELOW_SHARE * height;
-  if (scaleIn(room, { ...size, lifts: erasers.length * ERASED_LIFT }) >= TALL_ROWS_FROM)
+  const room = isBeside ? height - CORNER_HEIGHT - KEY_LINE : roomBelow;
+  if (scaleIn(room, { ...size, lifts: erasers.length * ERASED_LIFT }) >= (needs.isPlain ? 1 : TALL_ROWS_FROM))
     size.lifts = erasers.length * ERASED_LIFT;
-  const place = isBeside ? beside(size, needs, cluster.clients, width, height) : below(size, width, height);
+  const place = isBeside ? beside(size, needs, cluster.clients, width, height) : below(size, roomBelow, width, height);
   const { top, scale, pitch, tallyLines = 0 } = place;
   const [left, right] = [place.left + MARGIN, width - MARGIN];
   const rows = new Map();
@@ -74,12 +83,13 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
   };
   const area = isBeside ? [place.left, height] : [width, top];
   return Object.assign(layOut({ ...cluster, compact: true }, ...area, arrangement), {
+    isCramped: isBeside ? !isWide : top < RING_HEIGHT.roomy - 1,
     rows,
     scale,
     compact: needs.compact,
     rowHeight: size.rowHeight,
     table: { left, top, right, pitch, dividers, tallies, key },
-    reserved: [{ name: "", left: place.left, top: isBeside ? 0 : top, right: width, bottom: height }],
+    reserved: [{ name: "", left: place.left, top, right: width, bottom: needs.isPlain ? y : height }],
   });
 }
 
@@ -92,9 +102,9 @@ function pitchIn(height, { count, rowHeight, extra, lifts }, scale) {
 }
 const heightOf = ({ count, extra, lifts }, scale, pitch) => count * pitch + lifts * scale + extra;
 
-function below(size, width, height) {
-  const scale = clamp(scaleIn(BELOW_SHARE * height, size), [SCALES.below[0], width > 700 ? SCALES.below[1] : 1]);
-  const pitch = pitchIn(0.4 * height, size, scale);
+function below(size, room, width, height) {
+  const scale = clamp(scaleIn(room, size), [SCALES.below[0], width > 700 ? SCALES.below[1] : 1]);
+  const pitch = pitchIn(height - RING_HEIGHT.roomy, size, scale);
   return { left: 0, top: height - heightOf(size, scale, pitch), scale, pitch };
 }
 
@@ -107,7 +117,9 @@ function beside(size, needs, clients, width, height) {
   const left = Math.max(ringWidth, width - size.nameWidth - needs.width * scale - 4 * MARGIN);
   const isCramped = needs.hasLogs && needs.hasTallies && needs.compact && width - ringWidth < TALLY.besideFrom;
   const lines = [size.count > 3 ? 2 : 1, 1].find((count) => scaleIn(room - count * TALLY.height, size) >= 1);
-  const place = zoomed(size, needs, width, room) ?? { left, scale, tallyLines: isCramped ? (lines ?? 0) : 0 };
+  const spelledOut = needs.isPlain ? zoomed(size, { ...needs, zoomWidth: needs.spelledOutWidth }, width, room) : null;
+  const place = spelledOut ??
+    zoomed(size, needs, width, room) ?? { left, scale, tallyLines: isCramped ? (lines ?? 0) : 0 };
   const tallyHeight = place.tallyLines * TALLY.height;
   const pitch = pitchIn(room - KEY_LINE - tallyHeight, size, place.scale);
   const spare = height - heightOf(size, place.scale, pitch) - KEY_LINE - tallyHeight;
@@ -138,7 +150,7 @@ function sidesOf(peers, groups) {
 
 // With many peers, the topology keeps its layout on the left, and thin rows are listed on the right.
 export function besideGrid(cluster, peers, needs, [width, height], arrangement) {
-  if (width < NARROW) return { ...layOut(cluster, width, height, arrangement), grid: true }; // no room for rows
+  if (width < GRID_FROM) return { ...layOut(cluster, width, height, arrangement), grid: true }; // no room for rows
   const left = Math.round(0.62 * width);
   const columns = Math.ceil(peers.length / GRID_ROWS);
   const count = Math.ceil(peers.length / columns);
