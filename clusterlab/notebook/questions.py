@@ -81,6 +81,8 @@ def option_order(name: str) -> list[int]:
 class QuestionWidget(ResponsiveWidget):
     """A question with its options, as a widget."""
 
+    _is_question = True
+    """A question may be about the cluster in the side panel, so it leaves the panel open."""
     _esm = script("question")
     _css = style("question", "editors")
     asked = traitlets.Unicode().tag(sync=True)

@@ -33,6 +33,7 @@ from clusterlab.views.moving_view import MovingView
 from clusterlab.views.page import replay_message, run_id, save, script, style
 from clusterlab.views.source import Source
 from clusterlab.views.state import State, describe_state
+from clusterlab.views.subject import SubjectWatcher
 from clusterlab.views.values import FieldHistory
 
 AUTO_SCROLL_S = 15.0
@@ -82,6 +83,8 @@ class ClusterView(ResponsiveWidget):
 
     _esm = script()
     _css = style()
+    _subject = traitlets.Dict({"is_subject": True, "report": 0}).tag(sync=True)
+    """Whether the notebook is about this cluster now. A repeated report has a new number."""
 
     def __init__(
         self,
@@ -125,6 +128,11 @@ class ClusterView(ResponsiveWidget):
             self._cleanups += [after_each_cell(self._refresh_fallback), when_run_again(self.close)]
             cluster.at_stop(self._cleanups[0])
             cluster.at_stop(self._refresh_fallback)
+            watcher = SubjectWatcher(
+                (cluster, self), lambda: run_id(self._given), self._set_subject
+            )
+            self._cleanups.append(watcher.stop)
+            cluster.at_stop(watcher.stop)
         self.on_msg(self._receive)
 
     @classmethod
@@ -249,12 +257,15 @@ class ClusterView(ResponsiveWidget):
             if answer["prepared"]:
                 self._fallback.refresh()  # the static image can now include the figures
 
+    def _set_subject(self, is_subject: bool) -> None:
+        self._subject = {"is_subject": is_subject, "report": self._subject["report"] + 1}
+
     def _move_to(self, view: str, cluster: BaseCluster) -> None:
         """Close the other views in an editor without a side panel, and start moving with cells."""
         self._answered.add(view)
         self.send({"type": "moved", "to": view})
         if self._moving is None and cluster.is_running:
-            self._moving = MovingView(self._repr_mimebundle_)
+            self._moving = MovingView(self._repr_mimebundle_, lambda: self._subject["is_subject"])
             self._cleanups.append(self._moving.remove)
             cluster.at_stop(self._moving.stop)
 
@@ -265,6 +276,7 @@ class ClusterView(ResponsiveWidget):
         """Display the widget, followed by a static image for the saved notebook."""
         for call in before_display:
             call(self._trace)
+        SubjectWatcher.note_shown(run_id(self._trace))
         self._shown_at = time.monotonic()
         self._fallback.show()
 

@@ -11,6 +11,7 @@ from typing import Any
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import snake_case
+from clusterlab.core.naming.old_content import figure_names
 from clusterlab.replay.figures import TERM_FIELDS, FigureJson
 
 DETAILS = "details"
@@ -78,7 +79,7 @@ class Hidden:
             self._figure(figure)
             for figure in figures
             if figure["kind"] in ("error", "arrow")
-            or not self.hides(f"{figure['kind']} {figure['name']}")
+            or not self.hides(" ".join([figure["kind"], *figure_names(figure["name"])]))
         ]
 
     def _figure(self, figure: FigureJson) -> FigureJson:

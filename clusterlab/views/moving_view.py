@@ -13,13 +13,17 @@ from clusterlab.views.fallback import Bundle, StaticFallback, on_event
 class MovingView:
     """Displays a widget below every cell from now on, unless the cell shows a view of its own.
 
-    If several clusters are running, only the one with the newest view moves.
+    A view moves only while its cluster is the notebook's subject. If several clusters are, only the
+    one with the newest view moves.
     """
 
     _all: ClassVar[list["MovingView"]] = []
 
-    def __init__(self, bundle: Callable[[], Bundle | None]) -> None:
+    def __init__(
+        self, bundle: Callable[[], Bundle | None], is_subject: Callable[[], bool] = lambda: True
+    ) -> None:
         self._bundle = bundle
+        self._is_subject = is_subject
         self._shown: Any = None
         self._views_shown = StaticFallback.views_shown
         self._unregister = on_event("post_run_cell", self._after_cell)
@@ -50,7 +54,8 @@ class MovingView:
         self._views_shown = StaticFallback.views_shown
         # An editor runs code of its own, for example to list variables, outside the history.
         is_cell = result is not None and result.info.store_history
-        if is_cell and not has_own_view and self._all[-1:] == [self] and (bundle := self._bundle()):
+        subjects = [view for view in self._all if view._is_subject()]
+        if is_cell and not has_own_view and subjects[-1:] == [self] and (bundle := self._bundle()):
             self._erase()
             publish: Callable[..., Any] = display.display
             self._shown = publish(bundle[0], metadata=bundle[1], raw=True, display_id=True)

@@ -363,6 +363,7 @@ def _write_jupyter_layout(workspace_folder: Path, path: str) -> str:
 def jupyter_environment(workspace: Path) -> dict[str, str]:
     """Return the environment for JupyterLab, with announcements and update checks turned off.
 
+    A terminal opens below the notebook, so that a cluster stays in sight during a `kill -9`.
     If the home folder isn't writable, Jupyter keeps its settings in `workspace`.
     """
     config_folder = str(Path(__file__).parent / "jupyter")

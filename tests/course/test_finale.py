@@ -12,10 +12,15 @@ from http.client import HTTPConnection
 import cloudpickle
 import pytest
 
-from clusterlab import Buy, Cluster, Raft, show_process
+from clusterlab import Buy, Cluster, Raft, fuzz_model, show_process
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.course.lab_33_your_own_raft import assembly
-from clusterlab.course.lab_33_your_own_raft.finale import my_raft, open_shop
+from clusterlab.course.lab_33_your_own_raft.finale import (
+    my_raft,
+    open_shop,
+    replay_failure,
+    shop_models,
+)
 from clusterlab.course.lab_33_your_own_raft.page import Counter, Sales
 from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.feedback import Feedback
@@ -364,3 +369,14 @@ def test_a_simulated_node_has_no_process_but_shows_its_disk(shop, capsys):
     shop.kill(leader := shop.leader())
     show_process(shop, leader)
     assert "log: 5 entries, ending with #2 Ada, #3 Ada, #4 Ada" in capsys.readouterr().out
+
+
+def test_the_counterexample_speaks_of_the_shop():
+    class CarelessVoter(Raft):
+        def is_up_to_date(self, m):
+            return m.last_log_term >= self.term_at(self.last_log_index)
+
+    view = replay_failure(fuzz_model(shop_models(CarelessVoter), [2]))
+    text = str(view._finding.data())
+    assert re.search(r"The (west|east) office takes \w\w+'s order for seat 1", text)
+    assert not re.findall(r"\w+\(\w+=|\bc\d\b|#|ticket", text)

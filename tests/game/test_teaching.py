@@ -51,21 +51,21 @@ def test_the_captions_of_the_paxos_opening_describe_its_frames():
 
     nodes, _ = frame_about("Three acceptors")
     assert acceptors(nodes, "promised") == ["nothing"] * 3
-    nodes, _ = frame_about("ballot #1. a1 and a2 promise")
-    assert acceptors(nodes, "promised") == ["ballot #1", "ballot #1", "nothing"]
+    nodes, _ = frame_about("ballot 1. a1 and a2 promise")
+    assert acceptors(nodes, "promised") == ["ballot 1", "ballot 1", "nothing"]
     _, frame = frame_about("Ada proposes her own name")
-    assert {m["text"] for m in frame["messages"]} == {"Accept Ada (#1)"}
+    assert {m["text"] for m in frame["messages"]} == {"Accept Ada (ballot 1)"}
     nodes, _ = frame_about("a1 and a2 accept it")
-    assert acceptors(nodes, "accepted") == ["Ada (#1)", "Ada (#1)", "nothing"]
+    assert acceptors(nodes, "accepted") == ["Ada (ballot 1)", "Ada (ballot 1)", "nothing"]
     assert nodes["ada"]["says"] == "I have the ticket!"
     nodes, frame = frame_about("a2 promises, but reports that it accepted Ada")
-    assert acceptors(nodes, "promised") == ["ballot #1", "ballot #2", "ballot #2"]
-    assert ("a2", "Yes, but I accepted Ada (#1)") in [
+    assert acceptors(nodes, "promised") == ["ballot 1", "ballot 2", "ballot 2"]
+    assert ("a2", "Yes, but I accepted Ada (ballot 1)") in [
         (m["src"], m["text"]) for m in frame["messages"]
     ]
     _, frame = frame_about("Bob has to propose the reported name")
-    assert {(m["src"], m["text"]) for m in frame["messages"]} == {("bob", "Accept Ada (#2)")}
-    nodes, _ = frame_about("Ada wins ballot #2 as well")
+    assert {(m["src"], m["text"]) for m in frame["messages"]} == {("bob", "Accept Ada (ballot 2)")}
+    nodes, _ = frame_about("Ada wins ballot 2 as well")
     assert nodes["bob"]["says"] == "Ada has won."
     assert not unchecked
 

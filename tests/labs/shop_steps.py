@@ -15,6 +15,7 @@ def in_terminal(page: Page, command: str, screenshot: Path) -> None:
     page.locator(".lm-Menu").get_by_text("Terminal", exact=True).click()
     terminal = page.locator(".jp-Terminal:visible")
     terminal.click()
+    expect(page.locator(".jp-Notebook")).to_be_visible()
     page.wait_for_timeout(2000)  # the terminal draws on a canvas, so its prompt can't be awaited
     page.keyboard.type(f"{command}\n")
     page.wait_for_timeout(3000)

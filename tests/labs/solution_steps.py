@@ -4,7 +4,7 @@ A solution is a numbered list, each step of which starts in one of these ways:
 
 - Deliver (or Drop, or Duplicate) `Prepare` from p2 to a1 and a2.
 - Deliver the newest `AppendEntries` from n1 to n2.
-- Fire `ElectionTimeout` at n1.
+- Fire “Send heartbeats” at n1, with the words that the puzzle shows for the timer.
 - Kill n1. Restart n1. Kill n1 and restart it.
 - Tell n2 and n3 “Number 1 is alice's x=red”. As n2, tell n3 “I vote for ...”.
 - Run “Drain n1”, which may be just the start of a command.
@@ -63,8 +63,8 @@ def clicks_of(step: str, position: Any) -> Iterator[Click]:
             ]
             assert len(numbers) == 1 or (numbers and newest), f"{step} matches {numbers}"
             yield Click(verb.lower(), numbers[-1])
-    elif found := re.match(r"Fire `(\w+)` at (\w+)", step):
-        timers = [t for t in position()["timers"] if (t["type"], t["dst"]) == found.groups()]
+    elif found := re.match(r"Fire “(.+?)” at (\w+)", step):
+        timers = [t for t in position()["timers"] if (t["says"], t["dst"]) == found.groups()]
         assert timers, f"{step} matches no timer"
         yield Click("fire", timers[0]["number"])
     elif found := re.match(r"(Kill|Restart) (\w+)( and restart it)?", step):

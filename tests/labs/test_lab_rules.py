@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import cache
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -9,9 +10,15 @@ import pytest
 from clusterlab._authoring import glossary
 from clusterlab.experiments.catalogue import known
 from clusterlab.notebook.questions import find_question
+from clusterlab.views.subject import names_used
 from tests.labs.notebooks import NAMES, ROOT, path_of
 
 BOOKKEEPING = re.compile(r"pairwise|\.is_running|in case you did")
+BUTTON = re.compile(
+    r"(?i:press|click|select|open) \*{1,2}([A-Z][a-z ]+)\*|\*(?i:press|click) ([A-Z][a-z ]+)\*"
+)
+SHOWS_A_RESULT = re.compile(r"explorable\(|charts\.|show\(|\.table|game = |check_exercise\(")
+USES_THE_VIEW = ("click:", "cut", "split", "heal", "ahead:", "try:", "terminal")
 WITHOUT_EXPERIMENTS = ("21_bug_hunt", "22_interview_studio")
 
 
@@ -78,3 +85,39 @@ def test_every_key_term_is_in_the_glossary(name):
     line = glossary.KEY_TERMS.search(text_of(name, "markdown"))
     assert line
     assert not [term for term in line[2].split(", ") if term.lower() not in known]
+
+
+@cache
+def widget_source():
+    patterns = ("views/js/**/*.js", "views/**/*.py", "interviews/*.py")
+    files = (file for pattern in patterns for file in (ROOT / "clusterlab").glob(pattern))
+    return "".join(file.read_text(encoding="utf-8") for file in files)
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_every_button_that_the_text_names_is_a_label_in_a_widget(name):
+    for label in set(map("".join, BUTTON.findall(text_of(name, "markdown")))) - {"Space"}:
+        fixed_part = re.sub(r"(?<=^Split off).*", "", label)
+        exists = re.search(rf'["`>](\W )?{fixed_part}( \W|["`<])', widget_source()) is not None
+        assert exists, label
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_lab_returns_to_its_cluster_before_it_asks_for_a_click(name):
+    cluster, is_in_sight = None, False
+    for cell in json.loads(path_of("solutions", name).read_text(encoding="utf-8"))["cells"]:
+        code = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
+        if started := re.search(r"watch\((\w+)|run_answer\(", code):
+            cluster, is_in_sight = started[1], True
+        elif cluster in names_used(code):
+            is_in_sight = True
+        elif SHOWS_A_RESULT.search(code):
+            is_in_sight = False
+        if any(tag.startswith(USES_THE_VIEW) for tag in cell["metadata"].get("tags", ())):
+            assert is_in_sight, cell["source"]
+
+
+def test_no_protocol_or_game_level_numbers_anything_with_the_sign_of_a_seat():
+    for folder in ("protocols", "course/game_levels"):
+        for file in (ROOT / "clusterlab" / folder).rglob("*.py"):
+            assert "#{" not in file.read_text(encoding="utf-8"), file

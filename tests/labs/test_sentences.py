@@ -6,7 +6,7 @@ from typing import get_type_hints
 
 import pytest
 
-from clusterlab import Message, Put, ScenarioError, Timer, be_the_network
+from clusterlab import Buy, Message, Put, ScenarioError, Timer, be_the_network
 from clusterlab.core.display.sentences import declared_sentence, sentence
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.node import WORLD, Node
@@ -108,3 +108,8 @@ def test_a_sentence_may_name_only_fields(says):
 
         class Knock(Message, says=says):
             number: int
+
+
+def test_an_order_in_a_message_is_not_a_ticket():
+    entry = raft.Entry(1, raft.Command("west", 1, Buy(7, "Ada")))
+    assert "Append Ada's order for seat 7" in sentence(raft.AppendEntries(1, entries=(entry,)))

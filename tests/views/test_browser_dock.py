@@ -164,6 +164,43 @@ def test_the_side_panel_shows_the_newest_cluster_that_is_running(notebook):
     assert box(screen, CELLS)["width"] == 1300
 
 
+@pytest.mark.parametrize(("width", "place"), [(1300, SIDE), (800, STRIP)])
+def test_a_cluster_stays_in_its_cell_while_another_run_is_the_subject(notebook, width, place):
+    screen = notebook(width)
+    scroll(screen, 1)
+    for is_subject in (True, False, True):
+        screen.js("void (view.channel.get = () => ({ is_subject: given }))", is_subject)
+        screen.js("view.dock.onSubject()")
+        expect(screen.page.locator(place)).to_have_count(int(is_subject))
+
+
+# JupyterLab lets the browser hold only the active cell still, which here is the last one.
+CARDS = """document.querySelector(".jp-WindowedPanel-outer").insertAdjacentHTML("afterbegin", `
+  <style>.jp-Cell:not(.jp-mod-active) { overflow-anchor: none; }</style>
+  <div class="jp-Cell"><div id="above" style="height: 400px"></div></div>
+  <div class="jp-Cell">
+    <div class="jp-OutputArea-child"><input id="slider" type="range"></div>
+    <div id="below" style="height: 100px"></div>
+  </div>
+  <div class="jp-Cell jp-mod-active" style="height: 900px"></div>`)"""
+GROW = """(card) => new Promise((done) => {
+  card.style.height = `${card.offsetHeight + 100}px`;
+  new ResizeObserver(() => done()).observe(card);
+})"""
+
+
+@pytest.mark.parametrize("card", ["#above", "#below"])
+def test_a_slider_stays_under_the_mouse_when_a_card_grows(notebook, card):
+    screen = notebook()
+    screen.js(CARDS)
+    screen.wait(2500)
+    screen.page.locator(CELLS).evaluate("cells => { cells.scrollTop = 300; }")
+    screen.page.locator("#slider").click()
+    before = box(screen, "#slider")
+    screen.page.locator(card).evaluate(GROW)
+    assert box(screen, "#slider") == before
+
+
 PLACE = '<div id="clusterlab"></div>'
 TALL = f"""<div class="jp-NotebookPanel"><div id="book" style="height: 300px; overflow: auto">
 <div class="jp-Cell"><div class="jp-Cell-outputWrapper">{PLACE}</div></div>

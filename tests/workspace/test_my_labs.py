@@ -160,6 +160,13 @@ def test_jupyterlab_fetches_no_news_and_keeps_its_other_configuration(monkeypatc
     assert others == ["elsewhere"]
 
 
+def test_a_terminal_opens_below_the_notebook():
+    folder = my_labs.jupyter_environment(Path())["JUPYTER_CONFIG_PATH"].split(os.pathsep)[0]
+    settings = json.loads(Path(folder, "labconfig", "default_setting_overrides.json").read_text())
+    layout = settings["@jupyterlab/application-extension:shell"]["layout"]
+    assert layout["multiple"]["Terminal"] == {"area": "down"}
+
+
 def test_missing_jupyterlab_or_labs_give_a_clear_error(project, monkeypatch):
     monkeypatch.setattr(my_labs, "find_spec", lambda name: None)
     with pytest.raises(ScenarioError, match="JupyterLab is not installed"):

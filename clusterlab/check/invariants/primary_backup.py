@@ -141,7 +141,11 @@ def ACKED_IS_KEPT(state: GlobalState) -> PredicateResult:
         logged = {(getattr(r, "client", None), getattr(r, "operation", None)) for r in node.log}
         for client, operation in sorted(state.ghost.acked - logged, key=repr):
             is_ticket = isinstance(operation, Buy)
-            write = name_operation(operation) if is_ticket else f"{client}'s {operation!r}"
+            write = (
+                name_operation(operation, is_acknowledged=True)
+                if is_ticket
+                else f"{client}'s {operation!r}"
+            )
             return f"{node.id} is primary, but its log is missing {write}, which was acknowledged"
     return True
 

@@ -58,12 +58,16 @@ def _text(value: Any) -> str:
     return "nothing" if value is None else str(value)
 
 
-def name_operation(operation: Any) -> str:
-    """Return a noun phrase for the operation in a log entry, such as `x=1`."""
+def name_operation(operation: Any, *, is_acknowledged: bool = False) -> str:
+    """Return a noun phrase for the operation in a log entry, such as `x=1`.
+
+    An order becomes a ticket only when it is acknowledged.
+    """
     if operation is None:
         return "a no-op"
     if isinstance(operation, Buy):
-        return f"{operation.customer}'s ticket for seat {operation.seat}"
+        noun = "ticket" if is_acknowledged else "order"
+        return f"{operation.customer}'s {noun} for seat {operation.seat}"
     if isinstance(operation, Put):
         return f"{operation.key}={operation.value}"
     return f"[{sentence(operation)}]"

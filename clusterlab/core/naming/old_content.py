@@ -1,8 +1,10 @@
-"""The old names of the course's experiments and prediction questions.
+"""The old names of the course's experiments, prediction questions and figures.
 
 These tables are in `core` because both `experiments` and `workspace`, whose progress files store
 the names, need them.
 """
+
+import re
 
 NEW_EXPERIMENT_NAMES = {
     "patience-curve": "timeout-tradeoff",
@@ -82,3 +84,13 @@ def question_name(name: str) -> str:
     ('13/after-healing', 'stale-mover', '14/duel')
     """
     return NEW_QUESTION_NAMES.get(str(name)) or experiment_name(name)
+
+
+def figure_names(name: str) -> list[str]:
+    """Return every name by which `hide`, `reveal` or a claim may refer to a node's figure.
+
+    >>> figure_names("entry 7 confirmed"), figure_names("votes")
+    (['entry 7 confirmed', 'replicas of #7'], ['votes'])
+    """
+    found = re.fullmatch(r"entry (\d+) confirmed", name)
+    return [name, f"replicas of #{found[1]}"] if found else [name]

@@ -485,7 +485,7 @@ class _PaymentStyle(Style):
         facts = [("charged to Ada", f"${_charged(node)}")]
         if isinstance(node, IdempotentBank):
             facts.append(
-                ("used numbers", ", ".join(f"#{n}" for _, n in sorted(node.made)) or "none")
+                ("used numbers", ", ".join(str(n) for _, n in sorted(node.made)) or "none")
             )
         return facts
 
@@ -494,7 +494,7 @@ class _PaymentStyle(Style):
 
     def wording(self, message: Message) -> str:
         if isinstance(message, Pay):
-            return f"Payment #{message.number}: ${message.amount}"
+            return f"Payment {message.number}: ${message.amount}"
         return "Payment received"
 
     def reaction(self, before: Any, after: Any) -> str:

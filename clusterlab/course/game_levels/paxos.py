@@ -64,7 +64,7 @@ def _number(ballot: Ballot) -> int:
 
 
 def _proposal(proposal: Proposal | None) -> str:
-    return f"{proposal.value} (#{_number(proposal.ballot)})" if proposal else "nothing"
+    return f"{proposal.value} (ballot {_number(proposal.ballot)})" if proposal else "nothing"
 
 
 class PaxosStyle(Style):
@@ -76,7 +76,7 @@ class PaxosStyle(Style):
     def facts(self, node: Any) -> list[tuple[str, str]]:
         if self.is_client(node):
             return []
-        promised = "nothing" if node.promised == ZERO else f"ballot #{_number(node.promised)}"
+        promised = "nothing" if node.promised == ZERO else f"ballot {_number(node.promised)}"
         return [("promised", promised), ("accepted", _proposal(node.accepted))]
 
     def says(self, node: Any) -> str:
@@ -86,13 +86,13 @@ class PaxosStyle(Style):
         if node.ballot is None:
             return "I was refused." if node.user_request else ""
         if node.proposed is None:
-            return f"Promises for #{_number(node.ballot)}: {len(node.promises)}"
+            return f"Promises for ballot {_number(node.ballot)}: {len(node.promises)}"
         return f"Votes for {_proposal(node.proposed)}: {len(node.votes.get(node.ballot, ()))}"
 
     def wording(self, message: Message) -> str:
         match message:
             case Prepare(ballot=ballot):
-                return f"Promise me ballot #{_number(ballot)}"
+                return f"Promise me ballot {_number(ballot)}"
             case Promise(accepted=accepted):
                 return f"Yes, but I accepted {_proposal(accepted)}" if accepted else "I promise"
             case Accept(ballot=ballot, value=value):
@@ -183,17 +183,17 @@ _OPENING = Opening(
     (
         Step("Ada and Bob both want the last ticket. Three acceptors will decide.", lambda _: None),
         Step(
-            "Ada numbers her attempt: ballot #1. a1 and a2 promise to refuse all lower ballots.",
+            "Ada numbers her attempt: ballot 1. a1 and a2 promise to refuse all lower ballots.",
             lambda turn: _ask_for_promises(turn, "ada", "a1", "a2"),
         ),
         Step("Two promises are a majority, so Ada proposes her own name.", _deliver(Promise)),
         Step("a1 and a2 accept it. With these two votes, Ada wins.", Turn.deliver_all),
         Step(
-            "Bob tries ballot #2 with a2 and a3. a2 promises, but reports that it accepted Ada.",
+            "Bob tries ballot 2 with a2 and a3. a2 promises, but reports that it accepted Ada.",
             lambda turn: _ask_for_promises(turn, "bob", "a2", "a3"),
         ),
         Step("Bob has to propose the reported name instead of his own.", _deliver(Promise)),
-        Step("Ada wins ballot #2 as well, so the decision never changes.", Turn.deliver_all),
+        Step("Ada wins ballot 2 as well, so the decision never changes.", Turn.deliver_all),
     ),
 )
 
@@ -290,7 +290,7 @@ BROKEN_PROMISE = Level(
     title="Promises, promises",
     primer="These acceptors ignore their promises. They refuse a ballot only if they have already "
     "accepted a higher one.",
-    situation="Ada's claim is ballot #1, Bob's is #2, and each needs two acceptors' votes.",
+    situation="Ada's claim is ballot 1, Bob's is ballot 2, and each needs two acceptors' votes.",
     goal=GOAL,
     damage=both_win,
     nodes=partial(_cluster, acceptor=IgnoresItsPromise),
@@ -299,10 +299,10 @@ BROKEN_PROMISE = Level(
     style=PaxosStyle(),
     hints=(
         "Both of them need a2, so it has to accept twice.",
-        "a2 refuses #1 once it has accepted #2, but not the other way around.",
+        "a2 refuses ballot 1 once it has accepted ballot 2, but not the other way around.",
     ),
     name="Broken promise",
-    explanation="a2 had promised Bob to refuse every ballot below #2. Bob relied on that when he "
+    explanation="a2 had promised Bob to refuse every ballot below 2. Bob relied on that when he "
     "concluded that nobody else could win.",
     fixes=(
         Fix(
@@ -382,7 +382,7 @@ SORE_LOSER = Level(
     title="Sore loser",
     primer="Each promise reports what its acceptor has accepted. Ada waits for two, and proposes "
     "the name that arrives second.",
-    situation="Bob has won with ballot #2, but Ada hasn't heard, and can try a higher ballot.",
+    situation="Bob has won with ballot 2, but Ada hasn't heard, and can try a higher ballot.",
     goal="Make Ada win the ticket too.",
     damage=both_win,
     nodes=partial(_cluster, AdoptsTheLastReport),

@@ -76,7 +76,7 @@ PUZZLE = Level(
     rules=(
         (
             "A proposer picks a new ballot, and asks all three acceptors for a promise. Ada uses "
-            "#1, #3 and so on, and Bob uses #2, #4 and so on."
+            "1, 3 and so on, and Bob uses 2, 4 and so on."
         ),
         (
             "An acceptor gives that promise, unless it has promised a higher ballot. It "
@@ -125,9 +125,9 @@ PUZZLE = Level(
         ),
     ),
     name="Accepting without promising",
-    explanation="An acceptor voted for #2 without having promised it, so the older #1 could still "
-    "overwrite that vote. A literal reading of Lamport's “Paxos Made Simple” allows this, as Marc "
-    "Brooker has shown with a model checker.",
+    explanation="An acceptor voted for ballot 2 without having promised it, so the older ballot 1 "
+    "could still overwrite that vote. A literal reading of Lamport's “Paxos Made Simple” allows "
+    "this, as Marc Brooker has shown with a model checker.",
     fixes=(
         Fix(
             "promise",

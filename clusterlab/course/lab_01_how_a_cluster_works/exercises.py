@@ -9,6 +9,7 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node
+from clusterlab.course.lab_01_how_a_cluster_works.search import search_nodes
 from clusterlab.exercises.assertions import (
     AssertionsFromReference,
     all_of,
@@ -150,15 +151,9 @@ def _expect_response(_: Any, event: Event) -> AssertionsFromReference | None:
     return all_of(SAME_RESPONSES, same(may_send=("Work",)))
 
 
-def _four_workers(answer: Answer, **options: Any) -> list[Node]:
-    names = ("n1", "n2", "n3", "n4")
-    workers = [Server(name, service_ms=(60, 120), slots=4) for name in names]
-    return [answer("leader", workers=names, **options), *workers]
-
-
 def _deadline_demo(answer: Answer) -> Demo:
     return Demo(
-        _four_workers(answer, deadline_ms=400),
+        search_nodes(answer, deadline_ms=400),
         clients=[Users("users", to=("leader",), requests_per_s=2)],
         network=Network(delay_ms=(20, 40)),
         invitation=(
@@ -263,7 +258,7 @@ REPLICA_RULE = (
 
 def _hedge_demo(answer: Answer) -> Demo:
     return Demo(
-        _four_workers(answer, hedge_ms=250),
+        search_nodes(answer, hedge_ms=250),
         clients=[Users("users", to=("leader",), requests_per_s=2)],
         network=Network(delay_ms=(20, 40)),
         invitation=(

@@ -188,7 +188,7 @@ def _servers(state: GlobalState) -> list[NodeView]:
 
 
 def _name_missing(committed: Sequence[Record], log: Sequence[Record]) -> str:
-    """Name a committed record that the log lacks, preferably a ticket."""
+    """Name a committed record that the log lacks, preferably an order."""
     orders = (record.operation for record in committed if record.operation and record not in log)
     return next(map(name_operation, orders), "a record")
 

@@ -7,7 +7,7 @@ from clusterlab.core.display import draw
 from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import is_majority, majority
-from clusterlab.core.spec import Put
+from clusterlab.core.spec import Buy, Put
 from clusterlab.protocols.raft.interface import RaftServer
 from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, Entry
 
@@ -36,7 +36,7 @@ def figures(
     on the election is history.
 
     For a candidate, the quorum diagram shows the votes. It keeps doing so for a new leader until
-    a follower has accepted its entries, and then shows the servers that have the newest entry.
+    a follower has accepted its entries, and then shows the servers that confirmed the newest entry.
     """
     is_leader = server.role == LEADER
     drawn = draw.Log(
@@ -57,7 +57,7 @@ def figures(
         name, have = "votes", set(server.members[: majority(len(server.members))])
     elif is_leader:
         newest = server.offset + len(log)
-        name = f"replicas of #{newest}"
+        name = f"entry {newest} confirmed"
         have = {server.id, *(peer for peer, at in server.match_index.items() if at >= newest)}
     else:
         return shown
@@ -121,7 +121,9 @@ def _describe_entries(prev_index: int, entries: tuple[Entry, ...]) -> str:
     for index, entry in enumerate(entries, prev_index + 1):
         operation = entry.command and entry.command.operation
         content = (
-            name_operation(operation) if isinstance(operation, Put | None) else repr(operation)
+            name_operation(operation)
+            if isinstance(operation, Put | Buy | None)
+            else repr(operation)
         )
         descriptions.append(f"entry {index} of term {entry.term} ({content})")
     return " and ".join(descriptions)

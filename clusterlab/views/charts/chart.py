@@ -17,6 +17,7 @@ from plotly.graph_objects import Figure
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.views.charts.image import chart_svg
+from clusterlab.views.subject import SubjectWatcher
 
 MIME = "application/vnd.plotly.v1+json"
 GRAY = "#7A7A7A"
@@ -41,6 +42,7 @@ class Chart(Figure):  # type: ignore[misc]  # plotly ships no types
         return str((self.layout.meta or {}).get("says", ""))
 
     def _repr_mimebundle_(self, *_: Any, **__: Any) -> dict[str, Any]:
+        SubjectWatcher.note_shown((self.layout.meta or {}).get("run"))
         download = {"format": "svg", "filename": str(self.layout.title.text or "chart")}
         config = {"displaylogo": False, "toImageButtonOptions": download}
         figure = json.loads(self.to_json())

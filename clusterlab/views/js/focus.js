@@ -4,6 +4,8 @@
 //
 // The listeners are on the window, in the capture phase, so that they run before Jupyter's.
 
+import { pinOutput } from "./keep_place.js";
+
 const WIDGETS =
   ".clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable, .clusterlab-studio, .clusterlab-practice, .clusterlab-room, .clusterlab-shop";
 const FOCUSABLE = "a[href], button, input, select, summary, textarea, [tabindex]";
@@ -25,6 +27,7 @@ export function guardNotebook() {
   const installed = Symbol.for("clusterlab.focus"); // every widget has its own copy of this script
   if (window[installed]) return;
   window[installed] = true;
+  for (const type of ["pointerdown", "keydown"]) window.addEventListener(type, pinOutput, true);
   window.addEventListener("pointerdown", takeFocus, true);
   window.addEventListener("keydown", keepKey, true);
   window.addEventListener("beforeinput", keepHistory, true);

@@ -1,6 +1,7 @@
 // Keeps a live cluster in sight while the learner works through a notebook, without ever covering a cell.
 // In a wide notebook, the whole view moves into a panel beside the cells. In a narrow one, the nodes move into a strip
 // below the cells whenever the view is scrolled away. Elements are moved rather than copied, so nothing is drawn twice.
+// A view stays in its cell while the notebook is about another run, which the kernel decides (see subject.py).
 
 import { button, html, put, putText } from "../dom.js";
 import { keepPlace } from "../keep_place.js";
@@ -13,7 +14,7 @@ const SIDE_MIN_WIDTH = 940; // px; a narrower notebook gets the strip instead of
 const STRIP_MIN_HEIGHT = 560; // px; in a shorter notebook, the strip shrinks to one line
 const USES_ESCAPE = ".cl-tapehead, .cl-tape, .cl-panels"; // elsewhere, Escape leaves the side panel
 
-// The docks of all live views on the page, oldest first. Every widget has its own copy of this script.
+// The docks of all live views on the page, the latest subject last. Every widget has its own copy of this script.
 const allDocks = () => (window[Symbol.for("clusterlab.docks")] ??= []);
 
 // Decide where each live view belongs. A notebook has at most one side panel or strip.
@@ -22,7 +23,7 @@ export function settleDocks() {
   for (const [notebook, group] of Map.groupBy(docks, (dock) => dock.notebook)) {
     if (!notebook?.clientWidth) continue; // outside a notebook, or in a hidden tab
     const boxWidth = notebook.clientWidth >= SIDE_MIN_WIDTH;
-    const running = group.filter((dock) => dock.isRunning);
+    const running = group.filter((dock) => dock.isRunning && dock.isSubject);
     const visible = running.filter((dock) => dock.inView).map((dock) => dock.view.cursor);
     const chosen = running.findLast((dock) => boxWidth || !visible.includes(dock.view.cursor));
     const place = !chosen || chosen.closed ? "cell" : boxWidth ? "side" : "strip";
@@ -90,11 +91,16 @@ export class Dock {
     this.observer.observe(scene);
     this.observer.observe(view.root);
     allDocks().push(this);
+    const isSubject = () => view.channel.get?.("_subject")?.is_subject ?? true;
+    this.isSubject = isSubject();
+    this.onSubject = () => this.setSubject(isSubject());
+    view.channel.on("change:_subject", this.onSubject);
   }
 
   // Remove the panel or strip, because the view was closed.
   end() {
     this.observer.disconnect();
+    this.view.channel.off("change:_subject", this.onSubject);
     if (this.place === "side") keepPlace(this.notebook);
     this.moveTo("cell");
     this.notebook?.removeAttribute("data-clusterlab-dock");
@@ -169,7 +175,12 @@ export class Dock {
 
   open() {
     this.closed = false;
-    allDocks().push(...allDocks().splice(allDocks().indexOf(this), 1));
+    this.setSubject(true);
+  }
+
+  setSubject(isSubject) {
+    this.isSubject = isSubject;
+    if (isSubject) allDocks().push(...allDocks().splice(allDocks().indexOf(this), 1));
     settleDocks();
   }
 
