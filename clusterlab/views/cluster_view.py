@@ -265,7 +265,9 @@ class ClusterView(ResponsiveWidget):
         self._answered.add(view)
         self.send({"type": "moved", "to": view})
         if self._moving is None and cluster.is_running:
-            self._moving = MovingView(self._repr_mimebundle_, lambda: self._subject["is_subject"])
+            self._moving = MovingView(
+                self._repr_mimebundle_, lambda: bool(self._subject["is_subject"])
+            )
             self._cleanups.append(self._moving.remove)
             cluster.at_stop(self._moving.stop)
 

@@ -82,4 +82,5 @@ def test_a_counterexample_loses_a_ticket_and_not_a_no_op(name, mistake):
     (answer,) = (one.answer for one in mistakes(name) if mistake in one.feedback)
     verdict = evaluate(exercises()[name], answer, lambda _: None, search_s=60)
     stop_watchdog()
-    assert "Ada's order for seat 7" in verdict["explanation"]
+    noun = "ticket" if name == "05/manager" else "order"
+    assert f"Ada's {noun} for seat 7" in verdict["explanation"]

@@ -121,3 +121,13 @@ def test_no_protocol_or_game_level_numbers_anything_with_the_sign_of_a_seat():
     for folder in ("protocols", "course/game_levels"):
         for file in (ROOT / "clusterlab" / folder).rglob("*.py"):
             assert "#{" not in file.read_text(encoding="utf-8"), file
+
+
+def test_lab_00_opens_with_a_picture_and_leaves_room_for_its_first_cell():
+    path = path_of("solutions", "00")
+    opening, code, *_ = json.loads(path.read_text(encoding="utf-8"))["cells"]
+    text = "".join(opening["source"])
+    (figure,) = re.findall(r"\((figures/.+?)\)", text)
+    assert int(ET.parse(path.parent / figure).getroot().get("height")) <= 160
+    assert len(text.split()) <= 120
+    assert code["cell_type"] == "code"

@@ -12,14 +12,14 @@ from clusterlab.views.page import replay_message
 from tests.views import scenes
 from tests.views.overlaps import SceneChecker
 
-DETAILS = ("term 2", "no-op", "nextIndex", "confirmed", "AppendEntries")
+DETAILS = ("term 2", "no-op", "nextIndex", "entry 7 confirmed", "AppendEntries")
 CASES = [
     ((), (), set(DETAILS)),
     ("term", (), set(DETAILS) - {"term 2"}),
     (["index", "replicas"], (), {"term 2", "no-op", "AppendEntries"}),
     ("details", (), set()),
-    ("details", ("confirmed",), {"confirmed"}),
-    ("details", ("replicas",), {"confirmed"}),
+    ("details", ("confirmed",), {"entry 7 confirmed"}),
+    ("details", ("replicas",), {"entry 7 confirmed"}),
     ("details", ("log", "messages"), {"no-op", "AppendEntries"}),
 ]
 

@@ -25,7 +25,8 @@ class SearchLeader(Coordinator):
 
     def respond(self, number: int) -> None:
         """Remember the size of the response, and send it."""
-        self.response_shown = self._describe_parts(number)
+        if number in self.missing:
+            self.response_shown = self._describe_parts(number)
         super().respond(number)
 
     def _describe_parts(self, number: int) -> str:
@@ -39,7 +40,7 @@ class SearchLeader(Coordinator):
         oldest = next(map(self._describe_parts, self.missing), None)
         return [
             draw.Value("received", oldest, compare=False),
-            draw.Value("response", self.response_shown, compare=False),
+            draw.Value("last response", self.response_shown, compare=False),
         ]
 
 
