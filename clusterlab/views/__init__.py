@@ -44,8 +44,8 @@ def watch(
     """Show a live view of a cluster, with controls for injecting faults.
 
     In a wide JupyterLab window, the view opens in a panel beside the notebook. Click a node to kill
-    or restart it, or right-click a node, link or message for a menu. The buttons below the cluster
-    open more tools, a space-time diagram and a table of every node's state. Press `?` for the
+    or restart it, or right-click a node, link or message for a menu. The Details switch adds a
+    legend, more tools, a space-time diagram and a table of every node's state. Press `?` for the
     keyboard shortcuts.
 
     Args:
@@ -55,7 +55,7 @@ def watch(
         layout: How to arrange the nodes: `ring`, `tiers` (in the order that requests pass through
             them), `line`, `tree`, `force`, or a dict of regions such as `{"eu": ["n1", "n2"], "us":
             ["n3"]}`. The default depends on the kinds of nodes.
-        unfold: The sections that are initially open: `diagram`, `tools` or `state`.
+        unfold: The sections that are initially open: `details`, `diagram`, `tools` or `state`.
         hide: Words that the reader doesn't know yet, such as `["log"]`. The view leaves out
             the labels, figures and legend entries that mention them. `"details"` hides all of
             these. The widget's method `reveal` shows them again.

@@ -15,6 +15,7 @@ from typing import NamedTuple, TypeAlias
 from clusterlab.core.display.reprs import format_call
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import Link
+from clusterlab.core.naming.old_content import figure_names
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import fault_of
@@ -166,7 +167,7 @@ def _figure_facts(figure: FigureJson) -> Iterator[str]:
         case "value":
             yield f"{name} = {'nothing' if figure['text'] is None else figure['text']}"
         case "quorum":
-            yield f"{name} {figure['count']}"
+            yield from (f"{known} {figure['count']}" for known in figure_names(name))
         case "queue":
             yield from (f"{figure['busy']} busy", f"{figure['waiting']} waiting")
         case "lease":

@@ -49,7 +49,7 @@ def shorten_all(labels: Iterable[str], length: int) -> dict[str, str]:
     numbers = count(1)
     for label in every:
         if label not in short:
-            numbered = (f"{label[: max(0, length - 1 - len(str(n)))]}#{n}" for n in numbers)
+            numbered = (f"{label[: max(0, length - 1 - len(str(n)))]}~{n}" for n in numbers)
             short[label] = next(text for text in numbered if text not in short.values())
     return short
 

@@ -80,6 +80,7 @@ def open_replay(chromium: Any, path: Path, screenshots: Path) -> tuple[float, fl
     page.locator(".cl-node").first.wait_for()
     diagram = page.locator(".cl-tapecanvas")
     if not diagram.is_visible():
+        page.locator("[data-unfold=details]").click()
         page.locator("[data-unfold=diagram]").click()
     page.evaluate(TWO_FRAMES)
     opening_s = time.monotonic() - start_s

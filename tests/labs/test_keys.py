@@ -19,7 +19,10 @@ print("set", "up")
 """
 # For each widget, the code that shows it and the parts to click.
 WIDGETS = {
-    "replay": ("show(sim.trace)", [".cl-node", ".cl-stage", ".cl-tapecanvas", "[type=search]"]),
+    "replay": (
+        "show(sim.trace, unfold=['diagram'])",
+        [".cl-node", ".cl-stage", ".cl-tapecanvas", "[type=search]"],
+    ),
     "question": ('predict("00/leader-dies")', [".cl-option", ".cl-question b"]),
     "sliders": ("explorable(line, slope=range(5))", ["[type=range]", ".cl-plot"]),
     "incident": (

@@ -206,7 +206,16 @@ def test_a_solution_runs_from_top_to_bottom_and_its_exercises_pass(
             assert engine != "sim" or verdict in shown(cell), f"{cell.source}\n---\n{shown(cell)}"
 
 
-def covered_labels(folder: Path) -> list[str]:
+EXCEPTIONS = {
+    "02": "too many controls: 1[1-4]$",  # a replay opens the space-time diagram
+    "21": "too many controls: 1[1-7]$",  # so do the mystery runs
+    "25": "too much text: 8[1-9] ",  # the all-reduce shows five partial sums on five workers
+    "27": "too much text: 8[1-9] ",  # the file system shows the chunks of six servers
+}
+"""The labs in which a view may exceed a limit of the plain view."""
+
+
+def problems_in(folder: Path) -> list[str]:
     """Show the scenes that a notebook has recorded in a browser, and list their problems."""
     with browser() as chromium:
         checker = SceneChecker(chromium)
@@ -214,7 +223,12 @@ def covered_labels(folder: Path) -> list[str]:
         return [
             f"{name}: {problem}"
             for name, scene in scenes.items()
-            for problem in dict.fromkeys(checker.problems(scene["message"], *scene["size"]))
+            for problem in dict.fromkeys(
+                [
+                    *checker.problems(scene["message"], *scene["size"]),
+                    *checker.clutter(scene["message"]),
+                ]
+            )
         ]
 
 
@@ -226,7 +240,8 @@ def test_no_label_in_a_lab_is_covered_or_cut_off(solved, name):
     assert not errors_of(cells), "\n\n".join(errors_of(cells))
     has_view = any(re.search(r"(?m)^watch\(", cell.source) for cell in cells)
     assert any(scenes.iterdir()) or not has_view, "no scene was recorded"
-    problems = covered_labels(scenes)
+    allowed = EXCEPTIONS.get(name[:2])
+    problems = [text for text in problems_in(scenes) if not (allowed and re.search(allowed, text))]
     assert not problems, "\n".join(problems)
     if name < "16":  # which introduces nextIndex and matchIndex
         for path in scenes.iterdir():

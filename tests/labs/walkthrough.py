@@ -381,6 +381,7 @@ def inject_faults(view: ViewControls, folder: Path) -> None:
     view.node(first).click()
     expect(view.node(first)).to_have_attribute("data-health", "up")
     if not view["[data-tool=pause]"].is_visible():
+        view["[data-unfold=details]"].click()
         view["[data-unfold=tools]"].click()
     view["[data-tool=pause]"].click()
     view.node(first).click()

@@ -113,3 +113,23 @@ def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any)
     builder.add("n1", "state", role="leader", epoch=1, label="far too lo…")
     checker.open(replay_message(builder.trace, chapters=()), 590, 410)
     assert any("is cut short" in text for text in checker.look()[1])
+
+
+@pytest.mark.parametrize(
+    ("style", "problem"),
+    [
+        (".cl-label { font-size: 11px !important }", "is too small"),
+        (".cl-playerrow *:is(button, select) { display: block !important }", "too many controls"),
+        (".clusterlab-view .cl-help[hidden] { display: block !important }", "too much text"),
+        (".cl-news { height: 330px }", "the nodes get only"),
+        (".cl-tags { translate: 120px -50px }", "lies on a link"),
+    ],
+)
+def test_each_limit_of_the_plain_view_is_checked(checker, style, problem):
+    trace = scenes.oversold().trace
+    message = {**replay_message(trace, chapters=()), "live": True, "now_ms": trace[-1].at_ms}
+    assert not [*checker.clutter(message)]
+    sheet = checker.tab.add_style_tag(content=style)
+    problems = [*checker.clutter(message)]
+    sheet.evaluate("sheet => sheet.remove()")
+    assert any(problem in text for text in problems)

@@ -12,7 +12,7 @@ from clusterlab.views.shorten import short_names, shorten_all
 
 SCRIPT = Path(views.__file__).parent / "js" / "topology" / "shorten.js"
 # Few letters make near misses likely. The signs are those that shortened labels contain.
-LABELS = st.lists(st.text("ab1=…#", max_size=14), max_size=12)
+LABELS = st.lists(st.text("ab1=…~", max_size=14), max_size=12)
 CASES = st.tuples(LABELS, st.integers(3, 8))
 
 

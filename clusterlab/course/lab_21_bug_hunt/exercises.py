@@ -70,7 +70,7 @@ class Run:
 
         from clusterlab.views import show  # noqa: PLC0415 - widgets are slow to load
 
-        display(show(self.trace, chapters=self.chapters))  # type: ignore[no-untyped-call]
+        display(show(self.trace, unfold=["diagram"], chapters=self.chapters))  # type: ignore[no-untyped-call]
 
 
 def _describe(message: Any) -> str:

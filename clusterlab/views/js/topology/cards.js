@@ -56,8 +56,14 @@ export function placeCards(sizes, stage, model, hasSmallText) {
         const box = { name: "", left, top, right: left + w, bottom: top + h, scale, above: top + h < y };
         const crossing = (pieces) => pieces.reduce((sum, piece) => sum + lengthIn(box, piece), 0);
         const covered = taken.reduce((sum, other) => sum + shared(box, other), 0);
+        const onCards = [...cards].reduce((sum, [other, card]) => sum + (other === name ? 0 : shared(box, card)), 0);
         const cost =
-          20 * covered + 40 * crossing(walls) + 12 * crossing(busyRoutes) + 10 * i + shrinkCost * (1 - scale);
+          20 * covered +
+          200 * onCards +
+          40 * crossing(walls) +
+          12 * crossing(busyRoutes) +
+          10 * i +
+          shrinkCost * (1 - scale);
         if (cost < least) [least] = [cost, cards.set(name, { ...box, covered })];
       });
     }

@@ -20,7 +20,7 @@ const GRID_REPAINT_MS = 250; // repainting fifty rows takes more than one frame
 const CROWDED_REPAINT_MS = 1200; // the same while hundreds of messages leave no time to spare
 const COLUMN_GAP = 14;
 const MARK_REACH = 5; // px around a mark that has no box
-const CARD_WIDTH = { least: 130, step: 30 }; // px
+const CARD_WIDTH = { least: 120, step: 30 }; // px
 const CARD_TOUCH = 300; // px² of the space around nodes that a card may cover
 const CARDS_MAX = 12;
 const SMALL_CROWN = "M-6.5 4.5 L-7 -3 L-3.2 0 L0 -5.5 L3.2 0 L7 -3 L6.5 4.5 Z";
@@ -337,7 +337,7 @@ export class NodeData {
     // A plain view can't shrink the text of a card that is in the way, so the cards get narrower instead.
     const isInTheWay = this.layout.isPlain && [...this.cards.values()].some(({ covered }) => covered > CARD_TOUCH);
     if (isInTheWay && widest > CARD_WIDTH.least)
-      return this.cardShapes(model, groups, contextOf, true, widest - CARD_WIDTH.step);
+      return this.cardShapes(model, groups, contextOf, true, Math.max(CARD_WIDTH.least, widest - CARD_WIDTH.step));
     return [...contents].flatMap(([name, { parts, height }]) => {
       const { left, top, right, bottom, scale, above } = this.cards.get(name);
       const high = (height + 2 * CARD_PADDING) * scale;

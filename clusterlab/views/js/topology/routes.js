@@ -7,7 +7,7 @@ const CURVATURES = [0, 0.1, -0.1, 0.2, -0.2, 0.32, -0.32];
 const SEGMENTS = 12; // line segments that approximate a curve when computing intersections
 const LABELS_AT = [0.36, 0.5, 0.64]; // fractions of a route at which a label can go
 const EDGE = 4; // px between a label and the side of the view
-const LABEL_GAPS = [12, 26, 40]; // px between a route and its label, to leave room for messages
+const LABEL_GAPS = [12, 26, 40, 56]; // px between a route and its label, to leave room for messages
 
 // The point that is `far` px from a, in the direction of b.
 function towards([ax, ay], [bx, by], far) {

@@ -36,7 +36,7 @@ export function shortenAll(labels, length) {
   }
   let number = 0;
   for (const [label] of open) {
-    const numbered = () => `${[...label].slice(0, Math.max(0, length - 1 - `${number}`.length)).join("")}#${number}`;
+    const numbered = () => `${[...label].slice(0, Math.max(0, length - 1 - `${number}`.length)).join("")}~${number}`;
     do number++;
     while (taken.has(numbered()));
     take(label, numbered());

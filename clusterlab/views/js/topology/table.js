@@ -43,9 +43,8 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
   // The key needs a second line for all that a log can show.
   if (!needs.isPlain && needs.hasLogs && scaleIn(roomBelow - KEY_LINE, size) >= 1) size.extra += KEY_LINE;
   const isWide = width > Math.max(WIDE.width, WIDE.ratio * height);
-  const isBeside =
-    width > 1.8 * RING_WIDTH.least &&
-    (isWide || (scaleIn(roomBelow, size) < smallest && !(needs.isPlain && arrangement?.boxes.length)));
+  const mayGoBeside = !needs.isPlain || (!arrangement?.boxes.length && height >= RING_HEIGHT.roomy);
+  const isBeside = width > 1.8 * RING_WIDTH.least && (isWide || (scaleIn(roomBelow, size) < smallest && mayGoBeside));
   const erasers = needs.compact ? needs.erasers.filter((name) => peers.includes(name)) : [];
   const room = isBeside ? height - CORNER_HEIGHT - KEY_LINE : roomBelow;
   if (scaleIn(room, { ...size, lifts: erasers.length * ERASED_LIFT }) >= (needs.isPlain ? 1 : TALL_ROWS_FROM))

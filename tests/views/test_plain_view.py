@@ -1,0 +1,157 @@
+"""The view as it first opens: its seats, its named messages and the Details switch."""
+
+import json
+import re
+
+import pytest
+
+from clusterlab import Buy, CompareAndSet, Get, Raft
+from clusterlab.protocols.transactions.sharded import ShardCoordinator
+from clusterlab.views.arrangements import arrange
+from clusterlab.views.page import replay_message
+from clusterlab.views.records import records_json
+from clusterlab.views.state import State, describe_state
+from tests.views import scenes
+from tests.views.conftest import Hello, IdleNode, TraceBuilder, sample_run
+
+
+def texts(screen, selector):
+    return screen.page.locator(selector).all_text_contents()
+
+
+@pytest.mark.browser
+def test_the_seats_agree_with_the_customers_history_and_the_servers_data(show_page):
+    cluster = scenes.oversold()
+    screen = show_page(cluster.trace, unfold=[])
+    tickets = [op for op in cluster.history.ok() if op.value is True]
+    states = set()
+    for last in [*tickets[::9], tickets[-1]]:
+        screen.js("view.goTo(given)", last.return_seq)
+        screen.wait(40)
+        for tile in screen.page.locator("[data-state=granted], [data-state=harmed]").all():
+            title, names = tile.inner_text().split("\n")
+            seat, _, state = title.partition(": ")
+            sold = [op.call for op in tickets if op.return_seq <= last.return_seq]
+            assert set(names.split(" + ")) == {buy.customer for buy in sold if buy.key == seat}
+            assert ("+" in names) <= bool(state)
+            kept = cluster.state(cluster.leader())["machine"].get(seat)
+            assert kept not in tile.locator("s").all_text_contents()
+            states.add(state)
+    assert states == {"", "twice", "lost"}
+
+
+@pytest.mark.browser
+def test_a_client_says_what_happened_to_its_operation(show_page):
+    cases = {
+        "Ada got seat 7": (Buy(7, "Ada"), "ok", True),
+        "Bob was refused seat 7": (Buy(7, "Bob"), "ok", False),
+        "Cy may have seat 8": (Buy(8, "Cy"), "info", None),
+        "<b>Dee didn't get seat 9": (Buy(9, "<b>Dee"), "fail", None),
+        "refused: CompareAndSet('x', 1, 2)": (CompareAndSet("x", 1, 2), "ok", False),
+        "done: Get('x') · got False": (Get("x"), "ok", False),
+    }
+    builder, ends = TraceBuilder(clients=["c1"]), {}
+    for words, (operation, outcome, value) in cases.items():
+        builder.at(10 * len(ends)).add("c1", "invoke", operation=operation)
+        ends[words] = builder.add("c1", "return", outcome=outcome, value=value)
+    screen = show_page(builder.trace, unfold=[])
+    for words, seq in ends.items():
+        screen.js("view.goTo(given)", seq)
+        screen.wait(40)
+        assert texts(screen, ".cl-client .cl-label") == [words]
+    assert texts(screen, ".cl-stakes strong") == ["Ada"]
+
+
+@pytest.mark.browser
+def test_a_new_message_is_named_and_a_heartbeat_is_not(show_page, builder):
+    first = builder.send("n1", "n3", Hello())
+    builder.at(10).deliver(first)
+    builder.at(20).send("n1", "n3", Hello())
+    builder.at(40).drop(builder.send("n2", "n4", Hello()), "lost")
+    builder.at(60).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace, unfold=[])
+    for at_ms, names in {5: ["Hello"], 15: [], 25: [], 42: ["Hello: lost"]}.items():
+        screen.js("view.goToTime(given)", at_ms)
+        screen.wait(40)
+        assert texts(screen, ".cl-messagenames text") == names
+
+
+@pytest.mark.browser
+def test_details_adds_the_legend_and_the_other_buttons_and_is_remembered(show_page):
+    screen = show_page(sample_run().trace, live=True, unfold=[])
+    extras = screen.page.locator(":is(.cl-legend, [data-unfold=diagram], [data-do=step]):visible")
+    assert texts(screen, ".cl-headline") == ["n2 is leader · n4 is down"]
+    assert extras.count() == 0
+    for count in (3, 0):
+        screen.page.locator("[data-unfold=details]").click()
+        screen.page.reload()
+        screen.wait(200)
+        assert extras.count() == count
+
+
+@pytest.mark.browser
+def test_a_mark_explains_itself_to_the_pointer_and_a_node_to_the_keyboard(show_page):
+    screen = show_page(scenes.raft(), unfold=[])
+    screen.page.keyboard.press("Tab")
+    screen.wait(40)
+    assert "(the ring around the node)" in texts(screen, ".cl-stage .cl-tip")[0]
+    screen.page.locator(".cl-is-outline").first.hover(force=True)
+    screen.wait(40)
+    tip = texts(screen, ".cl-stage .cl-tip")[0]
+    assert re.match(r"Entry \d+ from term \d, z=5: uncommitted", tip)
+
+
+@pytest.mark.browser
+def test_nodes_stay_in_place_while_a_live_run_fills_its_logs_and_does_damage(show_page):
+    trace = scenes.failover().trace
+    whole = replay_message(trace, chapters=())
+    cut = trace.of("return")[0].seq
+    changes = [change for change in whole["drawings"]["changes"] if change[0] < cut]
+    start = {
+        **whole,
+        "records": records_json(trace.events[:cut]),
+        "damage": {"start": 0, "marks": []},
+        "drawings": {**whole["drawings"], "changes": changes},
+    }
+    screen = show_page(trace, message=start, live=True, unfold=[])
+    grounds = screen.page.locator(".cl-ground").all()
+    before = [ground.bounding_box() for ground in grounds]
+    rest = {"type": "records", "now_ms": trace[-1].at_ms}
+    screen.send_to_page(json.loads(json.dumps({**whole, **rest})))
+    screen.wait(4000)
+    assert screen.page.locator("[data-damage=lost]").is_visible()
+    assert [ground.bounding_box() for ground in grounds] == before
+
+
+@pytest.mark.browser
+def test_full_screen_enlarges_the_view(show_page):
+    screen = show_page(sample_run().trace, unfold=[], paused=False)
+    screen.node("n1").press("f")
+    view = screen.page.locator('[data-full="true"]')
+    assert view.evaluate("view => view.currentCSSZoom") > 1.2
+    screen.page.keyboard.press("f")
+    view.wait_for(state="detached")
+
+
+class Zoned(IdleNode):
+    zone: str
+
+
+@pytest.mark.parametrize(
+    ("nodes", "boxes"),
+    [
+        (Raft.group(5), []),
+        (ShardCoordinator.group(3), ["shard coordinator", "shard 1", "shard 2"]),
+        ([Raft(n, members=tuple(g)) for g in ("abc", "de") for n in g], ["group 1", "group 2"]),
+        ([Raft(n, members=tuple("abc")) for n in "abcd"], []),
+        ([Zoned(f"n{i}", zone="ab"[i % 2]) for i in range(4)], ["zone a", "zone b"]),
+    ],
+)
+def test_servers_are_grouped_by_shard_or_zone(nodes, boxes):
+    cluster = scenes.simulate(nodes)
+    arrangement = arrange("auto", cluster.servers, cluster.trace)
+    assert [box.name for box in getattr(arrangement, "boxes", ())] == boxes
+
+
+def test_a_summary_uses_the_nodes_own_word_for_an_epoch():
+    assert "is the leader in term" in describe_state(State.of(scenes.raft()))
