@@ -355,8 +355,10 @@ def _positions_in_box(count: int, boxes: int) -> list[Point]:
     if count == 1:
         return [(0.5, 0.5)]
     # Stack the nodes, since labels are wide.
-    if count == TWO or (count == THREE and boxes >= THREE):
-        return [(0.5 + 0.1 * (-1) ** i, 0.1 + 0.66 * i / (count - 1)) for i in range(count)]
+    if count == TWO:
+        return [(0.6, 0.1), (0.4, 0.76)]
+    if count == THREE and boxes >= THREE:  # the links stay to the left of the labels
+        return [(0.2, 0.14), (0.33, 0.5), (0.2, 0.86)]
     if count == THREE:  # in reading order
         return [(0.5, 0.24), (0.275, 0.69), (0.725, 0.69)]
     if count <= 6:

@@ -292,7 +292,7 @@ def describe_state(state: State) -> str:
 
 
 def _epoch_word(node: NodeState) -> str:
-    """The word that a node's label uses for its epoch, such as "term" in "term 3"."""
+    """The word that a node's label uses for its epoch, such as "view" in "view 3"."""
     named = re.search(rf"([A-Za-z]+) {re.escape(str(node.epoch))}(\D|$)", node.label)
     return named[1] if named else "epoch"
 

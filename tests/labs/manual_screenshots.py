@@ -87,7 +87,7 @@ def take_finale(page: Page) -> None:
 @contextmanager
 def opened(folder: Path, lab: str) -> Iterator[Page]:
     """A context with a lab in JupyterLab, on a laptop's screen."""
-    with lab_server(folder, lab, CLUSTERLAB_ENGINE="sim") as (url, _), browser_page() as page:
+    with lab_server(folder, lab, CLUSTERLAB_ENGINE="live") as (url, _), browser_page() as page:
         page.set_viewport_size({"width": 1366, "height": 768})
         page.goto(url)
         page.get_by_text("Python 3 (ipykernel) | Idle").wait_for()

@@ -67,6 +67,10 @@ class SceneChecker:
         """Show a view of this width. `height` is that of a live view's panel or a replay's stage."""
         self.tab.evaluate(OPEN, [message, width, height])
 
+    def open_details(self, message: dict[str, Any], width: int, height: int | None = None) -> None:
+        """Show a view with the Details switch on."""
+        self.open({**message, "unfold": ["details"]}, width, height)
+
     def look(self, seq: int | None = None) -> tuple[int, list[str]]:
         """Return the number of labels and the problems after an event, or at the end."""
         labels, problems = self.tab.evaluate(DRAW, seq)

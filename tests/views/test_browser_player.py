@@ -330,7 +330,7 @@ def test_a_narrow_view_has_no_clipped_or_overlapping_text(show_page: Any) -> Non
 def live_screen(show_page, *, can_rewind):
     trace = sample_run().trace
     message = {**replay_message(trace, chapters=()), "can_rewind": can_rewind}
-    return show_page(trace, message=message, live=True, run="first", unfold=[])
+    return show_page(trace, message=message, live=True, run="first", unfold=["details"])
 
 
 def test_an_action_in_the_past_of_a_simulation_continues_from_there(show_page):

@@ -91,7 +91,7 @@ def test_logs_are_animated_only_if_they_rest_between_scrolls(show_page, gap_ms, 
     cluster = Cluster(Raft.group(3), engine="sim", seed=1)
     for number in range(200):
         cluster.put("x", number)
-    screen = show_page(cluster.trace, unfold=[])
+    screen = show_page(cluster.trace, unfold=["details"])
     screen.wait(3000)
     for share in (0.4, 0.5, 0.6):
         screen.js("view.seek(given)", share)

@@ -28,7 +28,7 @@ def test_five_nodes_with_role_label_and_crown(builder: TraceBuilder) -> None:
     assert [node.get("data-node") for node in nodes] == list(FIVE)
     assert {"leader · epoch 3", "2 done"} <= set(texts(svg))
     assert "leader" in texts(svg), "an epoch that the label tells is not told twice"
-    leaders = "n1 is the leader in epoch 2, n2 is the leader in epoch 3"
+    leaders = "n1 is the leader in view 2, n2 is the leader in epoch 3"
     assert svg.get("aria-label") == f"Five nodes at 0 ms: {leaders}."
     assert [c for c in svg.iter(f"{SVG}circle") if c.get("class") == "timer"]
 

@@ -79,7 +79,7 @@ def test_the_static_view_draws_only_lost_tickets_in_red(scene):
 @pytest.mark.parametrize("size", [SIDE_PANEL, (590, 240)], ids=["side panel", "with State open"])
 @pytest.mark.parametrize("scene", [failover, oversold])
 def test_the_browser_keeps_the_first_lost_ticket_in_sight_and_whole(checker, scene, size):
-    checker.open(replay_message(scene().trace, 300, chapters=()), *size)
+    checker.open_details(replay_message(scene().trace, 300, chapters=()), *size)
     assert checker.look()[1] == []
     red = [shape["texts"][-1] for shape in checker.tab.evaluate(SHAPES, ".cl-is-gone[data-of]")]
     assert red[0] == label_of(lost_writes(scene())[0].call)
@@ -96,6 +96,9 @@ def test_a_crashed_leaders_write_is_not_called_uncommitted(checker):
     assert "x=1" in [
         s["texts"][-1] for s in checker.tab.evaluate(SHAPES, ".cl-is-unheard[data-of=n1]")
     ]
+    assert "uncommitted" not in checker.tab.locator(".cl-stage").text_content()
+    checker.open_details(position_message(game), 1185)
+    checker.look()
     for text in (checker.tab.locator(".cl-stage").text_content(), static_texts(game.trace)):
         assert (UNHEARD in text, "uncommitted" in text) == (True, False)
 

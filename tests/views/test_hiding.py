@@ -40,7 +40,7 @@ def test_the_browser_leaves_out_the_same_details(chromium):
     checker, message = SceneChecker(chromium), replay_message(scenes.raft(), chapters=())
     for hide, revealed, expected in CASES:
         hidden = Hidden.of(hide).revealing(revealed) if revealed else Hidden.of(hide)
-        checker.open(hidden.message({**message, "unfold": []}), 1170)
+        checker.open_details(hidden.message(message), 1170)
         checker.look()
         text = " ".join(checker.tab.locator(".cl-stage, .cl-legend").all_text_contents())
         assert {detail for detail in DETAILS if detail in text} == expected

@@ -31,7 +31,7 @@ def view(chromium):
     checker = SceneChecker(chromium)
 
     def show(trace, size=SIDE_PANEL):
-        checker.open(replay_message(trace, 300, chapters=()), *size)
+        checker.open_details(replay_message(trace, 300, chapters=()), *size)
         assert checker.look()[1] == []
         return lambda selector: checker.tab.evaluate(SHAPES, selector)
 

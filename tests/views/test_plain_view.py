@@ -143,7 +143,7 @@ class Zoned(IdleNode):
         (Raft.group(5), []),
         (ShardCoordinator.group(3), ["shard coordinator", "shard 1", "shard 2"]),
         ([Raft(n, members=tuple(g)) for g in ("abc", "de") for n in g], ["group 1", "group 2"]),
-        ([Raft(n, members=tuple("abc")) for n in "abcd"], []),
+        ([Raft(n, members=tuple(sorted({"a", "b", n}))) for n in "abcd"], []),
         ([Zoned(f"n{i}", zone="ab"[i % 2]) for i in range(4)], ["zone a", "zone b"]),
     ],
 )

@@ -72,7 +72,7 @@ const quorumCount = ({ name, count, need }) => `${name}: ${count}${count >= need
 
 function quorumWidth([quorum], { compact }) {
   const count = CAPTION_CHAR * (quorum.name.length + 5);
-  if (compact) return Math.max(0.9 * count, Math.min(quorum.of, 7) * PIP_PITCH + 60);
+  if (compact) return Math.max(0.94 * count, Math.min(quorum.of, 7) * PIP_PITCH + 60);
   return Math.max(Math.min(quorum.of, 6) * RESPONSE_PITCH + 5, count + 58);
 }
 

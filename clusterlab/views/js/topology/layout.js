@@ -22,8 +22,10 @@ const CLIENT_TOP = 26; // px from the top to the clients at the end of a wall
 const WALL_TOP = 62; // px from the top to the end of a wall, which leaves room for clients that reach both sides
 const BANDS = { labelsBeside: 42, labelsAbove: 66 }; // px for the row of clients above a ring
 const BAND_BESIDE_FROM = 520; // px; in a narrower view, there is no room for labels beside those clients
+const BAND_FROM = 260; // px; a lower ring has its clients at the sides
 const BAND_SLOT = 115; // px that each of those clients needs
 const BAND_PITCH = 210; // px between them, at most
+const BAND_LABEL_ROOM = 40; // px beyond the outer slots
 const FREE_MAX = 4; // the maximum number of clients at the end of a wall
 
 // An ellipse. `point` returns the position at a fraction of its length, clockwise from the top.
@@ -96,10 +98,11 @@ function inBand({ clients, groups }, layout, width, band) {
   const slots = [...left, ...free, ...right];
   if (slots.length === 1 && !layout.walls.length) slots.push(null); // a server is at the top of the ring
   const pitch = Math.min(BAND_PITCH, width / slots.length);
-  const places = slots.map((name, i) => [
-    name,
-    [width / 2 + pitch * (i - (slots.length - 1) / 2), band - CLIENT_RADIUS],
-  ]);
+  const [wall] = layout.walls.length === 1 ? layout.walls : [];
+  const ends = wall ? [wall.points[0], wall.points.at(-1)].sort((a, b) => a[1] - b[1]) : [[width / 2]];
+  const spare = Math.max(0, (width - pitch * slots.length) / 2 - BAND_LABEL_ROOM);
+  const center = Math.max(width / 2 - spare, Math.min(width / 2 + spare, ends[0][0]));
+  const places = slots.map((name, i) => [name, [center + pitch * (i - (slots.length - 1) / 2), band - CLIENT_RADIUS]]);
   return new Map(places.filter(([name]) => name !== null));
 }
 
@@ -112,7 +115,7 @@ function ringSize({ servers, clients, groups, cards, compact, band }, width, hei
     const [top, bottom] = [band + 52, slim || height > 380 ? 62 : 38];
     const half = width / 2 - (slim ? 54 : 132);
     const ry = Math.min((height - top - bottom) / 2, 1.15 * half);
-    return [width / 2, (height + top - bottom) / 2, Math.min(half, 2.1 * ry), ry];
+    return [width / 2, (height + top - bottom) / 2, Math.min(half, 2.6 * ry), ry];
   }
   if (compact) {
     // A tall area has room for labels above and below the nodes. A flat one has them at the sides.

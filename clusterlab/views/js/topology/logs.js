@@ -67,7 +67,7 @@ export function logWindow(logs, width, style) {
   const losses = cells.filter(([index, cell]) => fork !== null && index >= fork && style.lostLabels.has(cell?.[1]));
   const pin = losses.length ? Math.min(...losses.map(([index]) => index)) : fork;
   const most = style.isBrief ? CELLS_WANTED + Number(logs.length <= FEW_LOGS) : Infinity;
-  // If there is room, an entry says "term 2" instead of "2".
+  // If there is room, an entry says "epoch 2" instead of "2".
   const spelledOut = { ...style, prefix: `${style.epochWord} ` };
   const wanted = Math.max(CELLS_WANTED, Math.min(most, style.length, SPELLED_OUT_CELLS));
   if (style.isPlain && logWidth(spelledOut, wanted) + (style.length > wanted ? SKIP_WIDTH : 0) <= width)
@@ -116,7 +116,7 @@ export function logShapes([log], width, context) {
   for (const index of indexes.filter((index) => index > log.start)) {
     const [cell, gone] = [cells.get(index), lost.get(index)];
     const box = { x: x(index), y: 0, w, h: COMPACT_HEIGHT };
-    const isOverwritten = cell && gone && !context.thin && (context.isTall || !context.isPlain);
+    const isOverwritten = cell && gone && !context.thin;
     // In a brief table of many logs, only the first of several entries with the same epoch and color states that epoch.
     const continues =
       context.isBrief && context.allOf("log", log.name).length > FEW_LOGS && cell && cell[0] === previous?.[0];

@@ -74,7 +74,7 @@ export class NodeData {
     const label = this.withoutBareValues(node);
     if (this.has(name, "queue") && /^([\d,]+ (busy|waiting)(, )?)+$/.test(label)) return "";
     const inTable = this.layout?.table && this.layout.rows.has(name) && this.has(name, "log");
-    return inTable ? label.replace(/ · \d+ committed/, "") : label;
+    return inTable || this.layout?.omitsPeers ? label.replace(/ · \d+ committed/, "") : label;
   }
 
   // The node whose row or card is at this point, or null.
