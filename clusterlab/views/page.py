@@ -199,6 +199,7 @@ body {{ max-width: 960px; margin: 32px auto; padding: 0 16px; background: Canvas
   color: CanvasText; font: 15px/1.5 {FONT}; }}
 h1 {{ margin: 0 0 16px; font-size: 20px; font-weight: 600; }}
 main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
+@media (max-width: 700px) {{ h1 {{ margin-bottom: 8px; font-size: 15px; }} }}
 @media (max-width: 480px) {{ body {{ margin: 12px auto; padding: 0 4px; }} }}
 @media (min-width: 1700px) and (min-height: 900px) {{ main {{ zoom: 1.4; }}
   body {{ max-width: 1650px; }} }}

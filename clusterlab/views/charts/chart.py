@@ -18,6 +18,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.views.charts.image import chart_svg
 from clusterlab.views.subject import SubjectWatcher
+from clusterlab.views.svg import FONT
 
 MIME = "application/vnd.plotly.v1+json"
 GRAY = "#7A7A7A"
@@ -58,7 +59,7 @@ def apply_page_theme(figure: dict[str, Any]) -> dict[str, Any]:
     """Restyle a figure's JSON in place to use the page's theme colors, and return the JSON."""
     layout = figure["layout"]
     layout |= {"paper_bgcolor": TRANSPARENT, "plot_bgcolor": TRANSPARENT}
-    layout["font"] = {**layout.get("font", {}), "color": GRAY}
+    layout["font"] = {"family": FONT, **layout.get("font", {}), "color": GRAY}
     layout["modebar"] = {"bgcolor": TRANSPARENT, "color": GRAY, "activecolor": GRAY}
     title = layout.get("title", {})
     texts = [title, title.get("subtitle", {})]

@@ -307,7 +307,12 @@ const describeItem = (item) => (itemNote(item) ? `${item.label} (${itemNote(item
 // For each kind: its shapes, the width that it wants, whether it can use more, and a description in words.
 // `shapes` and `width` take all of a node's figures with the same kind and name. A figure in a table can be `compact`.
 export const FIGURES = {
-  log: { shapes: logShapes, width: (_, style) => logWidth({ ...style, chars: 0 }, 2), grows: true, words: describeLog },
+  log: {
+    shapes: logShapes,
+    width: (_, style) => logWidth({ ...style, chars: 0 }, style.isBrief ? 3 : 2),
+    grows: true,
+    words: describeLog,
+  },
   value: {
     shapes: valueShapes,
     width: (siblings) =>

@@ -67,6 +67,7 @@ export function layOut(cluster, width, height, arrangement) {
   const fixed = arrangement && servers.every((name) => arrangement.places[name]);
   const hasBand =
     !fixed &&
+    height >= BAND_FROM &&
     servers.length > 1 &&
     !cluster.cards &&
     cluster.clients.length > 0 &&

@@ -153,7 +153,8 @@ export class NodeData {
     const isBrief = isPlain && this.stage.width < NARROW;
     const words = { lostLabels: damage.lost, epochWord: history.epochWord };
     const style = { ...this.figureHistory.logs, ...words, thin, marksWriters, isPlain, isBrief };
-    const showsProgress = layout.table && (!this.figureHistory.live || this.stage.view.showsDetail("nextIndex"));
+    const isLesson = Boolean(model.past.game) || model.past.start === "chapter";
+    const showsProgress = layout.table && (isLesson || this.stage.view.showsDetail("nextIndex"));
     const common = { ...compareNodes(model, groups, style), ...style, now };
     const contextOf = (name, inRow) => {
       const { dead, timers } = model.nodes.get(name);
