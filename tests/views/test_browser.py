@@ -165,7 +165,7 @@ def test_clients_that_join_during_a_partition_are_placed_with_their_servers(show
     across = screen.js(
         "Object.fromEntries([...view.stage.targets].map(([name, [x]]) => [name, x]))"
     )
-    (wall,) = screen.js("view.stage.walls.map((points) => points[0][0])")
+    wall = screen.js("view.stage.walls[0][0][0]")
     for client, server in (("east", "n1"), ("west", "n3")):
         assert (across[client] < wall) is (across[server] < wall)
         assert abs(across[client] - wall) > 100

@@ -68,7 +68,9 @@ def test_a_wide_notebook_has_the_cluster_beside_its_cells(notebook):
     cells, side, stage = (box(screen, part) for part in (CELLS, SIDE, ".cl-stage"))
     assert cells["x"] + cells["width"] <= side["x"] + 1
     assert stage["width"] * stage["height"] > 0.5 * side["width"] * side["height"]
-    expect(screen.page.locator(".cl-dockhead").get_by_text("n2 is leader · n4 is down")).to_be_visible()
+    expect(
+        screen.page.locator(".cl-dockhead").get_by_text("n2 is leader · n4 is down")
+    ).to_be_visible()
     expect(screen.page.locator(".cl-slider")).to_be_in_viewport(ratio=0.9)
 
 

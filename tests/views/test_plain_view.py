@@ -49,6 +49,7 @@ def test_a_client_says_what_happened_to_its_operation(show_page):
         "<b>Dee didn't get seat 9": (Buy(9, "<b>Dee"), "fail", None),
         "refused: CompareAndSet('x', 1, 2)": (CompareAndSet("x", 1, 2), "ok", False),
         "done: Get('x') · got False": (Get("x"), "ok", False),
+        "Eve got seat 7, but so did Ada": (Buy(7, "Eve"), "ok", True),
     }
     builder, ends = TraceBuilder(clients=["c1"]), {}
     for words, (operation, outcome, value) in cases.items():
@@ -59,7 +60,7 @@ def test_a_client_says_what_happened_to_its_operation(show_page):
         screen.js("view.goTo(given)", seq)
         screen.wait(40)
         assert texts(screen, ".cl-client .cl-label") == [words]
-    assert texts(screen, ".cl-stakes strong") == ["Ada"]
+    assert texts(screen, ".cl-stakes strong") == ["Ada + Eve"]
 
 
 @pytest.mark.browser
@@ -74,6 +75,22 @@ def test_a_new_message_is_named_and_a_heartbeat_is_not(show_page, builder):
         screen.js("view.goToTime(given)", at_ms)
         screen.wait(40)
         assert texts(screen, ".cl-messagenames text") == names
+
+
+@pytest.mark.browser
+@pytest.mark.parametrize("motion", ["reduce", "no-preference"])
+def test_an_arrow_disappears_soon_after_its_message(show_page, builder, motion):
+    sent = builder.at(100).send("n1", "n3", Hello())
+    builder.at(110).deliver(sent)
+    builder.at(60_000).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace, unfold=[], reduced_motion=motion)
+    screen.js("[view.goToTime(105), view.pace(1)]")
+    screen.wait(600)
+    assert screen.page.locator(".cl-messagearrows g").count() == 1
+    screen.js("view.play()")
+    for _ in range(4):
+        screen.wait(600)
+    assert screen.page.locator(".cl-messagearrows g").count() == 0
 
 
 @pytest.mark.browser

@@ -38,6 +38,7 @@ export class MessageLayer {
   // Draw one frame. `now` is the cluster time shown, and `dt` is the real time since the last frame, in ms.
   draw(model, now, dt, theme, reducedMotion) {
     this.time += dt;
+    this.glows = this.glows.filter((glow) => this.time - glow.born < GLOW_MS);
     const c = fitCanvas(this.canvas, this.stage.width, this.stage.height);
     c.clearRect(0, 0, this.stage.width, this.stage.height);
     if (!reducedMotion && dt) this.drawSaves(c, model, theme);
@@ -220,7 +221,6 @@ export class MessageLayer {
   // Draw the fading routes of messages that were too fast to see.
   drawGlows(c, theme) {
     if (!this.glows.length) return;
-    this.glows = this.glows.filter((glow) => this.time - glow.born < GLOW_MS);
     const groups = new Map(); // by type and age, to save canvas calls
     for (const { m, born } of this.glows) {
       const route = this.stage.routeOf(m.src, m.dst);

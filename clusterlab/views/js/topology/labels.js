@@ -1,7 +1,7 @@
 // Places the nodes' labels so that they overlap as little as possible.
 
 import { leads } from "../dom.js";
-import { describeOperation, fit, nodeHeadline } from "./node_text.js";
+import { describeHarm, describeOperation, fit, nodeHeadline } from "./node_text.js";
 import { lengthIn, shared } from "./routes.js";
 import {
   CLIENT_CHARS,
@@ -155,7 +155,11 @@ export function nodeLabels({ model, layout, targets, width, corner, data, view }
   const written = [];
   // Crashed nodes get their labels first. Names that don't fit are still available as tooltips.
   for (const state of [...model.nodes.values()].sort((a, b) => b.dead - a.dead)) {
-    const node = { ...state, pid: view.showsDetail("PID") ? view.processes.labelOf(state) : "" };
+    const node = {
+      ...state,
+      harm: describeHarm(state, view.damage.harmed),
+      pid: view.showsDetail("PID") ? view.processes.labelOf(state) : "",
+    };
     if (layout.bandHeight && layout.rows.has(node.name)) outside.set(node.name, rowLabel(node, layout, targets, data));
     else if (coveredArea && !node.client) outside.set(node.name, nameOutside(node, layout, targets, written));
     else items.push(itemOf({ ...node, label: labelOf(node, data) }, layout, targets, width, sides));
@@ -217,7 +221,7 @@ function itemOf(node, layout, targets, width, sides) {
     wider: client ? clientHalfWidth(name) - CLIENT_RADIUS : 0,
     crown: leads(node.role) && !node.dead,
     head: [tellsName ? name : "", client ? "" : text].filter(Boolean).join(" · "),
-    label: client ? text || describeOperation(node) || taskOf(node) : crowd ? "" : node.label,
+    label: client ? text || describeOperation(node) + node.harm || taskOf(node) : crowd ? "" : node.label,
     pid: crowd ? "" : node.pid,
     sides: labelSides(name, client, x, layout),
     was: sides.get(name),

@@ -104,6 +104,8 @@ function inBand({ clients, groups }, layout, width, band) {
   const spare = Math.max(0, (width - pitch * slots.length) / 2 - BAND_LABEL_ROOM);
   const center = Math.max(width / 2 - spare, Math.min(width / 2 + spare, ends[0][0]));
   const places = slots.map((name, i) => [name, [center + pitch * (i - (slots.length - 1) / 2), band - CLIENT_RADIUS]]);
+  // If no client reaches both sides, the wall goes on between the clients.
+  if (wall && !free.length) layout.walls.push(straightWall(ends[0], [center, 6]));
   return new Map(places.filter(([name]) => name !== null));
 }
 

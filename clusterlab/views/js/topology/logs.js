@@ -113,13 +113,14 @@ export function logShapes([log], width, context) {
   const shapes = snapshotShapes(log, window);
   let diverged = dead;
   let previous = null;
+  const isDense = context.isBrief && context.allOf("log", log.name).length > FEW_LOGS;
   for (const index of indexes.filter((index) => index > log.start)) {
     const [cell, gone] = [cells.get(index), lost.get(index)];
     const box = { x: x(index), y: 0, w, h: COMPACT_HEIGHT };
-    const isOverwritten = cell && gone && !context.thin;
+    const isOverwritten =
+      cell && gone && !context.thin && (!isDense || context.isTall || context.lostLabels.has(gone[1]));
     // In a brief table of many logs, only the first of several entries with the same epoch and color states that epoch.
-    const continues =
-      context.isBrief && context.allOf("log", log.name).length > FEW_LOGS && cell && cell[0] === previous?.[0];
+    const continues = isDense && cell && cell[0] === previous?.[0];
     previous = log.refused?.includes(index) ? previous : cell;
     const baseline = isOverwritten && !context.isTall ? BASELINES.belowTag : BASELINES.alone;
     if (cell)

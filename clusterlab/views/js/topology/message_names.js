@@ -30,7 +30,7 @@ export class MessageNames {
     this.stage = stage;
     this.arrows = svg("g", { class: "cl-messagearrows" });
     this.element = svg("g", { class: "cl-messagenames", "aria-hidden": "true" });
-    this.shown = new Map(); // name -> {type, color, arrows: link -> {element, route, seenAt}, label, box, link, triedAt}
+    this.shown = new Map(); // name -> {type, color, arrows: link -> {element, route, seenAt}, label, box, link, triedAt, since}
   }
 
   get obstacles() {
@@ -62,13 +62,14 @@ export class MessageNames {
     }
   }
 
+  // Remove the arrows whose messages have arrived. The one that has the name lingers.
   expire(name, alike, now, lingerMs) {
-    const { arrows, label } = this.shown.get(name);
+    const { arrows, label, link: namedLink } = this.shown.get(name);
     const links = new Set(alike.map(linkOf));
     for (const [link, arrow] of arrows) {
       put(arrow.element, "data-over", !links.has(link));
       if (links.has(link)) arrow.seenAt = now;
-      else if (now - arrow.seenAt >= lingerMs) {
+      else if (link !== namedLink || now - arrow.seenAt >= lingerMs) {
         arrow.element.remove();
         arrows.delete(link);
       }
@@ -80,10 +81,10 @@ export class MessageNames {
 
   add(name, alike, now, theme) {
     if (!this.shown.has(name)) {
-      if (this.shown.size >= NAMES_MAX) return;
+      if (this.shown.size >= NAMES_MAX && !this.makeRoom(now)) return;
       const [m] = alike;
       const color = isLost(m) ? theme.bad : m.answer === false ? theme.ink : forBackground(m.appearance.colour, theme);
-      this.shown.set(name, { type: m.type, color, arrows: new Map(), triedAt: -Infinity });
+      this.shown.set(name, { type: m.type, color, arrows: new Map(), triedAt: -Infinity, since: now });
     }
     const { arrows, color } = this.shown.get(name);
     for (const m of alike) {
@@ -93,6 +94,14 @@ export class MessageNames {
       const element = this.arrows.appendChild(arrowAlong(route, color, isLost(m)));
       arrows.set(linkOf(m), { element, route, seenAt: now });
     }
+  }
+
+  // Steady traffic must not keep a new kind of message out, so a name that has been read gives way between messages.
+  makeRoom(now) {
+    const isSpent = ({ arrows, since }) => now - since > LINGER_MS && [...arrows.values()].every((a) => a.seenAt < now);
+    const [name] = [...this.shown].find(([, entry]) => isSpent(entry)) ?? [];
+    if (name) this.expire(name, [], now, 0);
+    return Boolean(name);
   }
 
   // Put a name beside one of its arrows, where it covers no node and no text. Without such a place, leave it out.

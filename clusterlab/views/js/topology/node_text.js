@@ -45,8 +45,13 @@ export function describeOperation(node, isWhole = false) {
   return `${OUTCOMES[outcome]}: ${call}${hasResult ? ` · got ${result}` : ""}`;
 }
 
-// Whether the thing that a client has just got is also somebody else's, or lost.
-export function isHarmed(node, harmed) {
+// The end of that sentence if the thing that a client has just got is lost or also somebody else's, or else "".
+export function describeHarm(node, harmed) {
   const operation = operationOf(node);
-  return Boolean(operation?.stake) && outcomeOf(operation) === "ok" && harmed.has(operation.stake[0]);
+  if (!operation?.stake || outcomeOf(operation) !== "ok") return "";
+  const [thing, owner] = operation.stake;
+  if (!harmed.has(thing)) return "";
+  const { lost, owners } = harmed.get(thing);
+  const rival = [...owners].find((name) => name !== owner);
+  return lost.has(owner) ? ", but it was lost" : rival ? `, but so did ${rival}` : "";
 }

@@ -4,7 +4,7 @@ import { bodyPath, leads, put, putAll, putText, roleStyle, svg } from "../dom.js
 import { describeSkew } from "../run/descriptions.js";
 import { healthOf } from "../run/model.js";
 import { nodeLabels } from "./labels.js";
-import { describeMarks, describeOperation, isHarmed, nodeHeadline } from "./node_text.js";
+import { describeHarm, describeMarks, describeOperation, nodeHeadline } from "./node_text.js";
 import { writerMark } from "./shape_parts.js";
 import { shortNames } from "./shorten.js";
 import { CLIENT_CHARS, CLIENT_RADIUS, clientHalfWidth, MIN_NAMED_RADIUS, nameChars } from "./sizes.js";
@@ -97,7 +97,7 @@ export class Nodes {
     this.obstacles = [...taken, ...this.labelBoxes];
     for (const [name, text] of labels) {
       const parts = this.parts.get(name);
-      put(parts.tag, "data-harmed", isHarmed(model.nodes.get(name), stage.view.damage.harmed));
+      put(parts.tag, "data-harmed", Boolean(describeHarm(model.nodes.get(name), stage.view.damage.harmed)));
       parts.side = text.side;
       this.putTag(parts, text);
     }

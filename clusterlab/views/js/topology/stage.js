@@ -121,7 +121,7 @@ export class Stage {
     }
     this.askForHeight(model, width);
     const height = this.element.clientHeight || STAGE_HEIGHT;
-    const seen = `${model.version} ${width} ${height} ${this.selected} ${this.corner.width} ${this.figureHistory.outline}`;
+    const seen = `${model.version} ${width} ${height} ${this.selected} ${this.corner.width} ${this.figureHistory.outline} ${this.view.damage.counted}`;
     const changed = seen !== this.seen;
     this.seen = seen;
     if (changed) this.arrange(model, width, height, reducedMotion);
