@@ -337,6 +337,7 @@ def _regions(layout: Regions, links: Links) -> Arrangement:
     rows = math.ceil(len(names) / max(columns, 1))
     servers = {node for region in layout.values() for node in region}
     positions: dict[NodeId, Point] = {}
+    label_sides: dict[NodeId, str] = {}
     boxes = []
     for i, name in enumerate(names):
         width, height = 1 / columns - REGION_GAP, 1 / rows - REGION_GAP
@@ -345,9 +346,11 @@ def _regions(layout: Regions, links: Links) -> Arrangement:
         boxes.append(Box(str(name), x, y, width, height))
         at_home = [c for c in links.keys() - servers if links[c] and links[c] <= {*layout[name]}]
         inside = [*sorted(at_home), *layout[name]]
+        if len(inside) == THREE <= columns:
+            label_sides |= dict.fromkeys(inside, "right")
         for node, (u, v) in zip(inside, _positions_in_box(len(inside), columns), strict=True):
             positions[node] = (x + width * u, y + height * v)
-    return Arrangement("regions", positions, tuple(boxes))
+    return Arrangement("regions", positions, tuple(boxes), label_sides)
 
 
 def _positions_in_box(count: int, boxes: int) -> list[Point]:
@@ -358,7 +361,7 @@ def _positions_in_box(count: int, boxes: int) -> list[Point]:
     if count == TWO:
         return [(0.6, 0.1), (0.4, 0.76)]
     if count == THREE and boxes >= THREE:  # the links stay to the left of the labels
-        return [(0.2, 0.14), (0.33, 0.5), (0.2, 0.86)]
+        return [(0.2, 0.2), (0.33, 0.55), (0.2, 0.9)]
     if count == THREE:  # in reading order
         return [(0.5, 0.24), (0.275, 0.69), (0.725, 0.69)]
     if count <= 6:

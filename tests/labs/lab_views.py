@@ -72,4 +72,5 @@ def _message_of(view: ClusterView) -> dict[str, Any]:
     )
     if view._feed:
         message |= {"live": True, "now_ms": max((e.at_ms for e in view._trace), default=0)}
-    return {**message, "start": "end", "unfold": [*view._unfold]}
+    start = "chapter" if message["start"] == "chapter" else "end"
+    return {**message, "start": start, "unfold": [*view._unfold]}

@@ -64,7 +64,7 @@ class SceneChecker:
         self.tab.evaluate(SCRIPT)
 
     def open(self, message: dict[str, Any], width: int, height: int | None = None) -> None:
-        """Show a view of this width. `height` is that of a live view's panel or a replay's stage."""
+        """Show a view. `height` is that of a live view's panel or a replay's stage."""
         self.tab.evaluate(OPEN, [message, width, height])
 
     def open_details(self, message: dict[str, Any], width: int, height: int | None = None) -> None:

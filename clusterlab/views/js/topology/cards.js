@@ -18,7 +18,7 @@ export function cardContent(groups, widest, context) {
     const shapes = figure.shapes(group, boxWidth, context);
     parts.push({ key, shapes, dx, dy });
     [width, height] = [Math.max(width, dx + boxWidth), Math.max(height, dy + heightOfShapes(shapes))];
-    dx += boxWidth + 8;
+    dx += boxWidth + 12;
   }
   return { parts, width, height };
 }
@@ -32,8 +32,9 @@ export function placeCards(sizes, stage, model, hasSmallText) {
   const taken = [...(layout.reserved ?? []), ...[...targets].map(([name, at]) => around(at, reachOf(name)))];
   const walls = layout.walls.flatMap(({ points }) => points.slice(1).map((end, i) => [points[i], end]));
   const busyRoutes = stage.busyRoutes();
+  const isDead = (name) => Boolean(model.nodes.get(name)?.dead); // running nodes choose first
   const cards = new Map();
-  for (const [name, size] of sizes) {
+  for (const [name, size] of [...sizes].sort(([a], [b]) => isDead(a) - isDead(b))) {
     if (!targets.has(name)) continue;
     const [x, y] = targets.get(name);
     const gap = reachOf(name) + 5;
@@ -50,7 +51,11 @@ export function placeCards(sizes, stage, model, hasSmallText) {
         [x - shift, y + gap],
         [x - shift, y - gap - h - 6],
       ]);
-      [...sides, ...stacked].forEach(([wantedX, wantedY], i) => {
+      const shifted = sides.flatMap(([left]) => [
+        [left, y - h + 10],
+        [left, y - 10],
+      ]);
+      [...sides, ...stacked, ...shifted].forEach(([wantedX, wantedY], i) => {
         const left = Math.max(4, Math.min(width - 4 - w, wantedX));
         const top = Math.max(4, Math.min(height - 4 - h, wantedY));
         const box = { name: "", left, top, right: left + w, bottom: top + h, scale, above: top + h < y };

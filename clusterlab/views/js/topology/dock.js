@@ -5,7 +5,7 @@
 
 import { button, html, put, putText } from "../dom.js";
 import { keepPlace } from "../keep_place.js";
-import { headlineOf } from "../panels/headline.js";
+import { headlineOf } from "../run/headline.js";
 import { PartitionButtons } from "./partition_buttons.js";
 import { PastNote } from "./past_note.js";
 

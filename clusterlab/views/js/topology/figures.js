@@ -70,14 +70,19 @@ function valueShapes(siblings, width, { usual, dead, compact, allOf }) {
 
 const quorumCount = ({ name, count, need }) => `${name}: ${count}${count >= need ? " ✓" : ""}`;
 
-function quorumWidth([quorum], { compact }) {
+// In a narrow view, a card gets the small form of a quorum too, so that it leaves room for the messages.
+const isSmallQuorum = ({ compact, isBrief, inRow }) => compact || (isBrief && !inRow);
+
+function quorumWidth([quorum], context) {
+  const compact = isSmallQuorum(context);
   const count = CAPTION_CHAR * (quorum.name.length + 5);
   if (compact) return Math.max(0.94 * count, Math.min(quorum.of, 7) * PIP_PITCH + 60);
   return Math.max(Math.min(quorum.of, 6) * RESPONSE_PITCH + 5, count + 58);
 }
 
 // A box for each node that can respond, and a line after as many boxes as are needed.
-function quorumShapes([quorum], width, { compact }) {
+function quorumShapes([quorum], width, context) {
+  const compact = isSmallQuorum(context);
   const { name, have, count, need } = quorum;
   const shown = Math.min(quorum.of, 24);
   const needs = `needs ${need}`;

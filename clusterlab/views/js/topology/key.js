@@ -34,8 +34,10 @@ export function meaningOf(shape, words) {
 
 // `area` is {left, top, width, lines, pitch, font}.
 // `seen` remembers the states of entries that have occurred. They come and go too fast for the key to follow.
-export function keyShapes(shapes, area, words, seen) {
-  const entries = entriesFor(words).filter(([explains, text]) => seen.has(text) || shapes.some(explains));
+// With `only`, the key is limited to those texts.
+export function keyShapes(shapes, area, words, seen, only) {
+  const wanted = entriesFor(words).filter(([, text]) => !only || only.includes(text));
+  const entries = wanted.filter(([explains, text]) => seen.has(text) || shapes.some(explains));
   for (const [, text] of entries) if (/committed|refused/.test(text)) seen.add(text);
   while (entries.length && flow(entries, area).at(-1).line >= Math.max(1, area.lines)) entries.shift();
   return flow(entries, area).flatMap(({ x, line }, i) => {

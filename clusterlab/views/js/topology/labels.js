@@ -19,6 +19,7 @@ const LINE_HEIGHT = 15;
 const SHORT_LINE_CHARS = 15; // characters in a shortened line
 const CLIENT_LINE_CHARS = [26, 17, 11];
 const DIAGONALS = ["left up", "right up", "left down", "right down"];
+const LABEL_GAP = 6; // px between two labels on one line
 const NODE_GAP = 16; // px from the edge of a node
 const WRAPPING_COST = 30; // px²: the cost of each step of wrapping or shortening a label
 const LOSS_COST = 40; // px²: the cost of each character that is left out
@@ -26,7 +27,8 @@ const SIDE_COST = 6; // px²: the cost of each less preferred side
 const MOVE_COST = 40; // px²: the cost of moving a label to another side
 const OVERLAP_WEIGHT = 25; // the weight of overlapping a static element, relative to overlapping a route
 const ROUTE_MARGIN = 5; // px on either side of a route that messages cover
-const CROSSING_COST = 1; // px²: the cost of each px of a route that crosses a label
+const CROSSING_COST = 2; // px²: the cost of each px of a route that crosses a label
+const CROSSING_COST_MAX = 300; // px²: any number of routes costs less than leaving out a few words
 const TOUCH_AREA = 20; // px²: labels that overlap by less than this only touch
 
 const lettersIn = (lines) => lines.join("").replace(/[ ·]/g, "").length;
@@ -52,10 +54,16 @@ function placeLabels(items, taken, cards, busyRoutes) {
       if (least < (shorter + 1) * WRAPPING_COST) break;
     }
     placed.set(item.name, best);
-    if (best.lines.length) covered.push({ ...best.box, name: item.name });
+    if (best.lines.length)
+      covered.push({
+        ...best.box,
+        left: best.box.left - LABEL_GAP,
+        right: best.box.right + LABEL_GAP,
+        name: item.name,
+      });
   }
   // Clients choose first, but a client's label gives way to a card, or to a label that has found no other place.
-  const solid = [...cards, ...covered.slice(taken.length)];
+  const solid = [...cards, ...[...placed].flatMap(([name, { box, lines }]) => (lines.length ? { ...box, name } : []))];
   for (const { name } of items.filter(({ client }) => client)) {
     const text = placed.get(name);
     if (solid.some((other) => other.name !== name && shared(text.box, other) > TOUCH_AREA)) text.lines = [];
@@ -134,7 +142,7 @@ function coveredArea(box, taken, { name, within }) {
   return sum;
 }
 
-// The area of a box, in px², that messages fly through.
+// The cost of the messages that fly through a box.
 function crossed({ left, top, right, bottom }, busyRoutes) {
   if (right - left < 1) return 0;
   const near = {
@@ -143,7 +151,8 @@ function crossed({ left, top, right, bottom }, busyRoutes) {
     right: right + ROUTE_MARGIN,
     bottom: bottom + ROUTE_MARGIN,
   };
-  return busyRoutes.reduce((sum, piece) => sum + CROSSING_COST * lengthIn(near, piece), 0);
+  const cost = busyRoutes.reduce((sum, piece) => sum + CROSSING_COST * lengthIn(near, piece), 0);
+  return (CROSSING_COST_MAX * cost) / (CROSSING_COST_MAX + cost);
 }
 
 // Returns the `labels` of all nodes, as name -> {lines, dx, dy, anchor, side, box}, and the boxes that were `taken`
@@ -217,7 +226,7 @@ function itemOf(node, layout, targets, width, sides) {
     font: layout.font,
     x,
     y,
-    radius: (client ? CLIENT_RADIUS - 9 : layout.radius) + (node.isolated ? 10 : 0),
+    radius: (client ? CLIENT_RADIUS - 9 : layout.radius) + (node.isolated ? (client ? 18 : 10) : 0),
     wider: client ? clientHalfWidth(name) - CLIENT_RADIUS : 0,
     crown: leads(node.role) && !node.dead,
     head: [tellsName ? name : "", client ? "" : text].filter(Boolean).join(" · "),
@@ -237,6 +246,7 @@ const taskOf = (node) => (node.role === "client" ? "" : (node.label ?? ""));
 // The sides on which a node's label can go, best first.
 function labelSides(name, client, x, layout) {
   const outwards = x < layout.middle[0] - 20 ? ["left", "right"] : ["right", "left"];
+  if (client && layout.labelsAbove) return ["above", "below", outwards[0]];
   // Between two clients, a label could belong to either.
   const inwards = [...layout.clients.values()].every(([other]) => other <= x) && x < layout.middle[0] ? ["right"] : [];
   if (client)

@@ -78,11 +78,17 @@ export function layOut(cluster, width, height, arrangement) {
       ? BANDS.labelsAbove
       : BANDS.labelsBeside;
   const layout = fixed ? arranged(arrangement, cluster, width, height) : onRing({ ...cluster, band }, width, height);
+  layout.labelsAbove = band === BANDS.labelsAbove;
   layout.clientsOnTop =
     hasBand || width < ((compact && !layout.boxes.length) || servers.length === 1 ? COMPACT_NARROW : NARROW);
   layout.clients = hasBand
     ? inBand(cluster, layout, width, band)
     : clientPlaces(cluster, layout, arrangement, width, height);
+  if (layout.splitsRegion) {
+    // The wall goes around the clients of each side, and ends below those that reach both.
+    const top = cluster.clients.some((name) => !cluster.groups.flat().includes(name)) ? WALL_TOP : 10;
+    layout.walls = voronoi(new Map([...layout.places, ...layout.clients]), cluster.groups, width, height, top);
+  }
   return layout;
 }
 
@@ -235,7 +241,7 @@ function arranged(arrangement, { servers, clients, groups, compact }, width, hei
   const beside = compact && width >= COMPACT_NARROW ? [hasOutsideClients ? 84 : 8, 58, 8, 26] : null;
   const grouped = arrangement.boxes.length && width < NARROW ? [0, hasOutsideClients ? 84 : 30, 0, 26] : null;
   const [left, top, right, bottom] = grouped ?? beside ?? (width < NARROW ? NARROW_MARGINS : MARGINS);
-  const column = Object.values(arrangement.words).filter((side) => side === "right").length > 2;
+  const column = Object.values(arrangement.words).filter((side) => side === "right").length > 2 && !grouped;
   const boxWidth = width - left - right - (width < NARROW && column ? SIDE_LABEL_WIDTH : 0);
   const high = height - top - bottom;
   const placeOf = ([x, y]) => [left + boxWidth * x, top + high * y];
@@ -259,11 +265,15 @@ function arranged(arrangement, { servers, clients, groups, compact }, width, hei
   return {
     places,
     boxes,
-    radius: Math.max(6, Math.min(width < NARROW ? 20 : 28, 0.36 * near - 2, roomAbove(places, arrangement.words))),
+    radius: Math.max(
+      6,
+      Math.min(width < NARROW || boxes.length > 2 ? 20 : 28, 0.36 * near - 2, roomAbove(places, arrangement.words)),
+    ),
     walls: voronoi(sites.places ?? sites, sites.groups ?? groups, width, height),
     words: arrangement.words,
     bulge: arrangement.bulge,
     fixed: true,
+    splitsRegion: boxes.length > 0 && sites === places,
     middle: [width / 2, top + high / 2],
     placeOf,
   };
@@ -294,7 +304,7 @@ function sitesOf(boxes, places, groups) {
 }
 
 // The edges of the nodes' Voronoi diagram that separate nodes of different groups.
-export function voronoi(places, groups, width, height) {
+export function voronoi(places, groups, width, height, top = 10) {
   const side = new Map(groups.flatMap((group, i) => group.map((name) => [name, i])));
   const names = [...places.keys()].filter((name) => side.has(name));
   const walls = [];
@@ -318,7 +328,7 @@ export function voronoi(places, groups, width, height) {
       bound(dx, width - 10 - x);
       bound(-dx, x - 10);
       bound(dy, height - 10 - y);
-      bound(-dy, y - 10);
+      bound(-dy, y - top);
       for (const name of names) {
         if (name === one || name === other) continue;
         const [cx, cy] = places.get(name);

@@ -11,6 +11,8 @@ const CELLS_WANTED = 3; // labels are shortened until this many cells fit
 const SPELLED_OUT_CELLS = 6; // an epoch's name is left out unless this many cells fit with it
 const TITLE_WIDTH = 108; // px for the longest title of a column
 const FEW_LOGS = 3;
+const USUAL_CHARS = 7;
+const CARD_LOG_WIDTH = 150; // px; a narrower log shows one whole label rather than several short ones
 const PINNED_MAX = 4; // cells at the divergence, starting with the last one on which the logs agree
 const CELL_GAP = 3;
 const SKIP_WIDTH = 16; // px for the marker of skipped entries
@@ -67,11 +69,15 @@ export function logWindow(logs, width, style) {
   const losses = cells.filter(([index, cell]) => fork !== null && index >= fork && style.lostLabels.has(cell?.[1]));
   const pin = losses.length ? Math.min(...losses.map(([index]) => index)) : fork;
   const most = style.isBrief ? CELLS_WANTED + Number(logs.length <= FEW_LOGS) : Infinity;
-  // If there is room, an entry says "epoch 2" instead of "2".
-  const spelledOut = { ...style, prefix: `${style.epochWord} ` };
-  const wanted = Math.max(CELLS_WANTED, Math.min(most, style.length, SPELLED_OUT_CELLS));
-  if (style.isPlain && logWidth(spelledOut, wanted) + (style.length > wanted ? SKIP_WIDTH : 0) <= width)
-    style = spelledOut;
+  const wanted = style.isBrief ? CELLS_WANTED : Math.max(CELLS_WANTED, Math.min(style.length, SPELLED_OUT_CELLS));
+  if (style.isPlain) {
+    // If there is room, an entry says "epoch 2" instead of "2".
+    const prefix = `${style.epochWord} `;
+    const near = cells.filter(([index, cell]) => cell && (index > newest - wanted || index === pin));
+    const chars = Math.max(Math.min(style.chars, USUAL_CHARS), ...near.map(([, cell]) => labelChars(cell[1])));
+    const needed = logWidth({ ...style, prefix, chars }, wanted) + (style.length > wanted ? SKIP_WIDTH : 0);
+    if (needed <= width) style = { ...style, prefix };
+  }
   for (let chars = style.thin ? 0 : LABEL_CHARS[0]; ; chars++) {
     const roomy = style.isPlain ? Math.min(TITLE_WIDTH, Math.floor((width - END_ROOM - SKIP_WIDTH) / wanted)) : 0;
     const pitch = Math.max(20, roomy, pitchOf(style, chars));
@@ -79,12 +85,14 @@ export function logWindow(logs, width, style) {
     const { indexes, pinned } = chooseIndexes(newest, pin, losses.length > 0, room, pitch);
     const places = new Map(indexes.map((index, i) => [index, i * pitch + (pinned && i >= pinned ? SKIP_WIDTH : 0)]));
     const labels = cells.filter(([index, cell]) => cell && places.has(index)).map(([, cell]) => cell[1]);
-    const canGrow = Math.min(newest, CELLS_WANTED) * pitchOf(style, chars + 1) <= width - END_ROOM - SKIP_WIDTH;
+    const canGrow =
+      Math.min(newest, width < CARD_LOG_WIDTH ? 1 : CELLS_WANTED) * pitchOf(style, chars + 1) <=
+      width - END_ROOM - SKIP_WIDTH;
     if (canGrow && labels.some((label) => labelChars(label) > chars)) continue;
     return {
       indexes,
       prefix: style.prefix ?? "",
-      titleOf: (index) => (style.isPlain ? titleOf(index, logs, pitch) : String(index)),
+      titleOf: (index, scale) => (style.isPlain ? titleOf(index, logs, pitch * scale) : String(index)),
       x: (index) => places.get(index),
       cell: pitch - CELL_GAP,
       tab: style.thin ? 0 : tabWidth(style),

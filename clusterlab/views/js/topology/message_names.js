@@ -118,6 +118,8 @@ export class MessageNames {
       for (const box of boxesBeside(route, wide)) {
         const isInside = box.left > 0 && box.top > 0 && box.right < width && box.bottom < height;
         if (box.cost >= least || !isInside || taken.some((other) => shared(box, other))) continue;
+        const stem = [box.anchor, [(box.left + box.right) / 2, (box.top + box.bottom) / 2]];
+        if (entries.some((other) => other.box && lengthIn(other.box, stem))) continue;
         const cost = lines.reduce((sum, line) => sum + lengthIn(box, line), box.cost);
         if (cost >= least) continue;
         least = cost;

@@ -167,7 +167,11 @@ export class NodeData {
     const commits = [...figures.values()].flat().some(({ kind, committed }) => kind === "log" && committed !== null);
     this.words = { epochWord: history.epochWord, lostWords: damage.lostWords, commits };
     this.painted = [...shapes];
-    if (area && !isPlain) shapes.push(...keyShapes(shapes, { ...area, font: layout.font }, this.words, this.explained));
+    // A plain table needs a key only for the words that its cells have no room for.
+    const isTerse = layout.table?.isBeside && [...common.windows.values()].some(({ prefix }) => !prefix);
+    const only = isPlain ? [history.epochWord, "uncommitted"] : null;
+    if (area && (isTerse || !isPlain))
+      shapes.push(...keyShapes(shapes, { ...area, font: layout.font }, this.words, this.explained, only));
     // Thin rows stay on their own layer, where no message flies, so that repainting them doesn't repaint the nodes.
     const parent = layout.grid ? this.element : this.stage.figureLayer;
     if (this.shapes.front.parentNode !== parent) parent.append(this.shapes.front);
@@ -308,7 +312,12 @@ export class NodeData {
       if (!x && compact) shapes.push(textShape("header", fit(name, 6), table.left + 4, table.top + 12, "caption"));
       for (const index of window.indexes)
         shapes.push(
-          title(`${key} ${index}`, window.titleOf(index), x + window.x(index) + window.cell / 2, "caption middle"),
+          title(
+            `${key} ${index}`,
+            window.titleOf(index, scale),
+            x + window.x(index) + window.cell / 2,
+            "caption middle",
+          ),
         );
       if (window.skipX !== null) shapes.push(title(`${key} skip`, "⋯", x + window.skipX, "caption middle"));
     }

@@ -284,7 +284,7 @@ export class Stage {
   // The routes that messages take, as line segments.
   busyRoutes() {
     const names = [...this.targets.keys()];
-    if (names.length > 2 * LABELED_NODES_MAX) return [];
+    if (names.length > 2 * LABELED_NODES_MAX || (this.layout.fixed && !this.known.size)) return [];
     const arrows = [...this.figureHistory.arrows.values()].map((ends) => this.routeAround(this.targets, ...ends));
     if (arrows.length) return arrows.filter(Boolean).flatMap(segmentsOf);
     const key = JSON.stringify([names, this.known.size]);

@@ -67,7 +67,7 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
       y += pitch;
     }
   }
-  const across = Math.floor((right - left) / (size.nameWidth + TALLY.width));
+  const across = Math.floor((right - left + 1) / (size.nameWidth + TALLY.width));
   const tallies = Array.from({ length: tallyLines * across }, (_, i) => ({
     left: left + (i % across) * (size.nameWidth + TALLY.width),
     y: y + TALLY.height * (Math.floor(i / across) + 0.6),
@@ -87,8 +87,8 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
     scale,
     compact: needs.compact,
     rowHeight: size.rowHeight,
-    table: { left, top, right, pitch, dividers, tallies, key },
-    reserved: [{ name: "", left: place.left, top, right: width, bottom: needs.isPlain ? y : height }],
+    table: { isBeside, left, top, right, pitch, dividers, tallies, key },
+    reserved: [{ name: "", left: place.left, top, right: width, bottom: needs.isPlain ? y + KEY_LINE : height }],
   });
 }
 
@@ -129,7 +129,7 @@ function beside(size, needs, clients, width, height) {
 // null if that wouldn't make them larger.
 function zoomed(size, { zoomWidth, hasTallies }, width, room) {
   if (!zoomWidth) return null;
-  const tallyLines = hasTallies ? 1 : 0;
+  const tallyLines = hasTallies ? (size.count > 3 ? 2 : 1) : 0;
   const frame = size.nameWidth + 2 * MARGIN;
   const ringWidth = Math.max(RING_WIDTH.zoomed, 0.4 * width);
   const scale = Math.min(
