@@ -98,11 +98,10 @@ class Message:
             cls.__hash__ = _hash_of_field(cls._hashed_field)  # type: ignore[assignment,method-assign]
         if says is not None:
             _declare_sentence(cls, says)
-        if "_origin" in vars(cls):  # a placeholder
-            _message_classes.insert(0, cls)
-        else:
-            _message_classes.append(cls)
-            messages_by_handler_name.setdefault(snake_case(cls.__name__), []).append(cls)
+        is_placeholder = "_origin" in vars(cls)
+        namesakes = messages_by_handler_name.setdefault(snake_case(cls.__name__), [])
+        for classes in (namesakes, _message_classes):
+            classes.insert(0 if is_placeholder else len(classes), cls)
 
     __repr__ = repr_fields
 

@@ -208,7 +208,7 @@ def test_a_placeholder_of_the_grader_does_not_hide_a_real_class():
 
     stranger = placeholder(ClassInfo("a_student", "Put", "message", ("key", "value")))
     assert type(read_message("Put('x', 1)")) is Put
-    assert stranger not in messages_by_handler_name["put"]
+    assert messages_by_handler_name["put"][-1] is not stranger
 
 
 def test_a_message_name_refers_to_the_class_that_the_nodes_use():

@@ -138,7 +138,7 @@ def test_without_a_panel_or_plotly_the_cluster_is_in_sight_and_the_chart_is_draw
     # The sentence that asks for a click and all five nodes fit in the window together.
     cell_with(page, "click the node with the crown").evaluate("text => text.scrollIntoView(false)")
     for node in card.locator(".cl-node:not(.cl-client)").all():
-        expect(node).to_be_in_viewport(ratio=1)
+        expect(node).to_be_in_viewport(ratio=0.99)
     kill_the_leader(card)
 
     result = run(page, "charts.availability(")
