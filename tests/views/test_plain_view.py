@@ -107,6 +107,21 @@ def test_details_adds_the_legend_and_the_other_buttons_and_is_remembered(show_pa
 
 
 @pytest.mark.browser
+def test_after_one_partition_line_a_click_kills_again(show_page, builder):
+    screen = show_page(builder.trace, live=True, unfold=[])
+    screen.page.locator("[data-tool=cut]").click()
+    x, _ = screen.js("view.stage.places.get('n1')")
+    mouse = screen.page.mouse
+    mouse.move(*screen.in_page(x + 50, 5))
+    mouse.down()
+    mouse.move(*screen.in_page(x + 50, 370))
+    mouse.up()
+    screen.wait(40)
+    screen.node("n2").click()
+    assert [command["do"] for command in screen.sent] == ["partition", "kill"]
+
+
+@pytest.mark.browser
 def test_a_mark_explains_itself_to_the_pointer_and_a_node_to_the_keyboard(show_page):
     screen = show_page(scenes.raft(), unfold=[])
     screen.page.keyboard.press("Tab")

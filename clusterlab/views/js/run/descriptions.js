@@ -64,7 +64,7 @@ const DESCRIPTIONS = {
   set_timer: (r, d) => `${r.node} sets ${d.timer} to ${msText(d.after_ms)}`,
   cancel_timer: (r, d) => `${r.node} cancels ${d.timer}`,
   fire: (r, d) => `${r.node}: ${d.timer} fires`,
-  note: (r) => `${r.node}: ${markLabel(r)}`,
+  note: (r) => `${r.node ? `${r.node}: ` : ""}${markLabel(r)}`,
   save: (r, d) => `${r.node} writes ${Object.keys(d.values).join(", ")}`,
   state(r, d) {
     const parts = [d.role, d.epoch === null || labelHasEpoch(d) ? "" : `epoch ${d.epoch}`, d.label];

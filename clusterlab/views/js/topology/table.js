@@ -110,7 +110,8 @@ function below(size, room, width, height) {
 // The table takes only the width that it wants. If it gets less, the tallies go below the logs instead of beside them.
 function beside(size, needs, clients, width, height) {
   const clientRoom = RING_WIDTH.perClientColumn * Math.min(2, clients.length);
-  const ringWidth = clamp(0.52 * width, [RING_WIDTH.least, RING_WIDTH.roomy + clientRoom]);
+  const share = needs.hasLogs && !needs.compact ? 0.44 : 0.52; // logs beside other figures need more room
+  const ringWidth = clamp(share * width, [RING_WIDTH.least, RING_WIDTH.roomy + clientRoom]);
   const room = height - CORNER_HEIGHT - KEY_LINE;
   const scale = clamp(scaleIn(room, size), [SCALES.beside[0], width - ringWidth > 640 ? SCALES.beside[1] : 1]);
   const left = Math.max(ringWidth, width - size.nameWidth - needs.width * scale - 4 * MARGIN);
