@@ -358,7 +358,7 @@ def lab_15(lab):
         [m for _, _, m in messages(lab.game, VoteReply)][-1] == VoteReply(2, False),
     )
     lab.play(
-        "Fire `ElectionTimeout` at n2.",
+        "Fire “Time out and start an election” at n2.",
         "Deliver `RequestVote` from n2 to n3.",
         "Deliver `VoteReply` from n3 to n2.",
     )
@@ -422,7 +422,7 @@ def lab_16(lab):
     lab.play(
         *["Deliver `AppendEntries` from n1 to n2.", "Deliver `AppendReply` from n2 to n1."] * 3
     )
-    lab.play("Fire `ElectionTimeout` at n3.", "Deliver `RequestVote` from n3 to n2.")
+    lab.play("Fire “Time out and start an election” at n3.", "Deliver `RequestVote` from n3 to n2.")
     lab.says("Now n3 can't get its vote", lab.game.state("n2")["voted_for"] is None)
     lab.skip_to("class WithoutNoOp")
     lab.run_through("class WithoutNoOp")
