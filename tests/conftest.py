@@ -348,6 +348,7 @@ def pytest_runtest_logfinish(nodeid: str) -> None:
     RUNNING.discard(nodeid)
 
 
+@pytest.hookimpl(tryfirst=True)  # a second interrupt may cut the other hooks short
 def pytest_keyboard_interrupt() -> None:
     """Name the running tests at once, since a worker that hangs may keep this process waiting."""
     if "PYTEST_XDIST_WORKER" not in os.environ:
