@@ -9,13 +9,16 @@ implementation and the checker in sync.
 exception for an operation that is invalid in the given state. The client's operation then fails.
 """
 
+import sys
 from collections.abc import Hashable
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message
 from clusterlab.core.values import copy_value, equal
+from clusterlab.core.values.shapes import SCALARS
 
 
 class Put(Message, says="Write {key}={value}"):
@@ -298,6 +301,39 @@ def try_apply(spec: Spec, state: Any, operation: Message) -> tuple[Any, Any]:
     except Exception as error:  # noqa: BLE001 - one operation must not crash every replica
         return before, Rejection(type(error).__name__, str(error))
     return after, result
+
+
+def apply_to_machine(replica: Any, operation: Message) -> tuple[Any, Any]:
+    """Return `try_apply(replica.spec, replica.machine, operation)`, to be assigned to `machine`.
+
+    `KeyValue.apply` copies every key for each write. So a large store is updated in place instead,
+    provided that nothing else refers to it and could notice. Python extends strings this way too.
+    """
+    if not _owns_large_store(replica) or type(key := replica.spec.part(operation)) not in SCALARS:
+        return try_apply(replica.spec, replica.machine, operation)
+    store = replica.machine
+    affected = {key: store[key]} if key in store else {}
+    affected, result = try_apply(replica.spec, affected, operation)
+    store.update(affected)
+    return store, result
+
+
+def _owns_large_store(replica: Any) -> bool:
+    return (
+        type(replica.spec) is KeyValue
+        and type(replica.machine) is dict
+        and len(replica.machine) > COPIED_KEYS_MAX
+        and _references_to_machine(replica) == _ONE_OWNER
+    )
+
+
+def _references_to_machine(replica: Any) -> int:
+    return sys.getrefcount(replica.machine)
+
+
+COPIED_KEYS_MAX = 128
+"""A store with at most this many keys is cheap enough to copy."""
+_ONE_OWNER = _references_to_machine(SimpleNamespace(machine={}))  # depends on Python's version
 
 
 def invalid_in_every_state(spec: Spec, operation: Message) -> str | None:

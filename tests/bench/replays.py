@@ -26,6 +26,8 @@ JUMPS = (0.95, 0.3, 0.7, 0.1, 1.0, 0.5)
 """The fractions of a run to which the cursor jumps."""
 WRITES = 270
 """The length of the shorter log. The trace of the longer one has just under 100,000 events."""
+MANY_WRITES = 5_000
+"""The same for a second pair of logs, which would take the latest release too long."""
 GROWTH_TARGET = "≤ 12"
 
 Row = tuple[str, str, str]
@@ -39,8 +41,11 @@ def measure(plan: BenchPlan) -> Section:
         if not section.skip_if_missing("jupyterlab", "playwright", label="JupyterLab"):
             runs = {name: partial(_measure_views, plan, path) for name, path in paths.items()}
             _add_rows(section, plan.interleave("replays", 1 if plan.quick else 3, runs))
-        runs = {name: partial(_measure_log, path) for name, path in paths.items()}
+        runs = {name: partial(_measure_log, path, WRITES) for name, path in paths.items()}
         _add_rows(section, plan.interleave("a long log", 1 if plan.quick else 3, runs))
+        if not plan.quick:
+            runs = {OURS: partial(_measure_log, paths[OURS], MANY_WRITES)}
+            _add_rows(section, plan.interleave("a very long log", 1, runs))
     section.notes.append(
         "First frame: from the call of `show` in JupyterLab. Jump: until the cluster, its figures "
         "and the state table are painted. Log: three Raft servers, and a new key in every write."
@@ -95,25 +100,26 @@ def _measure_view(page: Page, folder: Path, events: int, scrub_s: float) -> dict
     return found
 
 
-def _measure_log(path: str) -> dict[Row, float]:
-    short, long = call(path, replay_times_s, WRITES, 10 * WRITES)
+def _measure_log(path: str, writes: int) -> dict[Row, float]:
+    short, long = call(path, replay_times_s, writes, 10 * writes)
     found = {}
     for work in long:
-        found[f"{10 * WRITES:,} writes: {work}", "CPU s", ""] = long[work]
+        found[f"{10 * writes:,} writes: {work}", "CPU s", ""] = long[work]
         growth = long[work] / short[work]
-        found[f"{work}, relative to {WRITES} writes", "times", GROWTH_TARGET] = growth
+        found[f"{work}, relative to {writes:,} writes", "times", GROWTH_TARGET] = growth
     return found
 
 
 def replay_times_s(*lengths: int) -> list[dict[str, float]]:
-    """The CPU time of each way to replay a log, for each of these numbers of writes."""
+    """The CPU time to simulate each of these numbers of writes, and to replay them in each way."""
     times = []
     for writes in lengths:
         trace, repeats = _log_of(writes), max(lengths) // writes // 2 or 1
         end = len(trace)
         works = {
+            "simulation": partial(_log_of, writes),
             "replay()": lambda t=trace: replay(t, t.nodes),
-            "figures": lambda t=trace, end=end: Drawings(t).follow(end),
+            "figures": partial(_draw_all, trace),
             "state table": lambda t=trace, end=end: FieldHistory(t).window(end, end, None),
         }
         times.append(
@@ -123,6 +129,12 @@ def replay_times_s(*lengths: int) -> list[dict[str, float]]:
             }
         )
     return times
+
+
+def _draw_all(trace: Trace) -> None:
+    drawings = Drawings(trace)
+    while drawings.reached < len(trace):  # one call processes a limited number of events
+        drawings.follow(len(trace))
 
 
 def _log_of(writes: int) -> Trace:

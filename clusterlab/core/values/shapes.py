@@ -47,7 +47,9 @@ ATOMIC_TYPES: set[type] = {*SCALARS, bytes}
 ASSIGNABLE_TYPES: set[type] = set()
 """The types whose values a field takes as they are. They are added as they are found."""
 PLAIN_TYPES: dict[type, type] = {}
-"""For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
+"""For each of clusterlab's own containers, the built-in type that it stands for."""
+IMMUTABLE_CONTAINERS: set[type] = set()
+"""The types that accept only immutable parts, so that nothing needs to look inside them."""
 PLAIN_RECORDS: dict[type, tuple[str, ...]] = {}
 """The field names of the mutable dataclasses without slots. They are added as they are found."""
 PLAIN_FROZEN: set[type] = set()
@@ -419,6 +421,8 @@ def _is_deeply_immutable(value: Any) -> bool:
             return not reduced(value)
         may_be_constant = shape is _RECORD and type(value) not in PLAIN_RECORDS
         return may_be_constant and constant_name(value) is not None
+    if type(value) in IMMUTABLE_CONTAINERS:
+        return True
     for part in shape.parts(value):
         if (
             type(part) not in ATOMIC_TYPES
@@ -450,7 +454,8 @@ def cache_immutable(value: Any, replaces: Any = None) -> None:
     if replaces is not None and _cached_logs.pop(id(replaces), None):
         KNOWN_IMMUTABLE.pop(id(replaces), None)
     KNOWN_IMMUTABLE[id(value)] = value
-    if type(value) is tuple and len(value) > _LONG_LOG_THRESHOLD:
+    cls = type(value)
+    if (cls is tuple and len(value) > _LONG_LOG_THRESHOLD) or cls in IMMUTABLE_CONTAINERS:
         _cached_logs[id(value)] = value
         if len(_cached_logs) > _LOGS_MAX:
             oldest = [*_cached_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads

@@ -16,6 +16,7 @@ entries on its own disk.
 from collections.abc import Sequence
 
 from clusterlab.core.node import Delay, NodeId, Timer, volatile
+from clusterlab.core.values.long_tuple import appended
 from clusterlab.protocols.raft.messages import LEADER, Entry
 from clusterlab.protocols.raft.server import Raft
 
@@ -56,7 +57,7 @@ class AsyncDisk(Raft):
 
     def on_disk_done(self, t: DiskDone) -> None:
         """Make the written entries durable, then commit or acknowledge them."""
-        self.log += self.unsynced[: self.writing]
+        self.log = appended(self.log, self.unsynced[: self.writing])
         self.unsynced = self.unsynced[self.writing :]
         self.writing = 0
         self.write()

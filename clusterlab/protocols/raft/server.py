@@ -24,7 +24,8 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply
+from clusterlab.core.spec import KeyValue, Spec, apply_to_machine, invalid_in_every_state
+from clusterlab.core.values.long_tuple import appended
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
 from clusterlab.protocols.raft import batching, display, flow_control, lost_entries
 from clusterlab.protocols.raft.messages import (
@@ -465,7 +466,7 @@ class Raft(Node):
     def apply(self, command: Command) -> None:
         """Apply a committed command to the state machine, unless it is a duplicate."""
         if self.is_new(command):
-            self.machine, result = try_apply(self.spec, self.machine, command.operation)
+            self.machine, result = apply_to_machine(self, command.operation)
             self.sessions[command.client] = (command.serial, result)
         self.reply_to_client(command)
 
@@ -545,7 +546,7 @@ class Raft(Node):
 
     def store(self, entries: Sequence[Entry]) -> None:
         """Add entries to the end of the log."""
-        self.log += tuple(entries)
+        self.log = appended(self.log, entries)  # like `+`, but doesn't copy a long log
 
     def truncate(self, last: int) -> None:
         """Delete all entries after index `last`."""
