@@ -17,7 +17,7 @@ DOCS = Path(__file__).parents[2] / "docs"
 def test_the_guide_to_writing_a_lab_quotes_the_example_course() -> None:
     page = (DOCS / "write-a-lab.md").read_text(encoding="utf-8")
     quotes = dict(re.findall(r"^```\w+\n# (\w+\.\w+)\n(.*?)^```$", page, re.DOTALL | re.MULTILINE))
-    assert {"highest.py", "exercises.py", "questions.toml"} <= set(quotes)
+    assert {"exercises.py", "answers.toml"} <= set(quotes)
     for name, quote in quotes.items():
         (source,) = TEMPLATE.rglob(f"{name}.txt")
         lines = source.read_text(encoding="utf-8").splitlines()

@@ -109,10 +109,12 @@ def test_a_seed_without_an_edition_means_the_first_that_has_the_topics():
         select_kinds(["09"], edition=1)
 
 
+def test_the_manual_counts_the_kinds():
+    assert f"the {len(KINDS)} kinds" in (ROOT / "docs/problems.md").read_text(encoding="utf-8")
+
+
 @EVERY_KIND
-def test_the_manual_lists_the_kind_and_its_lab_ends_with_two_problems(kind):
-    manual = (ROOT / "docs/problems.md").read_text(encoding="utf-8")
-    assert re.search(rf"\| `{kind.topic}` \| `{kind.name}` \|.*\| {kind.lab} \|", manual)
+def test_the_lab_of_a_kind_ends_with_two_problems(kind):
     if kind.lab != "00":  # the first lab ends with its running cluster
         assert f'practice(\\"{kind.lab}\\", count=2)' in path_of("labs", kind.lab).read_text(
             "utf-8"

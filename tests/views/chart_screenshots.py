@@ -5,7 +5,7 @@ import re
 
 from plotly.offline import get_plotlyjs
 
-from clusterlab import Kill, Link, watch_traffic
+from clusterlab import Cluster, Kill, Link, Network, Plot, Raft, explorable, watch_traffic
 from clusterlab.design import (
     AppServers,
     Cache,
@@ -18,6 +18,7 @@ from clusterlab.design import (
     Workers,
 )
 from clusterlab.design.scoring.scorecard import _card_of
+from clusterlab.protocols import load_balancing
 from clusterlab.views.charts.chart import MIME
 from clusterlab.views.scorecard.widget import CardView
 from clusterlab.views.traffic.widget import ArchitectureView, TrafficView
@@ -52,6 +53,33 @@ def examples():
         exec("\n".join(map(ast.unparse, setup)), names)  # noqa: S102
         results.append(eval(ast.unparse(last), names))
     return results
+
+
+def write_latency(delay_ms=10):
+    network = Network(delay_ms=(0.5 * delay_ms, 1.5 * delay_ms))
+    cluster = Cluster(Raft.group(3), engine="sim", network=network)
+    cluster.run_until_leader()
+    for value in range(20):
+        cluster.put("x", value)
+    latencies = [operation.latency_ms for operation in cluster.history.ok()]
+    return Plot(
+        dots={"Write": enumerate(latencies, 1)},
+        x_label="Write number",
+        y_label="Latency (ms)",
+        caption=f"The mean latency is {sum(latencies) / len(latencies):.0f} ms.",
+        y_max=200,
+    )
+
+
+def shop(requests_per_s=40, policy="round robin", attempts=1):
+    users = load_balancing.Users(
+        "users", to=("lb",), requests_per_s=requests_per_s, attempts=attempts
+    )
+    checks = {"health_check_ms": 500}
+    servers = load_balancing.behind_balancer(
+        policy, servers=3, service_ms=(20, 60), balancer=checks
+    )
+    return [users, *servers]
 
 
 def capture_chart(chromium, chart):
@@ -114,7 +142,15 @@ def failed_scorecard():
 
 
 def main():
-    chart, sliders, traffic = examples()
+    (chart,) = examples()
+    sliders = explorable(write_latency, delay_ms=range(2, 31, 2))
+    traffic = watch_traffic(
+        shop,
+        requests_per_s=range(10, 101, 10),
+        policy=["round robin", "least connections"],
+        attempts={"no retries": 1, "three retries": 4},
+        outage=(Kill("n1"), 5000),
+    )
     with browser() as chromium:
         capture_chart(chromium, chart)
         capture_widget(chromium, sliders, ".cl-explorable", "chart-explorable.png", 720)
