@@ -1,7 +1,7 @@
-"""The import hook for old module paths, which are listed in `moved.py`.
+"""The import hook for old module paths (`moved.py`) and the protocols' old names.
 
-Importing an old path returns the current module itself, not a copy. The hook never changes a
-current module.
+Importing an old path returns the current module itself, not a copy. The only current modules that
+the hook changes are those in `protocol_names.py`.
 """
 
 import sys
@@ -14,6 +14,11 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from clusterlab._compat.moved import DISSOLVED_PACKAGES, former_submodules, today
+from clusterlab._compat.protocol_names import ARGUMENTS, GLOBALS, MEMBERS, STORED_CLASSES
+from clusterlab.core.naming.aliases import aliases, formerly
+from clusterlab.core.naming.old_imports import module_aliases
+
+MODULES_WITH_OLD_NAMES = {*ARGUMENTS, *GLOBALS, *MEMBERS, *STORED_CLASSES}
 
 
 class _AliasLoader(Loader):
@@ -55,8 +60,53 @@ class _DissolvedPackageLoader(Loader):
         vars(module)["__getattr__"] = find_submodule
 
 
+class _ProtocolLoader(Loader):
+    """Runs a module with its ordinary loader, and then adds the old names."""
+
+    def __init__(self, ordinary: Loader) -> None:
+        self._ordinary = ordinary
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Load the module. It keeps the ordinary loader, which tools use to find its source."""
+        assert module.__spec__ is not None
+        module.__loader__ = module.__spec__.loader = self._ordinary
+        self._ordinary.exec_module(module)
+        _add_old_names(module)
+
+    def __getattr__(self, name: str) -> Any:
+        """Offer the ordinary loader's other methods, such as `get_code` for `python -m`."""
+        return getattr(object.__getattribute__(self, "_ordinary"), name)
+
+
+def _add_old_names(module: ModuleType) -> None:
+    """Apply the tables. Missing definitions are skipped, since a learner may edit a protocol."""
+    key, defined = module.__name__.removeprefix("clusterlab."), vars(module)
+    for old_name, name in STORED_CLASSES.get(key, {}).items():
+        if name in defined:
+            formerly(old_name)(defined[name])
+    # Arguments come before members, so that a method accepts them under its old name too.
+    for path, new_names in ARGUMENTS.get(key, {}).items():
+        class_name, _, name = path.rpartition(".")
+        owner = defined.get(class_name) if class_name else module
+        if owner is not None and name in vars(owner):
+            function = vars(owner)[name]
+            _replace(owner, function, aliases(**new_names)(function))
+    for name, new_names in MEMBERS.get(key, {}).items():
+        if name in defined:
+            aliases(**new_names)(defined[name])
+    if key in GLOBALS:
+        module_aliases(module.__name__, **GLOBALS[key])
+
+
+def _replace(owner: object, function: object, wrapper: object) -> None:
+    """Replace a function under all its names. An override already has its base's old name too."""
+    for name, member in list(vars(owner).items()):
+        if member is function:
+            setattr(owner, name, wrapper)
+
+
 class _OldNameFinder(MetaPathFinder):
-    """Finds modules by their old names."""
+    """Finds modules by their old names, and the protocols that have old names in them."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
@@ -64,6 +114,11 @@ class _OldNameFinder(MetaPathFinder):
         package, _, name = fullname.partition(".")
         if package != "clusterlab":
             return None
+        if name in MODULES_WITH_OLD_NAMES:
+            spec = PathFinder.find_spec(fullname, path, target)
+            if spec is not None and spec.loader is not None:
+                spec.loader = _ProtocolLoader(spec.loader)
+            return spec
         if name in DISSOLVED_PACKAGES:
             return ModuleSpec(fullname, _DissolvedPackageLoader(), is_package=True)
         if today(name) != name:
@@ -83,6 +138,6 @@ def _alias_spec(old_name: str, module: str) -> ModuleSpec | None:
 
 
 def install() -> None:
-    """Install the import hook, unless it is installed already. This loads no modules."""
-    if not any(type(finder).__name__ == _OldNameFinder.__name__ for finder in sys.meta_path):
-        sys.meta_path.insert(0, _OldNameFinder())
+    """Install the import hook, replacing that of any earlier import. This loads no modules."""
+    others = [finder for finder in sys.meta_path if type(finder).__module__ != __name__]
+    sys.meta_path[:] = [_OldNameFinder(), *others]

@@ -22,8 +22,6 @@ from itertools import count
 from typing import Any, Self, TypeAlias
 
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply
@@ -109,12 +107,6 @@ Workload: TypeAlias = Callable[[int], Message] | tuple[Message, ...]
 """A tuple of operations, or a function that maps a serial number (1, 2, ...) to an operation."""
 
 
-@aliases(
-    back_off_ms="backoff_ms",
-    wish="request_payload",
-    ask="send_current_request",
-    after="server_after",
-)
 class BaseClient(Node):
     """The base class for clients of a protocol that has its own messages.
 
@@ -451,6 +443,3 @@ def scramble(number: int) -> int:
     z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9 & mask
     z = (z ^ (z >> 27)) * 0x94D049BB133111EB & mask
     return z ^ (z >> 31)
-
-
-module_aliases(__name__, Wanderer="RoundRobinClient")

@@ -19,8 +19,6 @@ from typing import Any, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -38,7 +36,6 @@ Registers: TypeAlias = tuple[tuple[str, tuple[Version, ...]], ...]
 """Pairs of a key and its versions, sorted by key."""
 
 
-@formerly("Rumour")
 class Rumor(Message, says=lambda m: f"Here is an update: {name_registers(m.registers)}"):
     """Replica to replica: updates that the receiver may not have yet."""
 
@@ -57,7 +54,6 @@ class GossipDue(Timer, says="Compare data with another replica"):
     """Fires when it is time for the next round of anti-entropy."""
 
 
-@aliases(on_rumour="on_rumor")
 class ConvergentStore(Node):
     """A replica that serves reads and writes without coordinating with other replicas.
 
@@ -81,7 +77,6 @@ class ConvergentStore(Node):
         return [cls(name, members=members, **options) for name in members]
 
     @staticmethod
-    @aliases(one="mine", other="theirs")
     def merge(mine: Registers, theirs: Registers) -> Registers:
         """Return the join of two states: for each key, the versions that aren't superseded."""
         both = dict(mine)
@@ -163,6 +158,3 @@ class ConvergentStore(Node):
         return [
             draw.Value(key, version.value) for key, versions in self.payload for version in versions
         ]
-
-
-module_aliases(__name__, Rumour="Rumor")

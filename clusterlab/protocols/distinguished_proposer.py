@@ -10,8 +10,6 @@ progress but never affects safety.
 
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.paxos import Paxos, Proposal, ProposalOverdue
 
@@ -22,7 +20,6 @@ class Alive(Message):
     """A heartbeat, sent to all other servers."""
 
 
-@formerly("Wanted")
 class ForwardedProposal(Message):
     """Asks the distinguished proposer to propose `value` on behalf of another server."""
 
@@ -33,20 +30,12 @@ class AliveDue(Timer):
     """Fires when it is time to send the next heartbeat."""
 
 
-@formerly("Silent")
 class HeartbeatTimeout(Timer):
     """Fires when no heartbeat has arrived from `server` within the failure timeout."""
 
     server: NodeId
 
 
-@aliases(
-    beat_ms="heartbeat_ms",
-    silence_ms="failure_timeout_ms",
-    errand="forwarded",
-    on_silent="on_heartbeat_timeout",
-    on_wanted="on_forwarded_proposal",
-)
 class Distinguished(Paxos):
     """A Paxos server that proposes only while it believes it is the distinguished proposer.
 
@@ -137,6 +126,3 @@ class Distinguished(Paxos):
     def status(self) -> dict[str, Any]:
         status = super().status()
         return {**status, "role": "leader"} if self.distinguished == self.id else status
-
-
-module_aliases(__name__, Silent="HeartbeatTimeout", Wanted="ForwardedProposal")

@@ -29,7 +29,6 @@ from abc import abstractmethod
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.records import AuxiliaryNode
 
@@ -124,7 +123,6 @@ class GraceOver(Timer, says="Give up on the session"):
     """Fires when the grace period ends without a reply from the service."""
 
 
-@aliases(bury="expire_session", lives="check_session")
 class LockService(AuxiliaryNode):
     """A service that manages one lock and its clients' sessions.
 
@@ -211,7 +209,6 @@ class LockService(AuxiliaryNode):
         return [draw.Lease("lock", holder, self.token, expires)]
 
 
-@aliases(extend="extend_lease", usable="usable_lease_ms")
 class LockClient(Node):
     """A node that keeps a session alive and acquires the lock whenever it is free.
 

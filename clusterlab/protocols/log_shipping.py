@@ -8,8 +8,6 @@ the primary of an epoch writes records in that epoch, and its first record is al
 
 from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer, durable
 from clusterlab.protocols.records import LogServer, Record
 
@@ -22,7 +20,6 @@ def _replicate(m: "Replicate") -> str:
     return f"I'm the primary of epoch {m.epoch}. {action}{f' after record {m.at}' if m.at else ''}"
 
 
-@formerly("Copy")
 class Replicate(Message, says=_replicate):
     """Primary to backup: the log from position `at` onward. Also serves as a heartbeat."""
 
@@ -31,7 +28,6 @@ class Replicate(Message, says=_replicate):
     records: tuple[Record, ...]
 
 
-@formerly("Copied")
 class ReplicateAck(Message, says="I have your log up to record {length} (epoch {epoch})"):
     """Backup to primary: confirms that the two logs match up to `length`."""
 
@@ -39,19 +35,16 @@ class ReplicateAck(Message, says="I have your log up to record {length} (epoch {
     length: int
 
 
-@formerly("Lacking")
 class LogGap(Message, says="I'm missing records. Send your whole log (epoch {epoch})"):
     """Backup to primary: the preceding records are missing, so the whole log is needed."""
 
     epoch: int
 
 
-@formerly("CopyDue")
 class ReplicateDue(Timer, says="Send a heartbeat, with any unconfirmed records"):
     """Fires when it is time to resend the records that a backup hasn't confirmed."""
 
 
-@aliases(keep="store_records", follows="is_prefix_in_epoch")
 class Replicator(LogServer):
     """A server with a replicated log. Subclasses decide which server is the primary."""
 
@@ -81,13 +74,3 @@ class Replicator(LogServer):
         log, and discard records that it had already confirmed.
         """
         return bool(self.log) and self.log[-1].epoch == epoch
-
-
-module_aliases(
-    __name__,
-    Copied="ReplicateAck",
-    Copier="Replicator",
-    Copy="Replicate",
-    CopyDue="ReplicateDue",
-    Lacking="LogGap",
-)

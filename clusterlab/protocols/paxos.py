@@ -26,8 +26,6 @@ from typing import Any, NamedTuple, Self, cast
 from clusterlab.core.delays import scaled
 from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import Flexible, is_majority
 
@@ -128,7 +126,6 @@ class ProposalOverdue(Timer, says="Try again with a higher ballot"):
     """Fires when a ballot times out, or when the backoff after a `Nack` ends."""
 
 
-@aliases(turn_down="reject_ballot")
 class Acceptor(Node):
     """A Paxos acceptor, which stores its latest promise and accepted proposal on disk.
 
@@ -268,17 +265,6 @@ class Learner(Node):
         return [draw.Quorum("heard", self.votes[max(self.votes)], self.acceptors)]
 
 
-@aliases(
-    wish="user_request",
-    wishes="queued_requests",
-    take_up_next="start_next_request",
-    begin="start_ballot",
-    wait_ms="retry_delay_ms",
-    has_promises="has_phase_1_quorum",
-    free_value="requested_value",
-    answer="reply_to_user",
-    back_off="backoff_factor",
-)
 class Proposer(Learner):
     """A Paxos proposer, which runs both phases on behalf of its user.
 
@@ -489,6 +475,3 @@ def paxos_cluster(
         *(Acceptor(name, learners=proposer_ids + learner_ids) for name in acceptor_ids),
         *(Learner(name, acceptors=acceptor_ids) for name in learner_ids),
     ]
-
-
-module_aliases(__name__, LONGEST_WAIT="BACKOFF_FACTOR_MAX", roles="paxos_cluster")

@@ -26,8 +26,6 @@ Both designs use:
 from typing import Any, Self
 
 from clusterlab.core.delays import scaled
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.log_shipping import (
@@ -100,19 +98,6 @@ class PartnerSilent(Timer, says="Time out, and assume that the other server is d
     """Fires when nothing has arrived from the other server within the timeout."""
 
 
-@aliases(
-    patience_ms="timeout_ms",
-    beat_ms="heartbeat_ms",
-    on_lacking="on_log_gap",
-    on_copy="on_replicate",
-    on_copied="on_replicate_ack",
-    on_copy_due="on_replicate_due",
-    serve="become_primary",
-    copy_from="replicate_from",
-    copy_all="replicate_all",
-    meet_another="resolve_primary_conflict",
-    safe_length="committable_length",
-)
 class PrimaryBackup(Replicator):
     """A server in a naive primary-backup pair, which suffers split brain during a partition.
 
@@ -279,7 +264,6 @@ class PrimaryBackup(Replicator):
         return {"log": {"committed": self.committed}}
 
 
-@aliases(trio="with_witness")
 class Witnessed(PrimaryBackup):
     """A server in a primary-backup pair that uses a witness to prevent split brain.
 
@@ -329,7 +313,6 @@ class Witnessed(PrimaryBackup):
         return max(self.copied, self.vouched)
 
 
-@aliases(length_under="length_in_epoch")
 class Witness(AuxiliaryNode):
     """A tiebreaker that stores only the latest epoch and the log position needed to take over."""
 
@@ -367,8 +350,3 @@ class Witness(AuxiliaryNode):
 
     def status(self) -> dict[str, Any]:
         return {"role": "witness", "epoch": self.epoch, "label": f"vouches for {self.length}"}
-
-
-module_aliases(
-    __name__, Copied="ReplicateAck", Copy="Replicate", CopyDue="ReplicateDue", Lacking="LogGap"
-)

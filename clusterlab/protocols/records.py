@@ -9,8 +9,6 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, invalid_in_every_state, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
@@ -49,12 +47,6 @@ class AuxiliaryNode(Node):
         self.send(src, NotLeader(m.serial, None))
 
 
-@aliases(
-    begin_anew="reset_state",
-    take="append_request",
-    answer="reply_to_client",
-    turn_away="redirect_clients",
-)
 class LogServer(Node):
     """A server that appends requests to a log, and replies once they are committed.
 
@@ -80,7 +72,6 @@ class LogServer(Node):
         self.committed = 0
         self.machine, self.sessions, self.waiting = self.spec.initial(), {}, {}
 
-    @aliases(ask="leader")
     def append_request(self, src: NodeId, m: Request, epoch: int, leader: NodeId | None) -> bool:
         """Append a request to the log, unless it is a duplicate, invalid or sent to a backup.
 
@@ -134,7 +125,6 @@ class LogServer(Node):
         """Send an operation's result to its client."""
         self.send(client, Reply(serial, result))
 
-    @aliases(ask="leader")
     def redirect_clients(self, leader: NodeId | None) -> None:
         """Redirect all waiting clients to `leader`, because this server is stepping down."""
         for client, serial in self.waiting.items():
@@ -143,8 +133,3 @@ class LogServer(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Log(self.log, committed=self.committed)]
-
-
-module_aliases(
-    __name__, Bystander="AuxiliaryNode", Recorder="LogServer", in_records="format_record_count"
-)

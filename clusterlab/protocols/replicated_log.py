@@ -27,7 +27,6 @@ replicates its controller with Raft.
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.client import Request
@@ -129,13 +128,6 @@ class LeaderSilent(Timer, says="Suspect the primary, and start a failover"):
     """Fires when the leader hasn't replied within the failure timeout."""
 
 
-@aliases(
-    enter="enter_epoch",
-    begin_to_lead="become_leader",
-    count="advance_high_watermark",
-    follow="become_follower",
-    ask_end="request_epoch_end",
-)
 class Replica(LogServer):
     """A server that stores one replica of the log.
 
@@ -307,14 +299,6 @@ class Replica(LogServer):
         return [draw.Log(self.log, committed=self.counts)]
 
 
-@aliases(
-    patience_ms="failure_timeout_ms",
-    beat_ms="heartbeat_ms",
-    close="close_epoch",
-    tell="announce",
-    order="announcement",
-    has_heard_enough="has_enough_replies",
-)
 class Controller(AuxiliaryNode):
     """The node that appoints the leader of each epoch.
 

@@ -26,8 +26,6 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.sentences import name_operation
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (
@@ -112,7 +110,6 @@ class Alive(Message, says="I'm up, and have the disk in epoch {epoch}"):
     epoch: int
 
 
-@formerly("BeatDue")
 class HeartbeatDue(Timer, says="Send a heartbeat"):
     """Fires when it is time to send the next heartbeat."""
 
@@ -125,7 +122,6 @@ class Silence(Timer, says="Time out, and assume that the other server is down"):
     """Fires when no heartbeat has arrived from the partner within the timeout."""
 
 
-@aliases(raise_fence="record_token", admits="accepts_token")
 class Storage(AuxiliaryNode):
     """A disk without fencing, which accepts writes from any server.
 
@@ -249,7 +245,6 @@ def corrupted_positions(blocks: tuple[Record | None, ...]) -> tuple[int, ...]:
     return tuple(number for number, record in enumerate(parse_records(blocks)) if record is None)
 
 
-@aliases(beat_ms="heartbeat_ms", ask_disk="send_to_disk", is_late="is_epoch_contested")
 class DiskServer(LogServer):
     """A server that serves clients while it has the disk mounted.
 
@@ -380,7 +375,6 @@ class DiskServer(LogServer):
         }
 
 
-@aliases(patience_ms="timeout_ms", on_beat_due="on_heartbeat_due")
 class DiskPair(DiskServer):
     """A server that mounts the shared disk when its partner's heartbeats stop.
 
@@ -446,13 +440,3 @@ class DiskPair(DiskServer):
         super().unmount()
         self.cancel_timer(HeartbeatDue())
         self.set_timer(Silence(), self.timeout_ms)
-
-
-module_aliases(
-    __name__,
-    BeatDue="HeartbeatDue",
-    HALVES="BLOCKS_PER_RECORD",
-    corrupted="corrupted_positions",
-    readable="parse_records",
-    whole="intact_records",
-)

@@ -17,8 +17,6 @@ that was sent before the snapshot but arrives after it is counted as in flight.
 from typing import Any, Self
 
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 __all__ = [
@@ -66,7 +64,6 @@ class Recorded(Message):
     on_way: int
 
 
-@formerly("Underway")
 class InFlightAmount(Message):
     """Tells the first account about a transfer that was in flight during the snapshot."""
 
@@ -78,7 +75,6 @@ class PaymentDue(Timer):
     """Fires when it is time to make the next payment."""
 
 
-@aliases(on_underway="on_in_flight_amount", pays="payment_max", count="add_to_total")
 class Account(Node):
     """A bank account that continually makes random payments to the other accounts.
 
@@ -183,6 +179,3 @@ class Account(Node):
 
     def status(self) -> dict[str, Any]:
         return {"role": "account", "epoch": 0, "label": str(self.balance)}
-
-
-module_aliases(__name__, Underway="InFlightAmount")

@@ -26,7 +26,6 @@ from typing import Any
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 
 __all__ = [
@@ -85,7 +84,6 @@ class InDoubt(Timer):
     """Fires when it is time to ask the coordinator for any outstanding decisions."""
 
 
-@aliases(patience_ms="timeout_ms")
 class Coordinator(Node):
     """The node that collects the votes and decides whether to commit.
 
@@ -150,7 +148,6 @@ class Coordinator(Node):
         return {"role": "coordinator", "epoch": 0, "label": f"{sum(self.decided.values())} booked"}
 
 
-@aliases(places="capacity", ask_ms="poll_ms")
 class Participant(Node):
     """An airline or hotel with a limited number of places, which it must not overbook.
 

@@ -23,7 +23,6 @@ while messages from its previous incarnation are still in flight.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (
@@ -125,9 +124,6 @@ class ServerSilent(Timer):
     server: NodeId
 
 
-@aliases(
-    patience_ms="timeout_ms", hear="mark_alive", go_on="advance_view", may_go_on="may_advance_view"
-)
 class ViewService(AuxiliaryNode):
     """The service that chooses the primary and backup of each view.
 
@@ -215,7 +211,6 @@ class ViewService(AuxiliaryNode):
         return {"role": "manager", "epoch": self.view.number, "label": f"{self.view.primary}"}
 
 
-@aliases(lead="become_primary", hand_over="transfer_state")
 class ViewServer(LogServer):
     """A server that acts as primary or backup, or stays idle, depending on the view.
 

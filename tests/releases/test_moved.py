@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import clusterlab
-from clusterlab._compat import moved
+from clusterlab._compat import moved, protocol_names
 from clusterlab.core.naming.old_imports import exported_names, old_names
 
 
@@ -33,6 +33,7 @@ def test_every_old_name_has_a_target_and_is_not_in_use():
 
 
 def modules_with_aliases():
+    yield from (f"clusterlab.{module}" for module in protocol_names.GLOBALS)
     root = Path(clusterlab.__file__).parents[1]
     for path in sorted(root.glob("clusterlab/**/*.py")):
         if "\nmodule_aliases(" in path.read_text("utf-8"):

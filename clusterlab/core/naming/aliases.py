@@ -6,7 +6,8 @@ that uses the current names has no overhead during a step. Neither decorator iss
 
 The old names of a module's classes and functions are handled by `old_imports.py`, those of
 experiments and questions by `old_content.py`, and old module paths by `_compat/moved.py`.
-`own_names.py` protects users' own names from our new ones.
+`own_names.py` protects users' own names from our new ones. The protocols don't use the decorators
+directly: their old names are listed in `_compat/protocol_names.py`.
 """
 
 import copy
@@ -192,7 +193,7 @@ def _accepting_old_keywords(function: T, new_names: Mapping[str, str]) -> T:
 
 
 def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
-    """Add the old names to a class, and arrange for its future subclasses to be adapted."""
+    """Add the old names to a class, and adapt its existing and future subclasses."""
     _check_aliases(cls, new_names)
     methods = {old: new for old, new in new_names.items() if _is_computed(cls, new)}
     fields = {old: new for old, new in new_names.items() if old not in methods}
@@ -236,6 +237,20 @@ def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
         _finish_subclasses_on_first_use(cls)
     cls._aliases = {**vars(cls).get("_aliases", {}), **new_names}
     cls.__init_subclass__ = classmethod(adapt_subclass)  # type: ignore[assignment]
+    _adapt_existing_subclasses(cls, methods, new_names)
+
+
+def _adapt_existing_subclasses(
+    cls: type, methods: Mapping[str, str], new_names: Mapping[str, str]
+) -> None:
+    """Adapt the subclasses that were defined before the aliases, and so use only the new names."""
+    subclass: type
+    for subclass in cls.__subclasses__():
+        for old, new in methods.items():
+            _share_method(subclass, old, new)
+        if "__init__" in vars(subclass):
+            _wrap_constructor(subclass, new_names)
+        _adapt_existing_subclasses(subclass, methods, new_names)
 
 
 def _check_aliases(cls: type, new_names: Mapping[str, str]) -> None:

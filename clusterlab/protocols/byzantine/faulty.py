@@ -14,7 +14,6 @@ from typing import Any
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import NodeError, ScenarioError
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -36,7 +35,6 @@ from clusterlab.protocols.byzantine.signatures import Signed, mark_forgeries
 TWINS = ("A", "B")
 
 
-@aliases(inside="current_copy", own_timer="wrap_timer")
 class Disguised(Node):
     """A faulty node that runs copies of an honest node, and controls their messages.
 

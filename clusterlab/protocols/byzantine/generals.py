@@ -13,7 +13,6 @@ from typing import Any, Literal, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.protocols.byzantine.signatures import Signed, signatures_in
 
@@ -139,7 +138,6 @@ class General(Node):
         return ""
 
 
-@aliases(hear="record_order", missing="missing_paths")
 class OralGeneral(General):
     """A general who passes orders on by word of mouth, so a traitor can misquote them.
 

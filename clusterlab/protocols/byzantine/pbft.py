@@ -18,7 +18,6 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, try_apply
 from clusterlab.protocols.byzantine import display
@@ -42,12 +41,6 @@ from clusterlab.protocols.byzantine.signatures import Signed
 from clusterlab.protocols.client import Request
 
 
-@aliases(
-    objection="rejection_reason",
-    carry_over="new_view_pre_prepares",
-    move_to="reset_for_view",
-    is_proof="is_checkpoint_proof",
-)
 class PBFT(Node):
     """A PBFT replica. A group of n replicas tolerates f Byzantine replicas if n >= 3f + 1.
 

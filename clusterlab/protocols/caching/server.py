@@ -93,7 +93,8 @@ class CacheServer(Server):
         """Answer a lookup."""
         entry = self.find(m.key)
         if entry is None:
-            self.misses += not self.is_being_filled(m.key)
+            if not self.is_being_filled(m.key):
+                self.misses += 1
             self.answer_miss(src, m)
         else:
             self.hits += 1

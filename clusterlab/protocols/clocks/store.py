@@ -13,7 +13,6 @@ last-write-wins rule; Cassandra's documentation, "Dynamo", for a store that uses
 from typing import Any, Self
 
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.dynamo.versions import Siblings
@@ -28,15 +27,6 @@ class Written(Message):
     writer: NodeId
 
 
-@aliases(
-    hear="receive_timestamp",
-    reading="current_timestamp",
-    unpacked="decode_timestamp",
-    shown="format_timestamp",
-    tell="note_event",
-    keep="store_version",
-    is_older="is_superseded",
-)
 class ClockStore(Node):
     """A replica that users call directly, as in `cluster.invoke("n1", Put("x", 1))`."""
 

@@ -12,8 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.clocks.store import ClockStore, Written
 from clusterlab.protocols.dynamo.versions import Vector
@@ -28,7 +26,6 @@ def format_vector(reading: Vector) -> str:
     return f"[{' '.join(str(count) for _, count in reading)}]"
 
 
-@aliases(is_before="happened_before")
 class VectorStore(ClockStore):
     """A store with one counter per node, which keeps concurrent writes as siblings."""
 
@@ -48,7 +45,6 @@ class VectorStore(ClockStore):
             self.counts[member] = max(self.counts[member], count)
         self.counts[self.id] += 1
 
-    @aliases(one="first", other="second")
     def happened_before(self, first: Mapping[NodeId, int], second: Mapping[NodeId, int]) -> bool:
         """Whether the event with vector `first` happened before the event with vector `second`."""
         return first != second and all(first[member] <= second[member] for member in first)
@@ -70,6 +66,3 @@ class VectorStore(ClockStore):
     def format_timestamp(self) -> str:
         """Format the counters as the papers do, such as [2 0 1]."""
         return format_vector(self.current_timestamp())
-
-
-module_aliases(__name__, as_text="format_vector")

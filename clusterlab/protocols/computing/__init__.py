@@ -29,7 +29,6 @@ from typing import TYPE_CHECKING, Any
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.protocols.computing.client import JobClient
 from clusterlab.protocols.computing.leader import JobLeader, Prepared
@@ -153,6 +152,3 @@ def computing_cluster(
             for name, speed in zip(names, all_speeds, strict=False)
         ),
     ]
-
-
-module_aliases(__name__, AskAgain="RetryDue", BeatDue="HeartbeatDue", added="vector_sum")

@@ -26,8 +26,6 @@ from typing import Any, Self, TypeAlias
 from clusterlab.core.delays import Delay
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 Numbers: TypeAlias = tuple[int, ...]
@@ -60,21 +58,6 @@ class Silence(Timer):
     """Fires when no part has arrived for `timeout_ms`."""
 
 
-@aliases(
-    patience_ms="timeout_ms",
-    go_on="process_buffer",
-    tell="send_chunk",
-    take="buffer_chunk",
-    lacks="missing_chunks",
-    pass_on="queue_transfer",
-    passed="finish_transfer",
-    listen="reset_timeout",
-    begin="begin_round",
-    end="finish_round",
-    place="rank",
-    number_ms="ms_per_value",
-    numbers="vector",
-)
 class Member(Node):
     """The base class for `Tree` and `Ring`, which handles rounds, bandwidth and retransmission.
 
@@ -117,7 +100,6 @@ class Member(Node):
             )
 
     @classmethod
-    @aliases(numbers="vector_size")
     def group(cls, size: int = 4, *, vector_size: int = 8, **options: Any) -> list[Self]:
         """Create `size` members. n1's vector is (1, 2, 3, ...), n2's is (2, 4, 6, ...), etc."""
         members = tuple(f"n{number}" for number in range(1, size + 1))
@@ -161,7 +143,6 @@ class Member(Node):
             self.is_ready = False
             self.cancel_timer(Silence())
 
-    @aliases(mine="vector")
     def start(self, vector: Numbers) -> None:
         """Start the all-reduce with this member's vector. Subclasses must override this."""
         raise NotImplementedError
@@ -181,7 +162,6 @@ class Member(Node):
 
     # --- Sending and receiving ---
 
-    @aliases(numbers="chunk")
     def send_chunk(self, dst: NodeId, step: int, chunk: Numbers) -> None:
         """Send a part, and keep it in case it has to be retransmitted."""
         self.said[dst, self.round, step] = chunk
@@ -245,7 +225,6 @@ class Member(Node):
         return {"role": "worker", "label": f"round {min(self.round, last)}, {activity}"}
 
 
-@aliases(fan="fan_out", share="broadcast_result", above="parent", below="child_ranks")
 class Tree(Member):
     """Tree all-reduce: reduce up to the root, then broadcast the result back down.
 
@@ -270,7 +249,6 @@ class Tree(Member):
         first = self.rank * self.fan_out + 1
         return range(first, min(first + self.fan_out, len(self.members)))
 
-    @aliases(mine="vector")
     def start(self, vector: Numbers) -> None:
         """Start with this member's vector, and add any parts that arrived early."""
         self.total = vector
@@ -321,7 +299,6 @@ class Star(Tree):
     fan_out: int = 1_000_000
 
 
-@aliases(use="process_chunk", right="right_neighbor")
 class Ring(Member):
     """Ring all-reduce: each member sends one chunk at a time to its right-hand neighbor.
 
@@ -338,7 +315,6 @@ class Ring(Member):
         """The ID of the neighbor that this member sends to."""
         return self.members[(self.rank + 1) % len(self.members)]
 
-    @aliases(mine="vector")
     def start(self, vector: Numbers) -> None:
         """Split the vector into chunks, and send the chunk that matches this member's rank."""
         size = len(self.members)
@@ -355,7 +331,6 @@ class Ring(Member):
         while self.is_ready and (self.round, self.step) in self.early:
             self.process_chunk(self.early.pop((self.round, self.step)))
 
-    @aliases(numbers="chunk")
     def process_chunk(self, chunk: Numbers) -> None:
         """Process a chunk, and forward it to the right-hand neighbor.
 
@@ -396,7 +371,6 @@ class Ring(Member):
         ]
 
 
-@aliases(some="first", others="second")
 def vector_sum(first: Numbers, second: Numbers) -> Numbers:
     """Add two vectors element by element.
 
@@ -404,6 +378,3 @@ def vector_sum(first: Numbers, second: Numbers) -> Numbers:
     (11, 22)
     """
     return tuple(a + b for a, b in zip(first, second, strict=True))
-
-
-module_aliases(__name__, added="vector_sum")

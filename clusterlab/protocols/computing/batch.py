@@ -16,12 +16,9 @@ from typing import Any, NamedTuple
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 
-@aliases(most_ms="time_limit_ms")
 class Job(Message):
     """A job that needs `machines` machines at the same time, for the duration `for_ms`.
 
@@ -98,7 +95,6 @@ class Run(NamedTuple):
     """The latest time at which the run will end."""
 
 
-@aliases(leave="stop_run")
 class Machine(Node):
     """A machine that executes the runs that the scheduler assigns, one at a time."""
 
@@ -169,17 +165,6 @@ class Machine(Node):
         return [draw.Items("work", [run] if self.run else [])]
 
 
-@aliases(
-    silence_ms="failure_timeout_ms",
-    line="job_queue",
-    free="free_machines",
-    go_on="start_jobs",
-    begin="start_run",
-    order="send_assignment",
-    lasts_ms="run_duration_ms",
-    end="report_outcome",
-    listen="reset_failure_timer",
-)
 class Scheduler(Node):
     """Tracks the job queue and the machines. Subclasses implement `pick` to choose the next job.
 
@@ -344,12 +329,10 @@ class SubmitDue(Timer):
     place: int
 
 
-@formerly("AskAgain")
 class RetryDue(Timer):
     """Fires when it is time to resend the unfinished jobs."""
 
 
-@aliases(again_ms="retry_ms", on_ask_again="on_retry_due")
 class Submitter(Node):
     """A client that submits jobs at set times and waits for their outcomes.
 
@@ -402,6 +385,3 @@ class Submitter(Node):
 
     def status(self) -> dict[str, Any]:
         return {"role": "client", "epoch": 0}
-
-
-module_aliases(__name__, AskAgain="RetryDue")

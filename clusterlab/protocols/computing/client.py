@@ -3,13 +3,11 @@
 from typing import Any
 
 from clusterlab.core.history import Outcome
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.load_balancing.messages import Work
 from clusterlab.protocols.load_balancing.users import Users
 
 
-@aliases(again="repeat")
 class JobClient(Users):
     """A client that submits its job to the leader as soon as it starts.
 

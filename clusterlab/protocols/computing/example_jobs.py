@@ -20,7 +20,6 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.computing.word_count import Counts, by_frequency, count_words
 
 MapFunction: TypeAlias = Callable[[Callable[[Any], Any], Iterable[Any]], Iterable[Any]]
@@ -51,7 +50,8 @@ def points_inside(piece: tuple[int, int]) -> int:
     for _ in range(points):
         state = (state * 6364136223846793005 + 1442695040888963407) % 2**64
         x, y = state >> 43, state >> 22 & 0x1FFFFF  # the upper 42 bits are the most random
-        inside += x * x + y * y < 2**42
+        if x * x + y * y < 2**42:
+            inside += 1
     return inside
 
 
@@ -97,6 +97,3 @@ def diffuse(strip: Sequence[Row]) -> list[Row]:
         )
         for above, row, below in zip(strip, strip[1:], strip[2:], strict=False)
     ]
-
-
-module_aliases(__name__, HOT="HOT_EDGE", warmed="diffuse")

@@ -15,7 +15,6 @@ from typing import Any, Self
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
 from clusterlab.protocols.computing.word_count import Counts, by_frequency, split_text
@@ -32,18 +31,6 @@ class Prepared(Timer):
     """Fires when the leader has finished the serial setup for a job."""
 
 
-@aliases(
-    copies="backup_tasks",
-    silence_ms="failure_timeout_ms",
-    lost="reassign_work",
-    add="add_counts",
-    go_on="assign_pieces",
-    give="send_piece",
-    ask_again="reset_fetches",
-    listen="reset_failure_timer",
-    begin="start_job",
-    end="finish_job",
-)
 class JobLeader(Node):
     """Makes sure that every piece of a job is processed, and counted exactly once.
 

@@ -25,7 +25,6 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.computing.batch import Job, Machine, Scheduler, Submitter
 
@@ -41,7 +40,6 @@ class FirstCome(Scheduler):
         return first if first and first.machines <= len(self.free_machines()) else None
 
 
-@aliases(promised="reservation_for")
 class Backfill(Scheduler):
     """Uses small jobs to fill the gaps while the first job in the queue waits for machines."""
 

@@ -10,8 +10,6 @@ from collections.abc import Mapping
 from itertools import pairwise
 from typing import TypeAlias
 
-from clusterlab.core.naming.old_imports import module_aliases
-
 Counts: TypeAlias = tuple[tuple[str, int], ...]
 """(word, count) pairs, with the most frequent word first."""
 
@@ -46,6 +44,3 @@ def split_text(text: str | tuple[str, ...], pieces: int) -> tuple[str, ...]:
     pieces = max(1, min(pieces, len(words)))
     ends = [len(words) * number // pieces for number in range(pieces + 1)]
     return tuple(" ".join(words[a:b]) for a, b in pairwise(ends))
-
-
-module_aliases(__name__, divide="split_text", in_order="by_frequency")

@@ -7,8 +7,6 @@ the worker's finished pieces. Results from old jobs are never garbage collected.
 
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
 from clusterlab.protocols.computing.word_count import Counts, count_words
@@ -16,12 +14,10 @@ from clusterlab.protocols.load_balancing.messages import Done, Work
 from clusterlab.protocols.load_balancing.server import Server
 
 
-@formerly("BeatDue")
 class HeartbeatDue(Timer):
     """Fires when the next heartbeat is due."""
 
 
-@aliases(beat_ms="heartbeat_ms", on_beat_due="on_heartbeat_due", tell="report_done")
 class Worker(Server):
     """A server that processes pieces of a job. Its `service_ms` is the time per word.
 
@@ -79,6 +75,3 @@ class Worker(Server):
     def gauges(self) -> dict[str, Any]:
         pieces = [f"piece {work.number}" for _, work in self.working.values()]
         return {"role": "worker", "label": ", ".join(pieces)}
-
-
-module_aliases(__name__, BeatDue="HeartbeatDue")

@@ -20,7 +20,6 @@ Registers that keep concurrent writes are in `clusterlab.protocols.convergent`.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 
 if TYPE_CHECKING:
     from clusterlab.protocols.crdt.counters import Add, Counter, GrowOnlyCounter, PlainNumber
@@ -64,5 +63,3 @@ __all__ = [
     "TwoPhaseSet",
     "VectorSet",
 ]
-
-module_aliases(__name__, Did="Operations", Heard="OperationsAck", TellDue="GossipDue")

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.replica import Replica
@@ -17,7 +16,6 @@ from clusterlab.protocols.crdt.replica import Replica
 __all__ = ["Add", "Counter", "GrowOnlyCounter", "PlainNumber"]
 
 
-@aliases(join="merge_values")
 class PlainNumber(Replica):
     """A broken counter with one number per replica. No choice of `merge_values` makes it correct.
 

@@ -11,13 +11,11 @@ Transferring spare rights between replicas isn't implemented.
 
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.counters import Counter
 
 
-@aliases(holding="with_stock", left="available_stock")
 class Stock(Counter):
     """An inventory that sells whenever its local view shows stock, so it can oversell."""
 

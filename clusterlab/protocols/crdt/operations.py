@@ -11,14 +11,11 @@ section 2.4 (operation-based objects).
 
 from typing import ClassVar
 
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.replica import GossipDue, Payload, Replica
 
 
-@formerly("Did")
 class Operations(Message):
     """The sender's operations, starting at sequence number `first`."""
 
@@ -26,14 +23,12 @@ class Operations(Message):
     amounts: tuple[int, ...]
 
 
-@formerly("Heard")
 class OperationsAck(Message):
     """A cumulative acknowledgment: how many of the receiver's operations have arrived."""
 
     count: int
 
 
-@aliases(on_did="on_operations")
 class OperationCounter(Replica):
     """A counter that applies every operation it receives, including duplicates."""
 
@@ -67,7 +62,6 @@ class OperationCounter(Replica):
         """Send nothing, because a resent operation would be counted twice."""
 
 
-@aliases(on_heard="on_operations_ack")
 class NumberedOperationCounter(OperationCounter):
     """A counter that applies each replica's operations exactly once and in order."""
 
@@ -92,6 +86,3 @@ class NumberedOperationCounter(OperationCounter):
         """Resend the operations that the peer is missing."""
         if m.count < len(self.done):
             self.send(src, Operations(m.count + 1, self.done[m.count :]))
-
-
-module_aliases(__name__, Did="Operations", Heard="OperationsAck")

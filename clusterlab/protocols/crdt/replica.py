@@ -18,8 +18,6 @@ from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Read
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -39,22 +37,10 @@ class Merge(Message):
         return f"Merge({', '.join(map(_format_field, self.state))})"
 
 
-@formerly("TellDue")
 class GossipDue(Timer):
     """Starts the next round of gossip."""
 
 
-@aliases(
-    tell_ms="gossip_ms",
-    only_news="send_deltas",
-    on_tell_due="on_gossip_due",
-    change="apply_update",
-    carry_out="perform",
-    show="refresh_value",
-    tell="propagate",
-    news="delta_since",
-    shares="replicated_fields",
-)
 class Replica(Node):
     """One of several replicas that all accept updates.
 
@@ -217,6 +203,3 @@ def _format_field(part: Any) -> str:
     if all(type(item) is tuple and len(item) == 2 and type(item[1]) is not str for item in part):
         return repr(dict(part))
     return f"{{{', '.join(map(repr, part))}}}"
-
-
-module_aliases(__name__, TellDue="GossipDue")

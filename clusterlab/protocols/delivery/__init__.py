@@ -13,7 +13,6 @@ The client in `protocols.client` sends one operation at a time. A shop keeps sev
 that they can be reordered.
 """
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.delivery.bank import Bank
 from clusterlab.protocols.delivery.counting import deliveries
 from clusterlab.protocols.delivery.flawed_dedup import (
@@ -53,5 +52,3 @@ __all__ = [
     "Shop",
     "deliveries",
 ]
-
-module_aliases(__name__, AsksOnce="AtMostOnceShop", RemembersTheLast="BoundedDedupBank")

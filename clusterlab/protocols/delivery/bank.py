@@ -2,12 +2,10 @@
 
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.delivery.shop import Paid, Pay
 
 
-@aliases(make="execute_payment")
 class Bank(Node):
     """A bank that executes and confirms every payment request it receives."""
 

@@ -5,14 +5,11 @@
 That takes two writes, and the bank can crash between them.
 """
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Delay, NodeId, Timer, durable, volatile
 from clusterlab.protocols.delivery.bank import Bank
 from clusterlab.protocols.delivery.shop import Paid, Pay
 
 
-@aliases(room="capacity")
 class BoundedDedupBank(Bank):
     """A bank that remembers only the most recent payments, across all shops.
 
@@ -82,6 +79,3 @@ class NumberFirst(MoneyFirst):
     """A bank that records the payment's number first, and charges the customer afterward."""
 
     write_first, write_second = MoneyFirst.write_second, MoneyFirst.write_first
-
-
-module_aliases(__name__, RemembersTheLast="BoundedDedupBank")

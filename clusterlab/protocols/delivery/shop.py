@@ -12,8 +12,6 @@ from typing import Any, Self
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 
@@ -56,7 +54,6 @@ class NextSale(Timer, says="Serve the next customer"):
     """Fires when the next customer arrives."""
 
 
-@aliases(patience_ms="timeout_ms", ask="send_payment", tell="settle")
 class Shop(Node):
     """A shop that retries each payment, with the same number, until the bank confirms it.
 
@@ -172,6 +169,3 @@ class AtMostOnceShop(Shop):
     def on_payment_overdue(self, t: PaymentOverdue) -> None:
         """Report `info`: the payment may or may not have been executed, and still could be."""
         self.settle(t.number, "info")
-
-
-module_aliases(__name__, AsksOnce="AtMostOnceShop")

@@ -23,7 +23,6 @@ Available Key-value Store", 2007, section 4.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.dynamo.store import AtomicStore, QuorumStore
 from clusterlab.protocols.dynamo.versions import Siblings, Version, descends
 
@@ -81,5 +80,3 @@ __all__ = [
     "Version",
     "descends",
 ]
-
-module_aliases(__name__, Keep="ReplicaWrite", Kept="ReplicaWriteAck")

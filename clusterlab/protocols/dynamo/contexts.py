@@ -20,8 +20,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Client, Reply
@@ -42,7 +40,6 @@ class PutAfter(Put):
     context: Vector = ()
 
 
-@aliases(add="add_version", context="causal_context")
 class ContextStore(QuorumStore):
     """A store that keeps each version until it is overwritten by a client that has read it.
 
@@ -51,7 +48,6 @@ class ContextStore(QuorumStore):
 
     order: Order = "vector"
 
-    @aliases(here="stored")
     def add_version(self, stored: tuple[Version, ...], new: Version) -> Iterable[Version]:
         """Return the versions to keep when `new` arrives at a replica that holds `stored`."""
         if any(descends(old.vector, new.vector) for old in stored):
@@ -138,6 +134,3 @@ def merge_carts(carts: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
     ('ink', 'pen')
     """
     return tuple(sorted({item for cart in carts for item in cart}))
-
-
-module_aliases(__name__, together="merge_carts")

@@ -14,8 +14,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TypeVar
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
 from clusterlab.protocols.dynamo.messages import Fetched, ReplicaWrite, ReplicaWriteAck, Ticket
@@ -28,14 +26,12 @@ NO_VERSION = Version(None, (0, "", 0))
 """The version of a key that a replica doesn't have. It is older than every other version."""
 
 
-@aliases(newest="newest_version", is_written="has_write_quorum", may_answer="may_finish_read")
 class Coordinator(QuorumStore):
     """A coordinator that answers a read as soon as it knows the newest version."""
 
     order: Order = "counter"
     read_repair: bool = False
 
-    @aliases(answers="replies")
     def newest_version(self, replies: tuple[tuple[NodeId, Version], ...]) -> Version | None:
         """Return the newest version, or None if fewer than `r` distinct replicas have replied.
 
@@ -80,7 +76,6 @@ class Coordinator(QuorumStore):
         return True
 
 
-@aliases(behind="stale_replicas")
 class ReadRepair(Coordinator):
     """A coordinator with blocking read repair: it updates stale replicas before it answers.
 
@@ -88,7 +83,6 @@ class ReadRepair(Coordinator):
     value.
     """
 
-    @aliases(answers="replies")
     def stale_replicas(
         self, newest: Version, replies: Mapping[NodeId, Version | None]
     ) -> Collection[NodeId]:
@@ -132,6 +126,3 @@ def _with_reply(before: tuple[T, ...], answer: T) -> tuple[T, ...]:
     Two copies are enough to show that a reply was duplicated.
     """
     return before if before.count(answer) > 1 else (*before, answer)
-
-
-module_aliases(__name__, NOTHING="NO_VERSION")

@@ -18,7 +18,6 @@ from collections.abc import Collection
 from functools import lru_cache
 from typing import TypeAlias
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.protocols.dynamo.messages import SynchronizeDue
 from clusterlab.protocols.dynamo.store import QuorumStore
@@ -45,7 +44,6 @@ class ExchangeLeaves(Message):
     kept: Items
 
 
-@aliases(below="items_under")
 class TreeStore(QuorumStore):
     """A replica that compares Merkle trees before it sends any data.
 

@@ -6,8 +6,6 @@ incarnation number, because a request sent before a crash may be answered after 
 
 from typing import TypeAlias
 
-from clusterlab.core.naming.aliases import formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, NodeId, Timer
 from clusterlab.protocols.dynamo.versions import Version, name_registers, name_versions
 
@@ -36,7 +34,6 @@ def _replica_write(m: "ReplicaWrite") -> str:
     return f"Store {m.key}={name_versions(m.versions)}{f' for {m.home}' if m.home else ''}"
 
 
-@formerly("Keep")
 class ReplicaWrite(Message, says=_replica_write):
     """A coordinator's request to store versions.
 
@@ -49,7 +46,6 @@ class ReplicaWrite(Message, says=_replica_write):
     home: NodeId | None = None
 
 
-@formerly("Kept")
 class ReplicaWriteAck(Message, says="I've stored it"):
     """The reply to `ReplicaWrite`, sent once the versions are on disk."""
 
@@ -94,6 +90,3 @@ class Abandon(Timer, says="Give up on reaching a quorum"):
     """Fires when an operation times out without reaching a quorum."""
 
     number: Ticket
-
-
-module_aliases(__name__, Keep="ReplicaWrite", Kept="ReplicaWriteAck", NOBODY="NO_TICKET")

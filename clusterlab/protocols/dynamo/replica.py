@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 from typing import Self
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.dynamo.messages import (
     Fetch,
@@ -17,7 +16,6 @@ from clusterlab.protocols.dynamo.messages import (
 from clusterlab.protocols.dynamo.versions import Order, Version, latest_versions
 
 
-@aliases(on_keep="on_replica_write", keep="store_versions", survivors="drop_superseded")
 class Replica(Node):
     """A replica that stores the versions it receives and discards those that are superseded.
 

@@ -23,7 +23,6 @@ from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -59,15 +58,6 @@ class Job(NamedTuple):
     standing_in: tuple[tuple[NodeId, NodeId], ...] = ()  # (fallback replica, home replica)
 
 
-@aliases(
-    on_kept="on_replica_write_ack",
-    homes="preference_list",
-    answer_again="resend_reply",
-    know="finish_read_phase",
-    awaited="replies_needed",
-    counted="count_acks",
-    plan_synchronization="schedule_anti_entropy",
-)
 class QuorumStore(Replica):
     """A replica that can also coordinate any client's reads and writes.
 

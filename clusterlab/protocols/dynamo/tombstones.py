@@ -13,7 +13,6 @@ Sources: Apache Cassandra's manual, "Tombstones" (`gc_grace_seconds`); DeCandia 
 2007, section 4.7.
 """
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Timer
 from clusterlab.protocols.dynamo.store import AtomicStore, Job
 from clusterlab.protocols.dynamo.versions import Version
@@ -23,7 +22,6 @@ class PurgeDue(Timer):
     """Starts the next purge of expired tombstones."""
 
 
-@aliases(is_over="is_expired_tombstone")
 class DeletingStore(AtomicStore):
     """A replica that eventually purges deleted keys.
 

@@ -11,7 +11,6 @@ from collections.abc import Iterable
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.message import Message
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 Order: TypeAlias = Literal["clock", "counter", "vector"]
@@ -90,6 +89,3 @@ def next_vector(versions: Iterable[Version], node: NodeId, count: int) -> Vector
             counts[name] = max(seen, counts.get(name, 0))
     counts[node] = max(count, counts.get(node, 0) + 1)
     return tuple(sorted(counts.items()))
-
-
-module_aliases(__name__, advanced="next_vector", merged="latest_versions")

@@ -10,7 +10,6 @@ The bully and ring algorithms don't require a majority, so each side of a networ
 its own leader. For election by majority vote, see `protocols.raft.server`.
 """
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.election.bully import (
     Alive,
     AnswerOverdue,
@@ -66,5 +65,3 @@ __all__ = [
     "Worker",
     "WriteLease",
 ]
-
-module_aliases(__name__, WordDue="HeartbeatDue")

@@ -16,7 +16,6 @@ algorithm does nothing to prevent it.
 
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"
@@ -46,14 +45,6 @@ class CoordinatorDue(Timer):
     """Fires when it is time for the leader's next heartbeat."""
 
 
-@aliases(
-    answer_ms="reply_timeout_ms",
-    patience_ms="timeout_ms",
-    beat_ms="heartbeat_ms",
-    elect="start_election",
-    lead="become_leader",
-    above="higher_ranked",
-)
 class Bully(Node):
     """A server that runs the bully algorithm.
 

@@ -24,7 +24,6 @@ from __future__ import annotations
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.lock_service import Lease
 from clusterlab.protocols.records import AuxiliaryNode
@@ -71,7 +70,6 @@ class WorkDue(Timer):
     """Fires when it is time for a worker's periodic task."""
 
 
-@aliases(admits="has_current_version")
 class LeaseStore(AuxiliaryNode):
     """A store that holds one versioned lease record and updates it with compare-and-set."""
 
@@ -102,7 +100,6 @@ class LeaseStore(AuxiliaryNode):
         return {"role": "lock", "epoch": self.record.transitions, "label": label}
 
 
-@aliases(is_over="may_acquire", lead="become_leader", follow="become_follower", try_ms="retry_ms")
 class LeaseCandidate(Node):
     """A server that competes for the lease, and is the leader while it holds the lease.
 

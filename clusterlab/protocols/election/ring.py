@@ -17,8 +17,6 @@ elects its own leader.
 from typing import Any, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"
@@ -56,22 +54,10 @@ class LeaderSilent(Timer):
     """Fires when no message has arrived from a leader within the timeout."""
 
 
-@formerly("WordDue")
 class HeartbeatDue(Timer):
     """Fires when it is time for the leader's next heartbeat."""
 
 
-@aliases(
-    patience_ms="timeout_ms",
-    beat_ms="heartbeat_ms",
-    on_word_due="on_heartbeat_due",
-    stand="start_election",
-    lead="become_leader",
-    after="successor_of",
-    pass_further="forward_around",
-    pass_on="send_to_successor",
-    pass_ms="ack_timeout_ms",
-)
 class Ring(Node):
     """A server that runs the Chang-Roberts ring election.
 
@@ -193,6 +179,3 @@ class Ring(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Arrow(self.members[(self.members.index(self.id) + 1) % len(self.members)])]
-
-
-module_aliases(__name__, WordDue="HeartbeatDue")

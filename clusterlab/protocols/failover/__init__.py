@@ -19,7 +19,6 @@ The servers being managed are in `protocols.replication`.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.failover.manager import (
     FailoverManager,
     HandedOver,
@@ -106,5 +105,3 @@ __all__ = [
     "SwitchedOff",
     "WorkDone",
 ]
-
-module_aliases(__name__, BornAnew="Rebooted")

@@ -10,7 +10,6 @@ in the same queue as requests, so they measure the server's load instead of its 
 
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.replication.modes import Asynchronous
 
@@ -19,7 +18,6 @@ class WorkDone(Timer):
     """Fires when the message at the head of the queue has finished its service time."""
 
 
-@aliases(time_for="service_time_ms")
 class Busy(Asynchronous):
     """A server that processes queued requests one at a time.
 
@@ -50,7 +48,8 @@ class Busy(Asynchronous):
         """Handle the message at the head of the queue, and start on the next message."""
         (src, m), self.queue = self.queue[0], self.queue[1:]
         super().on_message(src, m)
-        self.served += type(m).__name__ == "Request"
+        if type(m).__name__ == "Request":
+            self.served += 1
         if self.queue:
             self.set_timer(WorkDone(), self.service_time_ms(self.queue[0][1]))
 

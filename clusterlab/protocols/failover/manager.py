@@ -25,8 +25,6 @@ from inspect import signature
 from typing import Any
 
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.power_fencing import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd
@@ -65,7 +63,6 @@ class HoldDownOver(Timer, says="End the hold-down period"):
     """Fires when the hold-down period ends and roles may change again."""
 
 
-@aliases(heir="transfer_to", hand_over="start_switchover")
 class FailoverManager(Controller):
     """A manager that appoints a leader, and replaces it when it fails its health checks.
 
@@ -226,5 +223,3 @@ class FailoverManager(Controller):
 
 # Make notebook help show the class's real arguments instead of those of `__new__`.
 vars(FailoverManager.__new__)["__signature__"] = signature(FailoverManager.__init__)
-
-module_aliases(__name__, STARTING="STARTUP_TIMEOUT_FACTOR")

@@ -27,8 +27,6 @@ avoids this wait.
 from typing import Any
 
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.records import AuxiliaryNode
 from clusterlab.protocols.shared_storage import DiskServer, Storage
@@ -49,7 +47,6 @@ class Serving(Message):
     epoch: int
 
 
-@formerly("BornAnew")
 class Rebooted(Message):
     """Server to manager: the server restarted during `epoch` and needs a new epoch."""
 
@@ -124,14 +121,6 @@ class Managed(DiskServer):
             self.unmount()
 
 
-@aliases(
-    patience_ms="failure_timeout_ms",
-    beat_ms="heartbeat_ms",
-    on_born_anew="on_rebooted",
-    tell="announce",
-    watch="monitor_primary",
-    replace="fail_over",
-)
 class DiskManager(AuxiliaryNode):
     """A naive manager that fails over after a timeout, which can cause split brain.
 
@@ -250,6 +239,3 @@ class PowerSwitch(AuxiliaryNode):
 
     def status(self) -> dict[str, Any]:
         return {"role": "power", "label": f"{self.off[-1]} is off" if self.off else "all on"}
-
-
-module_aliases(__name__, BornAnew="Rebooted")

@@ -18,8 +18,6 @@ clocks.
 
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.protocols.failover.manager import STARTUP_TIMEOUT_FACTOR
@@ -41,12 +39,6 @@ class LeaseOver(Timer):
     """Fires on the primary when its lease expires without being renewed."""
 
 
-@aliases(
-    patience_ms="failure_timeout_ms",
-    beat_ms="announce_ms",
-    appointed="current_primary",
-    replace="fail_over",
-)
 class ElectedManager(CheckQuorum):
     """A manager in a Raft group. The leader monitors the stores and logs each failover.
 
@@ -158,6 +150,3 @@ def behind_managers(store: type[Asynchronous], managers: int = 3, **options: Any
     names = tuple(f"m{number}" for number in range(1, managers + 1))
     stores: list[Node] = [store(name, members=("n1", "n2")) for name in ("n1", "n2")]
     return [*stores, *(ElectedManager(name, members=names, **options) for name in names)]
-
-
-module_aliases(__name__, ROLE="PRIMARY_KEY")

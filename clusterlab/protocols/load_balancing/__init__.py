@@ -25,7 +25,6 @@ from clusterlab.core.delays import Delay, Exponential, LogNormal, Sometimes, mea
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
 from clusterlab.protocols.load_balancing.balancer import Balancer
 from clusterlab.protocols.load_balancing.fan_out import Coordinator
@@ -249,13 +248,3 @@ def scatter_gather(
         leader("leader", workers=names, **options),
         *(Server(name, service_ms=part_ms, slots=slots) for name in names),
     ]
-
-
-module_aliases(
-    __name__,
-    AskAgain="RetryDue",
-    Asker="RetryingClient",
-    Numbering="RequestNumbering",
-    SAVINGS_MAX="RETRY_TOKENS_MAX",
-    place_of="stable_hash",
-)

@@ -25,8 +25,6 @@ from typing import Any
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
 
@@ -63,13 +61,6 @@ class Forgive(Timer):
     request: Work
 
 
-@aliases(
-    under_way="in_flight",
-    look_who_is_up="update_up_servers",
-    count_off="decrement_in_flight",
-    errors_count_ms="error_penalty_ms",
-    check_ms="health_check_ms",
-)
 class Balancer(Node):
     """A load balancer. Subclasses implement `pick` to choose a server for each request.
 
@@ -231,6 +222,3 @@ class Balancer(Node):
     def gauges(self) -> dict[str, Any]:
         out = len(self.servers) - len(self.up)
         return {"role": "balancer", "label": f"{out} out of rotation"} if out else HEALTHY_STATUS
-
-
-module_aliases(__name__, WELL="HEALTHY_STATUS")

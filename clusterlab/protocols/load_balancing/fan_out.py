@@ -11,7 +11,6 @@ from typing import Any
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 from clusterlab.protocols.load_balancing.server import Server
@@ -29,7 +28,6 @@ class DeadlineOver(Timer):
     number: int
 
 
-@aliases(ask_also="hedge", tell="respond", part="work_per_part")
 class Coordinator(RequestNumbering, Server):
     """The leader of a computing cluster, which splits each request among all workers.
 

@@ -4,8 +4,6 @@ from collections.abc import Hashable
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 
 
@@ -68,7 +66,6 @@ NUMBERS_RESERVED = 1000
 """How many request numbers one disk write reserves. A restart skips any unused numbers."""
 
 
-@aliases(number_after="next_request_number")
 class RequestNumbering(Node):
     """A node whose request numbers stay unique across restarts.
 
@@ -85,6 +82,3 @@ class RequestNumbering(Node):
             last = max(last, self.reserved)
             self.usable = self.reserved = last + NUMBERS_RESERVED
         return last + 1
-
-
-module_aliases(__name__, Numbering="RequestNumbering", RESERVED="NUMBERS_RESERVED")

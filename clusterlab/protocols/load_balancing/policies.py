@@ -21,7 +21,6 @@ import math
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.balancer import Balancer
 from clusterlab.protocols.load_balancing.messages import Work
@@ -137,7 +136,6 @@ class HashModulo(Balancer):
         return self.up[stable_hash(m.key) % len(self.up)]
 
 
-@aliases(points="virtual_nodes")
 class ConsistentHashing(Balancer):
     """Routes each key to the next server on a hash ring, where every server has many positions.
 
@@ -157,7 +155,6 @@ class ConsistentHashing(Balancer):
         ]
 
 
-@aliases(cap="load_factor")
 class BoundedLoads(ConsistentHashing):
     """Consistent hashing that skips servers whose load has reached `load_factor` times the average.
 

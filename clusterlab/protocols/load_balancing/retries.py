@@ -12,8 +12,6 @@ from typing import Any
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Outcome
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 
@@ -28,21 +26,12 @@ class Overdue(Timer):
     attempt: int
 
 
-@formerly("AskAgain")
 class RetryDue(Timer):
     """Fires when the backoff before the next attempt has elapsed."""
 
     request: Work
 
 
-@aliases(
-    back_off_ms="backoff_ms",
-    savings="retry_tokens",
-    on_ask_again="on_retry_due",
-    ask="send_attempt",
-    missed="retry_or_fail",
-    earn="earn_tokens",
-)
 class RetryingClient(Node):
     """A client that sends concurrent requests and retries those that fail or time out.
 
@@ -123,7 +112,6 @@ class RetryingClient(Node):
         else:
             self.set_timer(RetryDue(retry), self.backoff_ms)
 
-    @aliases(part="tokens")
     def earn_tokens(self, tokens: float) -> None:
         """Add a fraction of a token after a success, up to `RETRY_TOKENS_MAX`."""
         self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + tokens)
@@ -179,8 +167,3 @@ class Tier(RequestNumbering, RetryingClient):
 
     def gauges(self) -> dict[str, Any]:
         return {"role": "tier", "working": len(self.origins)}
-
-
-module_aliases(
-    __name__, AskAgain="RetryDue", Asker="RetryingClient", SAVINGS_MAX="RETRY_TOKENS_MAX"
-)

@@ -5,8 +5,6 @@ from bisect import bisect
 from collections.abc import Hashable, Iterator
 from functools import lru_cache
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 
 
@@ -16,7 +14,6 @@ def stable_hash(key: Hashable) -> int:
     return int.from_bytes(hashlib.blake2b(repr(key).encode(), digest_size=8).digest())
 
 
-@aliases(points="virtual_nodes")
 @lru_cache(maxsize=64)
 def build_ring(servers: tuple[NodeId, ...], virtual_nodes: int) -> tuple[list[int], list[NodeId]]:
     """Return the sorted positions of all virtual nodes, and the server at each position."""
@@ -26,7 +23,6 @@ def build_ring(servers: tuple[NodeId, ...], virtual_nodes: int) -> tuple[list[in
     return [position for position, _ in positions], [server for _, server in positions]
 
 
-@aliases(points="virtual_nodes")
 def clockwise(servers: tuple[NodeId, ...], virtual_nodes: int, key: Hashable) -> Iterator[NodeId]:
     """Yield each server once, going clockwise around the ring from the key's position.
 
@@ -45,6 +41,3 @@ def clockwise(servers: tuple[NodeId, ...], virtual_nodes: int, key: Hashable) ->
         if server not in seen:
             seen.add(server)
             yield server
-
-
-module_aliases(__name__, place_of="stable_hash")

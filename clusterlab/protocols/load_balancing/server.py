@@ -16,7 +16,6 @@ from typing import Any, ClassVar
 from clusterlab.core.delays import Delay, check_delay, mean_ms, scaled
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
 
@@ -33,7 +32,6 @@ class Finished(Timer):
 finished = cache(Finished)  # timers are immutable, so one instance per slot is enough
 
 
-@aliases(patience_ms="queue_timeout_ms", answer="compute_result", needs="dependency")
 class Server(Node):
     """A server that processes up to `slots` requests at a time and queues the rest.
 
@@ -131,7 +129,6 @@ class Server(Node):
         return [draw.Queue(self.queue, self.working, slots=self.slots, limit=self.queue_max)]
 
 
-@aliases(is_in_time="can_meet_deadline", ahead="requests_ahead", takes_ms="expected_service_ms")
 class AdmissionControl(Server):
     """A server that immediately rejects requests that it can't finish in time.
 

@@ -14,8 +14,6 @@ from typing import Any
 from clusterlab.core.delays import Exponential
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import scramble
 from clusterlab.protocols.load_balancing.messages import Work
@@ -36,14 +34,12 @@ class Arrival(Timer):
 USERS_STATUS = {"role": "client", "epoch": 0}
 
 
-@aliases(per_s="requests_per_s")
 @cache
 def interarrival_ms(requests_per_s: float) -> Exponential:
     """Return the distribution of interarrival times for `requests_per_s` requests per second."""
     return Exponential(1000 / requests_per_s)
 
 
-@aliases(come="issue_request", popular="hot_key_fraction", per_s="requests_per_s")
 class Users(RetryingClient):
     """A population of users whose requests arrive at random, as a Poisson process.
 
@@ -132,6 +128,3 @@ class Users(RetryingClient):
 
     def gauges(self) -> dict[str, Any]:
         return USERS_STATUS
-
-
-module_aliases(__name__, USERS="USERS_STATUS", between_ms="interarrival_ms")

@@ -8,7 +8,6 @@
 | `lifeguard` | SWIM with local health awareness (Dadgar, Phillips and Currey 2017) |
 """
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.membership.accrual import PhiDetector
 from clusterlab.protocols.membership.heartbeat import (
     Heartbeat,
@@ -46,11 +45,3 @@ __all__ = [
     "SuspicionOver",
     "Swim",
 ]
-
-module_aliases(
-    __name__,
-    AnswerLate="PingTimeout",
-    BeatDue="HeartbeatDue",
-    News="MemberUpdate",
-    Silent="HeartbeatTimeout",
-)

@@ -16,8 +16,6 @@ reach the threshold.
 from math import sqrt
 from statistics import NormalDist, fmean
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatDetector, HeartbeatTimeout
 
@@ -27,7 +25,6 @@ SAMPLES_MIN = 10
 """The minimum number of intervals for an estimate. Until then, the detector uses `timeout_ms`."""
 
 
-@aliases(likely_ms="phi_timeout_ms", spread_min_ms="stddev_min_ms")
 class PhiDetector(HeartbeatDetector):
     """A failure detector that suspects a node when its heartbeat is improbably late.
 
@@ -62,6 +59,3 @@ class PhiDetector(HeartbeatDetector):
         spread = max(sqrt(fmean((gap - mean) ** 2 for gap in gaps)), self.stddev_min_ms)
         # Compute the lower tail and mirror it, because floats are more precise near 0 than near 1.
         return round(mean - spread * NormalDist().inv_cdf(10**-self.threshold))
-
-
-module_aliases(__name__, ENOUGH="SAMPLES_MIN")

@@ -15,8 +15,6 @@ timeout exceeds that bound after a finite number of false positives.
 
 from typing import Any, Self
 
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 
@@ -24,27 +22,16 @@ class Heartbeat(Message):
     """Sent periodically to all other nodes to show that the sender is up."""
 
 
-@formerly("BeatDue")
 class HeartbeatDue(Timer):
     """Fires when it is time to send the next heartbeat."""
 
 
-@formerly("Silent")
 class HeartbeatTimeout(Timer):
     """Fires when no heartbeat has arrived from `node` within its timeout."""
 
     node: NodeId
 
 
-@aliases(
-    beat_ms="heartbeat_ms",
-    patience_ms="timeout_ms",
-    more_ms="timeout_increment_ms",
-    waits_ms="timeouts_ms",
-    on_beat_due="on_heartbeat_due",
-    on_silent="on_heartbeat_timeout",
-    beat="broadcast_heartbeat",
-)
 class HeartbeatDetector(Node):
     """A node that sends heartbeats to all other nodes and monitors their heartbeats.
 
@@ -106,6 +93,3 @@ class HeartbeatDetector(Node):
         label = f"suspects {', '.join(suspects)}" if suspects else "no suspects"
         role = "suspicious" if suspects else "calm"
         return {"role": role, "epoch": 0, "label": label, "suspects": suspects}
-
-
-module_aliases(__name__, BeatDue="HeartbeatDue", Silent="HeartbeatTimeout")

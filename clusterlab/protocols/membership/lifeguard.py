@@ -14,15 +14,12 @@ timeout scales with the health multiplier instead. Negative acknowledgments for 
 aren't implemented.
 """
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.swim import Ack, MemberUpdate, Swim
 
 HEALTH_MULTIPLIER_MAX = 8
 
 
-@aliases(doubt="health_multiplier")
 class Lifeguard(Swim):
     """A SWIM member that lengthens its timeouts when it appears to be slow itself."""
 
@@ -37,7 +34,6 @@ class Lifeguard(Swim):
         self.health_multiplier = min(HEALTH_MULTIPLIER_MAX, self.health_multiplier + 1)
         super().mark_suspect(member)
 
-    @aliases(news="update")
     def handle_update(self, update: MemberUpdate) -> None:
         """Process an update. If this member has to refute it, raise the health multiplier."""
         incarnation_before = self.incarnation
@@ -51,6 +47,3 @@ class Lifeguard(Swim):
         super().on_ack(src, m)
         if was_probing and self.asked is None:
             self.health_multiplier = max(0, self.health_multiplier - 1)
-
-
-module_aliases(__name__, DOUBT_MAX="HEALTH_MULTIPLIER_MAX")

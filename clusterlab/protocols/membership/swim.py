@@ -23,8 +23,6 @@ New members can't join. `members` is a fixed list that every member knows from t
 
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 ALIVE, SUSPECT, DEAD = "alive", "suspect", "dead"
@@ -33,7 +31,6 @@ UPDATES_MAX = 6
 """The maximum number of gossiped updates to piggyback on one message."""
 
 
-@formerly("News")
 class MemberUpdate(NamedTuple):
     """A claim that a member is alive, suspected or dead in a given incarnation."""
 
@@ -75,7 +72,6 @@ class PeriodDue(Timer):
     """Fires at the start of each protocol period."""
 
 
-@formerly("AnswerLate")
 class PingTimeout(Timer):
     """Fires when the direct probe times out, which triggers the indirect probes."""
 
@@ -87,19 +83,6 @@ class SuspicionOver(Timer):
     incarnation: int
 
 
-@aliases(
-    answer_ms="reply_timeout_ms",
-    helpers="indirect_probes",
-    news_for="updates_for",
-    patient="scale_timeout",
-    accuse="mark_suspect",
-    on_answer_late="on_ping_timeout",
-    hear="handle_update",
-    believe="apply_update",
-    spread="queue_gossip",
-    ask="probe_next",
-    hear_all="handle_updates",
-)
 class Swim(Node):
     """A member of a SWIM group.
 
@@ -146,7 +129,6 @@ class Swim(Node):
 
     # --- Membership updates ----------------------------------------------------------------------
 
-    @aliases(news="update")
     def handle_update(self, update: MemberUpdate) -> None:
         """Process a membership update.
 
@@ -166,7 +148,6 @@ class Swim(Node):
         elif (update.incarnation, update.severity) > (known.incarnation, known.severity):
             self.apply_update(update)
 
-    @aliases(news="update")
     def apply_update(self, update: MemberUpdate) -> None:
         """Apply and gossip an update. A suspicion also starts the suspicion timer."""
         self.known[update.member] = update
@@ -175,7 +156,6 @@ class Swim(Node):
             self.set_timer(over, self.scale_timeout(self.suspicion_ms))
         self.queue_gossip(update)
 
-    @aliases(news="update")
     def queue_gossip(self, update: MemberUpdate) -> None:
         """Queue an update to be piggybacked on the next messages."""
         self.fresh[update.member] = 0
@@ -255,7 +235,6 @@ class Swim(Node):
         elif m.number == self.number:
             self.asked = None
 
-    @aliases(news="updates")
     def handle_updates(self, updates: tuple[MemberUpdate, ...]) -> None:
         """Process each of the piggybacked updates."""
         for update in updates:
@@ -275,11 +254,11 @@ class Swim(Node):
             tuple(node for node, update in self.known.items() if update.state == state)
             for state in (SUSPECT, DEAD)
         )
-        parts = [f"{', '.join(dead)} dead"] * bool(dead)
-        parts += [f"suspects {', '.join(suspects)}"] * bool(suspects)
+        parts = []
+        if dead:
+            parts.append(f"{', '.join(dead)} dead")
+        if suspects:
+            parts.append(f"suspects {', '.join(suspects)}")
         role = "detected a failure" if dead else "suspicious" if suspects else "calm"
         label = "; ".join(parts) or "all alive"
         return {"role": role, "epoch": 0, "label": label, "suspects": suspects, "dead": dead}
-
-
-module_aliases(__name__, AnswerLate="PingTimeout", NEWS_MAX="UPDATES_MAX", News="MemberUpdate")

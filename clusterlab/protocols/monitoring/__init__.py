@@ -9,7 +9,6 @@
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 
 if TYPE_CHECKING:
     from clusterlab.protocols.monitoring.alerts import (
@@ -24,5 +23,3 @@ else:
     __getattr__ = lazy_exports(__name__, "alerts", "collector")
 
 __all__ = ["Alarm", "Collector", "HighCpu", "OneBadMinute", "Sample", "WholeHour"]
-
-module_aliases(__name__, BusyProcessors="HighCpu")

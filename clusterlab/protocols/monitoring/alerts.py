@@ -10,8 +10,6 @@ rates that last for days.
 
 from __future__ import annotations
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 
 MINUTES_KEPT = 60
@@ -28,7 +26,6 @@ class Sample(Message):
     """CPU utilization, from 0 to 1."""
 
 
-@aliases(should_wake="should_page")
 class Alarm(Node):
     """An alerting rule that fires while the error rate over the last five minutes is above 20%.
 
@@ -81,6 +78,3 @@ class WholeHour(Alarm):
         """Whether more than 20% of the last hour's requests failed."""
         errors = sum(sample.errors for sample in self.samples)
         return errors > 0.2 * sum(sample.requests for sample in self.samples)
-
-
-module_aliases(__name__, BusyProcessors="HighCpu")

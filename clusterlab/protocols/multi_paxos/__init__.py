@@ -31,7 +31,6 @@ ID, because it has forgotten its promises.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.multi_paxos.server import MultiPaxos
 
 if TYPE_CHECKING:
@@ -75,13 +74,3 @@ __all__ = [
     "Replica",
     "TakeSnapshot",
 ]
-
-module_aliases(
-    __name__,
-    CANDIDATE="protocols.multi_paxos.messages:CANDIDATE",
-    CHOSEN="protocols.multi_paxos.messages:CHOSEN",
-    Command="protocols.multi_paxos.messages:Command",
-    FOLLOWER="protocols.multi_paxos.messages:FOLLOWER",
-    LEADER="protocols.multi_paxos.messages:LEADER",
-    Snapshot="protocols.multi_paxos.messages:Snapshot",
-)

@@ -9,7 +9,6 @@ Leases assume bounded clock drift: no clock may run more than `clock_ratio` time
 another, and no clock may jump. If `lease_ms` is None, this code never reads a clock.
 """
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.core.quorum import Flexible
 from clusterlab.protocols.multi_paxos.messages import (
@@ -34,7 +33,6 @@ To accept proposals for later slots, the acceptor must first catch up.
 """
 
 
-@aliases(report="build_promise")
 class Acceptor(Replica):
     """An acceptor that promises a ballot for all slots at once, and follows its proposer."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.core.quorum import is_majority
 from clusterlab.protocols.multi_paxos.acceptor import Acceptor
@@ -34,12 +33,6 @@ from clusterlab.protocols.multi_paxos.messages import (
 from clusterlab.protocols.paxos import Ballot, Proposal
 
 
-@aliases(
-    gather_ms="batch_delay_ms",
-    beat="broadcast_heartbeat",
-    close="close_round",
-    repeat_rounds="retransmit_rounds",
-)
 class Leadership(Acceptor):
     """Adds leader election (phase 1) and proposing commands (phase 2) to the acceptor."""
 

@@ -9,7 +9,6 @@ from collections.abc import Iterable
 from typing import Any
 
 from clusterlab.core.message import pack, unpack
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable, volatile
 from clusterlab.core.spec import KeyValue, Spec, try_apply
 from clusterlab.protocols.client import reply_with
@@ -24,7 +23,6 @@ from clusterlab.protocols.multi_paxos.messages import (
 from clusterlab.protocols.paxos import Ballot, Proposal
 
 
-@aliases(at="proposal_at")
 class Replica(Node):
     """A replica that stores the log, executes chosen commands and helps others catch up."""
 

@@ -3,7 +3,6 @@
 from typing import Any, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import invalid_in_every_state, is_read_only, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
@@ -12,7 +11,6 @@ from clusterlab.protocols.multi_paxos.messages import CHOSEN, LEADER, Command, P
 from clusterlab.protocols.paxos import Proposal
 
 
-@aliases(refusal="validate_command", receive="queue_command")
 class MultiPaxos(Leadership):
     """A Multi-Paxos server that acts as proposer, acceptor and learner.
 

@@ -42,7 +42,6 @@ entries. The safe procedure is to remove the server and add an empty one with a 
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.raft.flow_control import OVERDUE_HEARTBEATS
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,
@@ -108,5 +107,3 @@ __all__ = [
     "TransferLeadership",
     "VoteReply",
 ]
-
-module_aliases(__name__, OVERDUE="OVERDUE_HEARTBEATS")

@@ -7,7 +7,6 @@ like any other message. These requests aren't client operations, so histories le
 from typing import Any
 
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Outcome, Returned
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.protocols.raft.server import Raft
 
@@ -19,7 +18,6 @@ def not_leader_reason(server: Raft) -> str:
     return f"{server.id} is not the leader; send the request to {server.leader_id}"
 
 
-@aliases(tell_administrator="reply_to_admin")
 class Administered(Raft):
     """A server that accepts administrative requests and reports their outcomes."""
 

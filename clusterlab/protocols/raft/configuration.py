@@ -10,7 +10,6 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.raft.messages import Command, Entry
@@ -71,11 +70,6 @@ def _held_by_majority(group: tuple[NodeId, ...], match_index: Mapping[NodeId, in
     return indexes[majority(len(group)) - 1]
 
 
-@aliases(
-    meet_peers="update_peer_progress",
-    configure="reload_configuration",
-    settled_config="committed_config",
-)
 class Configurable(Raft):
     """A server that uses the latest configuration in its log.
 

@@ -11,7 +11,6 @@ write has a unique number here, whereas etcd compares the terms of the server an
 
 from typing import NamedTuple
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Timer, volatile
 from clusterlab.protocols.raft.async_disk import AsyncDisk, DiskDone
 from clusterlab.protocols.raft.messages import Entry
@@ -32,7 +31,6 @@ class Write(NamedTuple):
     done: bool = False
 
 
-@aliases(under_way="in_flight")
 class DiskQueue(AsyncDisk):
     """A server that submits entries immediately, in writes of up to `sync_entries_max` each."""
 

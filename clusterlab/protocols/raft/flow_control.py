@@ -10,7 +10,6 @@ four times the CPU time per write.
 `Raft.unanswered` maps each paused follower to the number of heartbeats since its entries were sent.
 """
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.raft.interface import RaftServer
 
@@ -53,6 +52,3 @@ def resume_if_overdue(leader: RaftServer, follower: NodeId) -> None:
     """
     if leader.unanswered.get(follower) == OVERDUE_HEARTBEATS:
         resume(leader, follower)
-
-
-module_aliases(__name__, OVERDUE="OVERDUE_HEARTBEATS")

@@ -8,8 +8,6 @@ pre-votes and `CheckQuorum` ignores vote requests, which is what makes leases sa
 exception is an election that the leader itself requests in a leadership transfer.
 """
 
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 from clusterlab.protocols.raft.server import Raft
@@ -28,7 +26,6 @@ class CalledElection(
     """
 
 
-@aliases(keep_to_the_leader="record_leader_contact", hears_leader="has_recent_leader")
 class LeaderContact(Raft):
     """A server that knows whether it has heard from the leader recently."""
 
@@ -60,6 +57,3 @@ class LeaderContact(Raft):
     def on_called_election(self, src: NodeId, m: CalledElection) -> None:
         """Handle the request like any other RequestVote."""
         self.on_request_vote(src, m)
-
-
-module_aliases(__name__, Contact="LeaderContact")

@@ -14,7 +14,6 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.history import AdminOperation
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
 from clusterlab.protocols.raft.configuration import Configurable, Configuration
@@ -52,13 +51,6 @@ class RoundDue(Timer, says="End the catch-up round"):
     """An election timeout has passed during a catch-up round."""
 
 
-@aliases(
-    reason_against="validate_change",
-    has_committed="has_committed_in_term",
-    go_on="continue_change",
-    enter="append_configuration",
-    transition="next_configuration",
-)
 class Membership(Administered, Configurable):
     """A server that supports adding and removing servers while the cluster is running."""
 
@@ -97,7 +89,6 @@ class Membership(Administered, Configurable):
         learners = tuple(server for server in self.config.learners if server not in voters)
         self.propose(Configuration(voters, learners))
 
-    @aliases(wanted="target")
     def propose(self, target: Configuration) -> None:
         """Start changing to the configuration `target`, or report why that isn't possible."""
         reason = self.validate_change(target)
@@ -109,7 +100,6 @@ class Membership(Administered, Configurable):
             self.proposed, self.rounds = target, 0
             self.begin_round()
 
-    @aliases(wanted="target")
     def validate_change(self, target: Configuration) -> str | None:
         """The reason why the change can't start now, or None if the change is allowed."""
         if self.role != LEADER:
@@ -200,7 +190,6 @@ class Membership(Administered, Configurable):
 
     # --- Changing the configuration ---------------------------------------------------------------
 
-    @aliases(wanted="target")
     def next_configuration(self, target: Configuration) -> Configuration:
         """The next configuration to append: either `target` itself or a joint configuration."""
         current_voters = self.config.voters

@@ -13,7 +13,6 @@ Differences from the dissertation:
 
 from __future__ import annotations
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Refused, Request, reply_with
@@ -36,14 +35,6 @@ class HeartbeatReply(Message, says="I'm in term {term} (round {round})"):
     round: int
 
 
-@aliases(
-    take_read="queue_read",
-    begin_reads="process_queued_reads",
-    open_reads="start_read_round",
-    close_reads="finish_read_round",
-    ask_quorum="send_read_heartbeats",
-    answer_reads="serve_reads",
-)
 class ReadIndex(Raft):
     """A server that serves reads from its state machine after confirming its leadership."""
 

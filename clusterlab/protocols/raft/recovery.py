@@ -33,8 +33,6 @@ torn by a crash doesn't count as corruption: it was never acknowledged, and the 
 from typing import Any
 
 from clusterlab.core.faults import Damaged
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.raft.messages import Entry, RequestVote
 from clusterlab.protocols.raft.snapshots import Snapshot, Snapshots
@@ -43,7 +41,6 @@ NOTHING_LOST = (0, 0)
 """The value of `Recovery.lost` when no entries are missing."""
 
 
-@aliases(leave_out_damage="discard_corrupt_data", miss="record_lost_entries")
 class Recovery(Snapshots):
     """A server that detects corruption on its disk and remembers how much it has lost."""
 
@@ -107,6 +104,3 @@ class Recovery(Snapshots):
         """
         super().replace(snapshot, rest)
         self.start = snapshot.last_index
-
-
-module_aliases(__name__, EntriesLost="protocols.raft.messages:EntriesLost", WHOLE="NOTHING_LOST")

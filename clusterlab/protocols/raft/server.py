@@ -20,8 +20,6 @@ from collections.abc import Collection, Sequence
 from typing import Any, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply
@@ -45,20 +43,6 @@ from clusterlab.protocols.raft.messages import (
 )
 
 
-@aliases(
-    take_over="merge_entries",
-    take_state="restore_state",
-    back_up="decrement_next_index",
-    held_by_quorum="quorum_match_index",
-    refusal="validate_command",
-    answer="reply_to_client",
-    gather_ms="batch_delay_ms",
-    is_majority_free="is_quorum_ready",
-    forget_leadership="clear_leader_state",
-    see_higher_term="handle_higher_term",
-    send_from="lower_next_index",
-    follow_commit="adopt_leader_commit",
-)
 class Raft(Node):
     """A Raft server, as specified by Figure 2 of the Raft paper.
 
@@ -623,13 +607,3 @@ class Raft(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return display.figures(self, self.log, self.votes, self.is_quorum)
-
-
-module_aliases(
-    __name__,
-    Elections="_compat.raft_layers:Elections",
-    OVERDUE="protocols.raft.flow_control:OVERDUE_HEARTBEATS",
-    Replication="_compat.raft_layers:Replication",
-    State="_compat.raft_layers:State",
-    StateMachine="_compat.raft_layers:StateMachine",
-)

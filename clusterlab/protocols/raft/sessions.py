@@ -12,7 +12,6 @@ expired session therefore can't be mistaken for a request in the client's curren
 
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.protocols.client import Client, Reply, Request
 from clusterlab.protocols.raft.messages import LEADER, Command
@@ -60,7 +59,6 @@ class Sessions(Raft):
         else:
             super().on_request(src, m)
 
-    @aliases(wish="operation")
     def is_open(self, client: NodeId, operation: InSession) -> bool:
         """Whether the operation belongs to the client's current session."""
         return self.opened.get(client) == operation.session

@@ -19,7 +19,6 @@ from __future__ import annotations
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.message import pack, unpack
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, durable, volatile
 from clusterlab.core.values import sort_key
 from clusterlab.protocols.raft import flow_control
@@ -86,7 +85,6 @@ class SnapshotReply(Message):
     offset: int
 
 
-@aliases(needs="needs_snapshot", entries_behind="entries_to_keep", is_next="is_next_chunk")
 class Snapshots(Raft):
     """A server that compacts its log, and sends its snapshot to followers that lag behind.
 

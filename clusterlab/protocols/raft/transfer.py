@@ -4,7 +4,6 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", 2014, §3.10.
 """
 
 from clusterlab.core.history import AdminOperation
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
@@ -28,7 +27,6 @@ class TransferOverdue(Timer):
     """The transfer didn't complete within an election timeout."""
 
 
-@aliases(may_take_over="is_valid_target", hand_over="try_transfer")
 class LeadershipTransfer(Administered, LeaderContact):
     """A server that can transfer its leadership to another server."""
 

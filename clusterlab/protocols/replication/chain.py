@@ -12,14 +12,12 @@ In the paper, the tail serves reads and replies to clients. Here the head replie
 reports its progress to the head, so that the head can resend lost records.
 """
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.log_shipping import Replicate
 from clusterlab.protocols.replicated_log import Lead
 from clusterlab.protocols.replication.modes import Synchronous
 
 
-@aliases(next_one="next_in_chain")
 class Chain(Synchronous):
     """A server in a chain. The manager's list of standbys determines the order."""
 

@@ -18,7 +18,6 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Client, NotLeader, Reply, Request
@@ -111,7 +110,6 @@ class ReadsAnywhere(Client):
         self.on_reply(src, Reply(m.serial, m.result))
 
 
-@aliases(remember="update_token")
 class WithToken(ReadsAnywhere):
     """A client that uses a token to get read-your-writes and monotonic reads."""
 

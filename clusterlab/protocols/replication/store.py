@@ -17,7 +17,6 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.failover.manager import FailoverManager, HandedOver, HandOver
@@ -42,21 +41,6 @@ class WarmedUp(Timer, says="Finish warming up, and start serving"):
     """Fires when a newly promoted server is ready to serve."""
 
 
-@aliases(
-    heir="transfer_to",
-    on_lacking="on_log_gap",
-    on_copy="on_replicate",
-    on_copied="on_replicate_ack",
-    on_copy_due="on_replicate_due",
-    serve="become_primary",
-    enter="enter_epoch",
-    copy_out="replicate_up_to",
-    admit="admit_standby",
-    commit_what_is_safe="commit_safe_records",
-    confirmed="confirmed_lengths",
-    safe_length="committable_length",
-    finish_handing_over="finish_switchover",
-)
 class Store(Replicator):
     """A server in a replicated store.
 
@@ -85,7 +69,6 @@ class Store(Replicator):
     transfer_to: NodeId | None = volatile(None)  # the target of a switchover in progress
 
     @classmethod
-    @aliases(by="manager_class", managing="manager_options")
     def group(
         cls,
         size: int = 2,

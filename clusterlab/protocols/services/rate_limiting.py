@@ -51,7 +51,9 @@ def token_bucket(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:
     tokens, counted_ms = state or (quota.burst, now_ms)
     tokens = min(quota.burst, tokens + max(0, now_ms - counted_ms) * quota.limit / quota.window_ms)
     is_allowed = tokens >= 1
-    return is_allowed, (tokens - is_allowed, now_ms)
+    if is_allowed:
+        tokens -= 1
+    return is_allowed, (tokens, now_ms)
 
 
 def fixed_window(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:
@@ -59,7 +61,9 @@ def fixed_window(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:
     window = now_ms // quota.window_ms
     count = state[1] if state and state[0] == window else 0
     is_allowed = count + 1 <= quota.limit
-    return is_allowed, (window, count + is_allowed)
+    if is_allowed:
+        count += 1
+    return is_allowed, (window, count)
 
 
 def sliding_window(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:
@@ -67,10 +71,13 @@ def sliding_window(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:
     window, elapsed_ms = divmod(now_ms, quota.window_ms)
     counted, previous, current = state or (window, 0, 0)
     if counted != window:
-        previous, current = current if counted == window - 1 else 0, 0
+        previous = current if counted == window - 1 else 0
+        current = 0
     estimate = previous * (1 - elapsed_ms / quota.window_ms) + current
     is_allowed = estimate + 1 <= quota.limit
-    return is_allowed, (window, previous, current + is_allowed)
+    if is_allowed:
+        current += 1
+    return is_allowed, (window, previous, current)
 
 
 def sliding_log(quota: Quota, state: Any, now_ms: int) -> tuple[bool, Any]:

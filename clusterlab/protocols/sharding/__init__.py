@@ -20,7 +20,6 @@ the new servers. A configuration number fences off outdated controllers.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.protocols.sharding.client import SlotClient
 from clusterlab.protocols.sharding.mover import Copied, Mover, StepOverdue
 from clusterlab.protocols.sharding.server import SlotServer
@@ -60,5 +59,3 @@ __all__ = [
     "moves_between",
     "slot_of",
 ]
-
-module_aliases(__name__, moves="moves_between")

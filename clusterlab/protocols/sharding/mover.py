@@ -7,7 +7,6 @@ current move again, so a mover only has to persist the number of completed moves
 from typing import Any, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Delay, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.sharding.messages import Freeze, Frozen, Install, Installed, Outdated
 from clusterlab.protocols.sharding.slots import Move
@@ -21,7 +20,6 @@ class StepOverdue(Timer, says="Time out and restart the move"):
     """Fires when a server hasn't replied in time."""
 
 
-@aliases(is_now="is_current_move", begin="start_move")
 class Mover(Node):
     """Executes a plan of slot moves.
 

@@ -12,7 +12,6 @@ group.
 from typing import Any, ClassVar, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable
 from clusterlab.core.spec import KeyValue, Spec, try_apply
 from clusterlab.protocols.client import Request, reply_with
@@ -29,7 +28,6 @@ from clusterlab.protocols.sharding.messages import (
 from clusterlab.protocols.sharding.slots import slot_of
 
 
-@aliases(refuse="reject_outdated")
 class SlotServer(Node):
     """One server in a sharded store.
 

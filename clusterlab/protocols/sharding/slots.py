@@ -6,7 +6,6 @@ from binascii import crc_hqx
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node, NodeId
 
 
@@ -70,6 +69,3 @@ def slots_by_server(
 ) -> dict[NodeId, list[int]]:
     """Return each server's slots."""
     return {server: [slot for slot in owners if owners[slot] == server] for server in servers}
-
-
-module_aliases(__name__, held_by="slots_by_server", moves="moves_between")

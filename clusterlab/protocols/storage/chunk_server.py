@@ -174,10 +174,8 @@ class ChunkServer(Node):
         return {"role": "chunk server", "epoch": 0, "label": f"rack {self.rack}"}
 
     def drawing(self) -> list[draw.Figure]:
-        items = [
-            draw.Item(
-                chunk, group=chunk, note=f"v{replica.version}" + " ★" * (chunk in self.secondaries)
-            )
-            for chunk, replica in sorted(self.chunks.items())
-        ]
+        items = []
+        for chunk, replica in sorted(self.chunks.items()):
+            star = " ★" if chunk in self.secondaries else ""
+            items.append(draw.Item(chunk, group=chunk, note=f"v{replica.version}{star}"))
         return [draw.Items("chunks", items)]

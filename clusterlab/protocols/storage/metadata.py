@@ -23,7 +23,6 @@ from zlib import crc32
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.storage.chunk_server import ChunkServer, LeaseExpired
 from clusterlab.protocols.storage.messages import (
@@ -60,7 +59,6 @@ class Proposal(NamedTuple):
     servers: tuple[NodeId, ...]
 
 
-@aliases(up_to_date="up_to_date_servers", place="place_replicas")
 class MetadataServer(Node):
     """The server that tracks chunks, grants leases and replaces lost replicas.
 

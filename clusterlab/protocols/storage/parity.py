@@ -135,10 +135,11 @@ class Repairer(Node):
         return {"role": "repairer", "epoch": 0, "label": label if missing or self.rebuilt else ""}
 
     def drawing(self) -> list[draw.Figure]:
-        items = [
-            draw.Item("?", "stopping", note=server)
-            if block is None
-            else draw.Item(_label(block), group=server, note="rebuilt" * (server == self.rebuilt))
-            for server, block in zip(self.servers, self.stripe, strict=False)
-        ]
+        items = []
+        for server, block in zip(self.servers, self.stripe, strict=False):
+            if block is None:
+                items.append(draw.Item("?", "stopping", note=server))
+            else:
+                note = "rebuilt" if server == self.rebuilt else ""
+                items.append(draw.Item(_label(block), group=server, note=note))
         return [draw.Items("stripe", items)]

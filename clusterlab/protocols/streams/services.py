@@ -198,7 +198,8 @@ class FanOutWorker(Requester, Worker):
     def after_write(self, record: Record, response: Response) -> None:
         """After the last write, finish the record. If any write has failed, so has the attempt."""
         self.writes_left -= 1
-        self.has_failed |= not isinstance(response, Done)
+        if not isinstance(response, Done):
+            self.has_failed = True
         if self.writes_left:
             return
         if self.has_failed:

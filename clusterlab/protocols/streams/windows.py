@@ -29,7 +29,7 @@ class LateProducer(Producer):
         """Return the next event to arrive. The events happen at regular times, starting at 0."""
         times = range(0, self.events * self.every_ms, self.every_ms)
         late = times[self.late_every - 1 :: self.late_every]
-        arrivals = sorted(times, key=lambda ms: ms + self.late_ms * (ms in late))
+        arrivals = sorted(times, key=lambda ms: ms + self.late_ms if ms in late else ms)
         return super().event(key, number)._replace(value=arrivals[self.created - 1])
 
 

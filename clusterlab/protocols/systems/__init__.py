@@ -20,7 +20,6 @@ property that holds in the model proves nothing about the product.
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.core.naming.old_imports import module_aliases
 
 if TYPE_CHECKING:
     from clusterlab.core.history import Apply, ForceDelete
@@ -89,5 +88,3 @@ __all__ = [
     "UpdateService",
     "WriteOverdue",
 ]
-
-module_aliases(__name__, Look="ReconcileDue", PodDies="PodCrash")

@@ -26,8 +26,6 @@ from typing import Any, Self
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get, Put
@@ -59,7 +57,6 @@ class WriteOverdue(Timer, says="Store hints for the replicas that missed a write
     number: Ticket
 
 
-@aliases(level="consistency_level")
 class CassandraNode(QuorumStore):
     """A Cassandra node.
 
@@ -240,6 +237,3 @@ def required_replies(level: str, n: int) -> int:
             f"There is no level {level!r}. The consistency levels are {', '.join(LEVELS)}."
         )
     return counts[level]
-
-
-module_aliases(__name__, answers="required_replies")

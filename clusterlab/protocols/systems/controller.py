@@ -13,8 +13,6 @@ from collections.abc import Collection
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 
 
@@ -37,12 +35,10 @@ class Delete(Message, says="Delete {pod}"):
     pod: str
 
 
-@formerly("PodDies")
 class PodCrash(Timer):
     """Simulates a node failure that takes down one pod."""
 
 
-@aliases(on_pod_dies="on_pod_crash", keep="set_pods")
 class PodStore(Node):
     """A minimal API server, which stores pods and notifies its watchers of every change.
 
@@ -105,7 +101,6 @@ class Controller(Node):
         """Reconcile on every watch event."""
         self.reconcile(m.wanted, m.pods)
 
-    @aliases(wanted="replicas")
     def reconcile(self, replicas: int, pods: Collection[str]) -> None:
         """Create the missing pods, and delete any extra pods."""
         desired = [f"{self.app}-{number}" for number in range(replicas)]
@@ -123,6 +118,3 @@ class Controller(Node):
     def delete(self, pod: str) -> None:
         """Ask the API server to delete a pod."""
         self.send(self.api, Delete(pod))
-
-
-module_aliases(__name__, PodDies="PodCrash")

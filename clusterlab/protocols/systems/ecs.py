@@ -18,8 +18,6 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import AdminOperation
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, Unit, as_item
 
@@ -42,7 +40,6 @@ class Deployment(NamedTuple):
     failures: int = 0
 
 
-@aliases(keep="reconcile_service", gone_ms="instance_timeout_ms")
 class EcsScheduler(Manager):
     """The ECS service scheduler.
 
@@ -152,6 +149,3 @@ def failure_threshold(desired: int) -> int:
     (3, 10, 200)
     """
     return min(max(-(-desired // 2), 3), 200)
-
-
-module_aliases(__name__, threshold="failure_threshold")

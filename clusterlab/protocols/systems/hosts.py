@@ -11,8 +11,6 @@ from typing import Any, NamedTuple
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases, formerly
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 
@@ -55,7 +53,6 @@ class ReportDue(Timer, says="Report to the control plane"):
     """Fires when a host's next report is due."""
 
 
-@formerly("Look")
 class ReconcileDue(Timer, says="Compare the actual state with the desired state"):
     """Starts the manager's next periodic reconciliation."""
 
@@ -138,13 +135,6 @@ class Host(Node):
         return draw.Item(name, "active" if ready else "pending", _group(name, version), note=note)
 
 
-@aliases(
-    look_ms="resync_ms",
-    on_look="on_reconcile_due",
-    tell="send_assignments",
-    make="create_unit",
-    of="units_of",
-)
 class Manager(Node):
     """A control loop that repeatedly reconciles the actual state with the desired state.
 
@@ -251,6 +241,3 @@ def _group(name: str, version: int) -> str:
 def _on(host: NodeId, units: tuple[Unit, ...]) -> tuple[Unit, ...]:
     """Return a host's assigned units. Readiness is cleared, since the host determines it."""
     return tuple(u._replace(ready=False) for u in units if u.host == host and not u.deleting)
-
-
-module_aliases(__name__, Look="ReconcileDue")

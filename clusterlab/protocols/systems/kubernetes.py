@@ -20,8 +20,6 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import Apply, ForceDelete
-from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, as_item
 
@@ -36,7 +34,6 @@ class Workload(NamedTuple):
     version: int
 
 
-@aliases(keep_deployment="reconcile_deployment", keep_stateful_set="reconcile_stateful_set")
 class ControlPlane(Manager):
     """The control plane: the API server, etcd, the scheduler and the controllers.
 
@@ -156,6 +153,3 @@ class ControlPlane(Manager):
     def drawing(self) -> list[draw.Figure]:
         desired = sum(workload.replicas for workload in self.workloads.values())
         return [draw.Items("ready pods", map(as_item, self.units), desired=desired)]
-
-
-module_aliases(__name__, SPARE_PERCENT="ROLLOUT_PERCENT")

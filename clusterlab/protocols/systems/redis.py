@@ -152,7 +152,7 @@ class OtherMasters(Node):
     def on_ping_due(self, t: PingDue) -> None:
         """After the node timeout, promote the most up-to-date replica that is reachable."""
         if self.now_ms - self.heard_ms > NODE_TIMEOUT_MS and self.reachable:
-            self.master = max(sorted(self.reachable), key=self.reachable.__getitem__)
+            self.master = max(sorted(self.reachable), key=lambda replica: self.reachable[replica])
             self.epoch, self.heard_ms = self.epoch + 1, self.now_ms
         self.reachable = {}
         for server in self.members:

@@ -17,7 +17,6 @@ from typing import Any
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 from clusterlab.protocols.two_phase_commit import Book
 
@@ -154,7 +153,6 @@ class Orchestrator(Node):
         return {"role": "orchestrator", "epoch": 0, "label": f"{len(self.outbox)} in outbox"}
 
 
-@aliases(places="capacity")
 class SagaService(Node):
     """An airline or hotel that commits each booking immediately.
 

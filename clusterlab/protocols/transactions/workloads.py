@@ -26,6 +26,7 @@ def transaction_workload(
 def _transaction(prefix: str, seed: int, keys: tuple[str, ...], write: str, serial: int) -> Txn:
     draw = scramble(scramble(seed) + serial)
     chosen = sorted(keys, key=lambda key: scramble(draw + keys.index(key)))[:2]
-    written = chosen[: (0, 1, 1, 2)[draw % 4]]
+    write_counts = (0, 1, 1, 2)  # half of the transactions write one key
+    written = chosen[: write_counts[draw % 4]]
     reads = (("r", key, None) for key in chosen)
     return Txn((*reads, *((write, key, f"{prefix}:{serial}") for key in written)))
