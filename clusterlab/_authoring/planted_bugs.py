@@ -16,6 +16,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from clusterlab.core.display.tables import Metric, Table
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.files.text import explain_write_errors
 from clusterlab.core.naming.lookup import check_name
@@ -126,8 +127,8 @@ def summary_of(scores: Sequence[Score], of: int) -> str:
     correct_s = sum(score.correct.seconds for score in scores if score.correct)
     text = f"{killed} of {of} mutants killed in {broken_s:.0f} s of CPU; "
     alarms = sum(s.correct is not None and s.correct.property is not None for s in scores)
-    text += f"{alarms or 'no'} false alarm{'s' * (alarms > 1)} on the correct classes"
-    return f"{text} in {correct_s:.0f} s."
+    text += pluralize(alarms, "false alarm") if alarms else "no false alarm"
+    return f"{text} on the correct classes in {correct_s:.0f} s."
 
 
 # --- the command ---------------------------------------------------------------------------------

@@ -221,7 +221,8 @@ def _status(options: argparse.Namespace, console: Console) -> int:
             "; ".join(filter(None, notes)) if rows else "not tested yet",
         )
         total, total_max = total + points, total_max + points_max
-        unfinished += [stage] * (passed < len(tests))
+        if passed < len(tests):
+            unfinished.append(stage)
     console.print(table, soft_wrap=False)
     console.print(f"\n{total} of {total_max} points.")
     if unfinished:

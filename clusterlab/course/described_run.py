@@ -61,7 +61,7 @@ def leader_before(trace: Trace, event: AnyEvent) -> NodeId | None:
         epochs.pop(earlier.node, None)
         if earlier.kind == "state" and earlier.data.get("role") in LEADER_ROLES:
             epochs[earlier.node] = earlier.data.get("epoch") or 0
-    return max(epochs, key=epochs.__getitem__, default=None)
+    return max(epochs, key=lambda node: epochs[node], default=None)
 
 
 def require_leader(trace: Trace, event: AnyEvent, advice: str = START_OVER) -> None:

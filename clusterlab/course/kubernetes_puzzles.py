@@ -251,9 +251,9 @@ class _DatabaseGame(_KubernetesGame):
 
     def _remarks(self) -> list[str]:
         is_stuck = any(pod.owner == "db" and pod.deleting for pod in self._pods())
-        return [
-            "db-0 is still terminating, because n1 hasn't confirmed that it stopped."
-        ] * is_stuck
+        if is_stuck:
+            return ["db-0 is still terminating, because n1 hasn't confirmed that it stopped."]
+        return []
 
     def _situation(self) -> str:
         return (

@@ -286,5 +286,5 @@ def numbered(name: str, count: int) -> tuple[NodeId, ...]:
     >>> numbered("app", 2), numbered("v2", 1)
     (('app1', 'app2'), ('v2-1',))
     """
-    separator = "-" * name[-1].isdigit()
+    separator = "-" if name[-1].isdigit() else ""
     return tuple(f"{name}{separator}{number}" for number in range(1, count + 1))

@@ -132,7 +132,9 @@ def _rows(design: Blueprint, part: Part) -> list[Row]:
     is_replicated = isinstance(part, Database) and part.replicas > 1
     if is_replicated:
         shards = part.shard_ids()
-        groups = {f"shard {at}" * (len(shards) > 1): ids for at, ids in enumerate(shards, 1)}
+        groups = {
+            (f"shard {at}" if len(shards) > 1 else ""): ids for at, ids in enumerate(shards, 1)
+        }
     else:
         for node in nodes:
             region = design.region_of(node) if has_regions and part.machine_ids() else None

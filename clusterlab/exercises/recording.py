@@ -209,9 +209,11 @@ def does(before: Node, node: Node, effects: Sequence[Effect]) -> str:
     """Describe a method's side effects, such as "sends a message". Return "" if it had none."""
     state = node.state()
     changed = [f"changes `{k}`" for k, v in before.state().items() if state[k] != v]
-    sends = ["sends a message"] * any(isinstance(e, Send) for e in effects)
-    timers = ["changes a timer"] * any(isinstance(e, SetTimer | CancelTimer) for e in effects)
-    return " and ".join([*changed, *sends, *timers])
+    if any(isinstance(e, Send) for e in effects):
+        changed.append("sends a message")
+    if any(isinstance(e, SetTimer | CancelTimer) for e in effects):
+        changed.append("changes a timer")
+    return " and ".join(changed)
 
 
 @must_terminate

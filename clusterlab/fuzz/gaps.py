@@ -238,7 +238,7 @@ def _describe_failures(runs: Sequence[RunCoverage]) -> list[str]:
     tried, succeeded = Counter[str](), Counter[str]()
     for name, is_ok, count in (entry for run in runs for entry in run.operations):
         tried[name] += count
-        succeeded[name] += count * is_ok
+        succeeded[name] += count if is_ok else 0
     total, failed = tried.total(), tried.total() - succeeded.total()
     if 2 * failed > total:
         share = f"{failed:,} of {total:,} ({failed / total:.0%})"

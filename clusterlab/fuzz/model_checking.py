@@ -97,7 +97,7 @@ class RareStates:
 
     def rarest(self, count: int) -> list[tuple[int, int]]:
         """Return the seeds and positions of the rarest states."""
-        states = sorted(self._moments, key=self._visits.__getitem__)
+        states = sorted(self._moments, key=lambda state: self._visits[state])
         return list(dict.fromkeys(self._moments[state] for state in states))[:count]
 
 

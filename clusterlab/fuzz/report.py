@@ -266,7 +266,8 @@ class FuzzReport(Result):
                 f"Seeds whose histories were too complex to check: {_first_items(self.undecided)}."
             )
         # A gap that ends with a traceback gets no period.
-        lines += [f"Not covered: {gap}" + "." * ("\n" not in gap) for gap in self._not_covered]
+        for gap in self._not_covered:
+            lines.append(f"Not covered: {gap}" if "\n" in gap else f"Not covered: {gap}.")
         lines.append(f"Faults injected: {_format_counts(self.fault_counts) or 'none'}.")
         lines.append(f"Operations: {_format_counts(self.operations) or 'none'}.")
         lines += self.totals.lines()

@@ -25,7 +25,7 @@ def describe(move: Move) -> str:
         return move.label
     if move.kind in ("request", "timeout"):
         return f"{name_of(move.node)}: {move.label}"
-    return f"{move.label}{' to' * (move.kind == 'lie')} {name_of(move.node)}"
+    return f"{move.label}{' to' if move.kind == 'lie' else ''} {name_of(move.node)}"
 
 
 def find_hint(

@@ -72,8 +72,12 @@ def _explain_wrong_count(
     value = read.operation.value
     if value in sums or (type(value) is float and any(isclose(value, total) for total in sums)):
         return ""
-    unknown = f", and no subset of {pluralize(len(possible), 'other add')} makes up the difference"
-    return f"returned {value!r}, but the acknowledged adds sum to {total}{unknown * bool(possible)}"
+    text = f"returned {value!r}, but the acknowledged adds sum to {total}"
+    if possible:
+        text += (
+            f", and no subset of {pluralize(len(possible), 'other add')} makes up the difference"
+        )
+    return text
 
 
 def _explain_wrong_elements(

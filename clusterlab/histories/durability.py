@@ -73,7 +73,7 @@ def newest_leader(cluster: BaseCluster) -> NodeId | None:
         if event.data.get("role") in LEADER_ROLES and (epoch := event.data.get("epoch"))
     }
     leader = cluster.leader()
-    newest = max(epochs, key=epochs.__getitem__, default=leader)
+    newest = max(epochs, key=lambda node: epochs[node], default=leader)
     is_erased = any(
         fault_of(event, Restart).disk == "lose" for event in cluster.trace.of("restart")
     )  # epochs may then start over

@@ -169,7 +169,7 @@ def _take_turns(
         waiting.append(part)
         remembered[part] = search.remembered
         while sum(remembered.values()) > states_max:
-            largest = max(remembered, key=remembered.__getitem__)
+            largest = max(remembered, key=lambda part: remembered[part])
             del remembered[largest]
             waiting.remove(largest)
             searches[largest].forget()
@@ -267,7 +267,8 @@ def _explain_success(order: tuple[Operation, ...], parts: dict[Hashable, list[Sp
     unknown = sum(span.end is None for spans in parts.values() for span in spans)
     if not certain:
         return "linearizable, but only vacuously: no operation succeeded, so nothing was checked."
-    text = f"linearizable: {certain} operation{' has' if certain == 1 else 's have'} a legal order"
+    subject = pluralize(certain, "operation has", "operations have")
+    text = f"linearizable: {subject} a legal order"
     if len(parts) > 1:
         text += f" ({len(parts)} parts, each checked separately)"
     if unknown:

@@ -151,7 +151,8 @@ class Register(Writes):
     def between(self, first: Moment, last: Moment) -> Iterator[Operation]:
         """Yield the writes that began after one moment, and were acknowledged before another."""
         indexes = range(bisect_right(self._ends, first), bisect_left(self._ends, last))
-        return (w for w in map(self.acknowledged.__getitem__, indexes) if begin_of(w) > first)
+        writes = (self.acknowledged[index] for index in indexes)
+        return (write for write in writes if begin_of(write) > first)
 
     def _missed(self, value: Any, begin: Moment, end: Moment) -> Iterator[Operation]:
         return self.between(self.last_written(value, begin, end) or END, begin)
@@ -202,7 +203,7 @@ class Counter(Writes):
         if not isinstance(total := value or 0, int | float):
             return iter(())
         indexes = range(bisect_right(self._totals, total, 1) - 1, bisect_left(self._ends, begin))
-        return map(self.acknowledged.__getitem__, indexes)
+        return (self.acknowledged[index] for index in indexes)
 
     def _keep(self, write: Operation) -> None:
         self._totals.append(self.least + amount_of(write))

@@ -99,7 +99,7 @@ def head(kicker: str, title: str, *content: str) -> str:
     return (
         f'<div class="pr-bar">{back}<p class="pr-kicker">{escape(kicker)}</p>'
         f'<div class="pr-tools">{"".join(content)}</div></div>'
-        f'<h1 tabindex="-1"{" data-long" * (len(title) > LONG_TITLE)}>{escape(title)}</h1>'
+        f'<h1 tabindex="-1"{" data-long" if len(title) > LONG_TITLE else ""}>{escape(title)}</h1>'
     )
 
 
@@ -109,7 +109,7 @@ def clock(left_s: float | None, *, is_running: bool = True) -> str:
         return ""
     return (
         f'<span class="pr-clock" role="timer" data-left-s="{left_s:.1f}" data-late="Time is up"'
-        f"{' data-running' * is_running}></span>"
+        f"{' data-running' if is_running else ''}></span>"
     )
 
 
@@ -150,7 +150,8 @@ def bullets(texts: Iterable[str]) -> str:
 
 def folded(title: str, content: str, *, is_open: bool = False) -> str:
     """Return a section that a click opens."""
-    return f"<details{' open' * is_open}><summary>{escape(title)}</summary>{content}</details>"
+    state = " open" if is_open else ""
+    return f"<details{state}><summary>{escape(title)}</summary>{content}</details>"
 
 
 def scrollable(label: str, content: str) -> str:

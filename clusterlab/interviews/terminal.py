@@ -98,7 +98,7 @@ def show_challenge(name: str) -> None:
         console.out(find_challenge(name).brief.program())
         return
     for challenge in design_challenges().values():
-        status = " (solved)" * challenge.is_solved
+        status = " (solved)" if challenge.is_solved else ""
         console.out(f"{challenge.name:16}{challenge.text['title']}{status}")
     command = redirected("clusterlab interview --challenge NAME", "my_design.py")
     console.out(f"\nTo start one, run: {command}")

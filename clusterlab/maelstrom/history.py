@@ -95,7 +95,7 @@ class Op:
             end = "failed" if self.is_refused else "has an unknown outcome"
             end += f" ({short_json(self.error[0])[1:-1]})" if self.error else ""
         name = f"T{self.index} by " if self.f == "txn" else ""
-        return f"{name}{self.client_label}: {'final ' * self.is_final}{request} {end}"
+        return f"{name}{self.client_label}: {'final ' if self.is_final else ''}{request} {end}"
 
 
 def to_edn(value: Any) -> str:

@@ -96,7 +96,7 @@ class PropagationTracer:
         fields = [
             f for f, value in numbers_in(body) if value == element and f not in self._other_fields
         ]
-        return max(fields, key=self._known.__contains__, default=None)
+        return max(fields, key=lambda field: field in self._known, default=None)
 
     def follow(self, element: int, add: Op, read: Op) -> Iterator[Evidence]:
         """Follow an element from the node where it was added toward a read that lacks it."""

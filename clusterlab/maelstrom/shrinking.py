@@ -163,7 +163,8 @@ class PlanShrinker:
         self._waits_s = [*(s for s in waits_s if s < self._full_wait_s), self._full_wait_s]
         self._wait_s = self._waits_s[0]
         # Leave time for the confirmation.
-        reserved_s = min(self._full_wait_s * has_wait + 5, (deadline_s - time.monotonic()) / 2)
+        wait_s = self._full_wait_s if has_wait else 0
+        reserved_s = min(wait_s + 5, (deadline_s - time.monotonic()) / 2)
         self._deadline_s, self._end_s = deadline_s - reserved_s, deadline_s
         self._passed: list[Plan] = []
         self._found: list[str] = []

@@ -226,7 +226,9 @@ class DesignRun(ControlledRun):
     def _news(self, recent: Sample, loads: dict[str, PartLoad], is_saturated: bool) -> list[str]:
         """Say what matters most: that requests fail, or else which part is the busiest."""
         is_failing = recent.dropped > len(recent.good_ms)
-        news = [f"{'Most' if recent.good_ms else 'All'} requests are failing."] * is_failing
+        news = []
+        if is_failing:
+            news.append(f"{'Most' if recent.good_ms else 'All'} requests are failing.")
         if is_saturated or not is_failing:
             news.append(describe_bottleneck(loads, "is"))
         reasons = dict.fromkeys(self._observer.judge.gaps.values())

@@ -18,7 +18,7 @@ def describe_reactions(
         for phrase in dict.fromkeys([*_changes(old, after[name]), *filter(None, remarks)]):
             actors.setdefault(phrase, []).append(name)
     return [
-        f"{'Each of ' * (len(names) > 1)}{join_with_and(names)} {phrase}."
+        f"{'Each of ' if len(names) > 1 else ''}{join_with_and(names)} {phrase}."
         for phrase, names in actors.items()
     ]
 

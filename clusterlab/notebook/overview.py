@@ -144,7 +144,8 @@ class _CourseMap(Table):
             lines.append(f"Electives: {group.title}" if position else group.title)
             for lab in group.labs:
                 name, done = f"  lab {lab.number} {lab.title}", self._labs[lab]
-                mark = "next" if lab == self._next else "done" * (done.status.state == "done")
+                status = "done" if done.status.state == "done" else ""
+                mark = "next" if lab == self._next else status
                 lines.append(line(name, lab.minutes, done.finished, done.passed, mark))
         lines.append("")
         if (solved := _challenges_solved()).done:

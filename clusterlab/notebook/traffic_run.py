@@ -289,10 +289,11 @@ class ControlledRun(ABC):
             return heading
         actions = [f"At {at_ms / 1000:.0f} s: {text}." for at_ms, _, text, _ in self._marks]
         summary = " ".join([*actions[-4:], self._points[-1]["summary"], note])
+        first = (len(self._points) - 1) % 2  # so that every second point includes the newest
         return (
             (heading if self._controls or self.ending else "")
             + self._still()
-            + charts_html([*self._points][::-2][::-1], summary)
+            + charts_html([*self._points][first::2], summary)
         )
 
     # --- what a subclass defines ---

@@ -83,7 +83,7 @@ def elect(delays: Delays, voters: Sequence[NodeId]) -> NodeId | None:
     """
     run = delays.run
     epochs = {name: run.state(name).epoch for name in run.leaders(run.servers)}
-    current = max(epochs, key=epochs.__getitem__, default=None)
+    current = max(epochs, key=lambda name: epochs[name], default=None)
     candidates = [name for name in voters if name != current]
 
     def winner() -> NodeId | None:

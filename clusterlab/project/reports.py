@@ -31,7 +31,8 @@ def borrowed_note(results: list[ProjectResult]) -> str:
 
 def replay_command(result: ProjectResult) -> str:
     """Return the command that runs a failing seed again."""
-    effort = f" --effort {result.effort}" * (result.effort > 1 and "model" in result.test)
+    needs_effort = result.effort > 1 and "model" in result.test
+    effort = f" --effort {result.effort}" if needs_effort else ""
     return f"clusterlab project replay {result.test} --seed {result.seed}{effort}"
 
 

@@ -46,7 +46,7 @@ def reasons_for(line: Line, message: object = None) -> list[Reason]:
     found = (flags or [reason for value in selections for reason in _choice(value)])[-2:]
     guards = list(_guards(line))
     scores = {guard: _score(guard, n, encloses) for n, (guard, encloses) in enumerate(guards)}
-    for rank, guard in enumerate(sorted(scores, key=scores.__getitem__, reverse=True)):
+    for rank, guard in enumerate(sorted(scores, key=lambda guard: scores[guard], reverse=True)):
         more = _distinct([*found, *conditions(guard)])
         if not rank:
             found += more[len(found) :][len(found) - REASONS_MAX :]

@@ -44,7 +44,8 @@ class StepHistory:
 
     def back_from(self, seq: int) -> Iterator[AnyEvent]:
         """Yield the event `seq` and all earlier ones, newest first."""
-        return map(self.trace.events.__getitem__, range(seq, -1, -1))
+        events = self.trace.events
+        return (events[at] for at in range(seq, -1, -1))
 
     def latest(self, seq: int, node: NodeId | None, *kinds: str) -> AnyEvent | None:
         """Return a node's latest event of these kinds, up to `seq`."""

@@ -427,7 +427,7 @@ def _node_label(
         "below": (0.0, distance + 9, "middle"),
         "above": (
             0.0,
-            -distance - (24 if label else 8) - 6 * (node.role in LEADER_ROLES),
+            -distance - (24 if label else 8) - (6 if node.role in LEADER_ROLES else 0),
             "middle",
         ),
     }[

@@ -135,7 +135,8 @@ def _suspects_html(diagnosis: Diagnosis, chapters: list[Chapter]) -> str:
         index = indexes.get(diagnosis.step(suspect.step).event.seq) if suspect.step else None
         button = f'<button type="button" data-chapter="{index}">Show this step</button>'
         parts.append(
-            f"<details{' open' * (position == 0)}><summary>{escape(heading(suspect))}</summary>"
+            f"<details{' open' if position == 0 else ''}>"
+            f"<summary>{escape(heading(suspect))}</summary>"
             f"{'' if index is None else button}<pre>{code}</pre></details>"
         )
     return "".join([*parts, "</section>"])

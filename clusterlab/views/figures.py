@@ -82,7 +82,8 @@ def figure_rows(
     reserved = max([1, *(fixed[name] for name in logged)])
     parts, height = [], 0
     for name in rows[:ROWS_MAX]:
-        more = ERASED_DROP * any(f["kind"] == "log" and has_overwritten(f) for f in figures[name])
+        has_erased = any(f["kind"] == "log" and has_overwritten(f) for f in figures[name])
+        more = ERASED_DROP if has_erased else 0
         own = {key: column for key, column in columns.items() if name in column}
         band = element("rect", x=16, y=-3, width=width - 32, height=50 + more, rx=8, fill="#f5f6f7")
         label = text_at(28, 27, names[name], 13, INK, weight=600)
@@ -242,7 +243,9 @@ def _queue(queue: FigureJson, context: Context) -> Iterator[str]:
     shown = max(0, min(slots, 8, int(context.width / 54)))
     for number in range(shown):
         is_busy = number * slots < busy * shown
-        yield _box(27 * number, 24, GREEN if is_busy else GRAY, "▶" * is_busy, solid=is_busy)
+        yield _box(
+            27 * number, 24, GREEN if is_busy else GRAY, "▶" if is_busy else "", solid=is_busy
+        )
     for number in range(min(waiting, int((context.width - 27 * shown - 5) / 8))):
         yield _box(27 * shown + 5 + 8 * number, 5.5, ORANGE)
 

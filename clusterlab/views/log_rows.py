@@ -59,7 +59,7 @@ def log_window(logs: Sequence[FigureJson], width: float, lost: Collection[str] =
     digits = max((len(str(cell[0])) for _, cell in cells if cell[0] is not None), default=0)
     tab = 6 + 7 * digits if digits else 0
     writers = writers_of(logs)
-    pitch = tab + chars * CHAR + 6 + GAP + WRITER_ROOM * bool(writers)
+    pitch = tab + chars * CHAR + 6 + GAP + (WRITER_ROOM if writers else 0)
     count = max(1, int((width - END_ROOM) / pitch))
     first = max(1, newest - count + 1)
     lefts = {first + number: number * pitch for number in range(count)}
@@ -163,7 +163,7 @@ def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[
     ink = {"committed": ink, "lost": BACKGROUND, "refused": MUTED}.get(look, INK)
     if epoch is not None:
         yield text_at(x + window.tab_width / 2, BASELINE, str(epoch), 10.5, ink, "middle", 700)
-    middle = (window.tab_width + window.cell_width - WRITER_ROOM * bool(window.writers)) / 2
+    middle = (window.tab_width + window.cell_width - (WRITER_ROOM if window.writers else 0)) / 2
     yield text_at(x + middle, BASELINE, window.labels[label], 10, ink, "middle")
     if number is not None:
         yield writer_mark(number, x + window.cell_width - 7, BASELINE - 4)

@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.trace import Trace
 
 _NOUNS = {
@@ -36,5 +37,5 @@ class Source(NamedTuple):
             return cls("Model checker", "Recording of a step-by-step simulation", "The model")
         if engine not in _NOUNS or not count:
             return cls("Running", "Recording", "The cluster")
-        servers = f"{count} {_NOUNS[engine][count > 1]}"
+        servers = pluralize(count, *_NOUNS[engine])
         return cls(servers, f"Recording of {servers}", f"The cluster of {servers}")

@@ -279,7 +279,7 @@ def describe_state(state: State) -> str:
     """Describe the state: `Five nodes at 20 ms: n2 is the leader in epoch 3; n4 is down.`."""
     servers = [state.nodes[name] for name in state.servers]
     count = NUMBERS[len(servers)] if len(servers) < len(NUMBERS) else str(len(servers))
-    start = f"{count} node{'' if len(servers) == 1 else 's'} at {state.at_ms:,.0f} ms"
+    start = f"{count} {'node' if len(servers) == 1 else 'nodes'} at {state.at_ms:,.0f} ms"
     parts = [_describe_leaders(state, servers)]
     parts.append(_describe_group([n.name for n in servers if n.dead], "down"))
     parts.append(_describe_group([n.name for n in servers if n.health == "paused"], "paused"))

@@ -8,8 +8,8 @@ from random import Random
 import pytest
 
 from clusterlab import ScenarioError
+from clusterlab.exercises.typed_answers import read_quantity
 from clusterlab.interviews.challenges.challenge import design_challenges
-from clusterlab.interviews.design_round.estimating import read_number
 from clusterlab.interviews.design_round.pushback import ReviewSession
 from clusterlab.interviews.design_round.screens import (
     Checklist,
@@ -85,7 +85,7 @@ def test_an_interview_starts_vague_and_reveals_the_numbers_of_its_question(name)
         if item := estimates.pop(label, None):
             assert digits(expression) <= known | digits(item["question"]), label
             stated = re.findall(r"\d[\d,.]*", result)[-1]
-            assert read_number(expression) == pytest.approx(read_number(stated), rel=0.05)
+            assert read_quantity(expression) == pytest.approx(read_quantity(stated), rel=0.05)
         known |= digits(result)
     assert not estimates
     assert len(question.points) < POINTS_MAX, "the notebook needs another checkbox"
@@ -204,7 +204,11 @@ def test_an_estimate_is_echoed_and_an_unknown_unit_is_asked_about():
     ],
 )
 def test_an_estimate_can_be_typed_in_many_ways(typed, unit, value):
-    assert read_number(typed, unit) == (value and pytest.approx(value, rel=0.01))
+    if value is None:
+        with pytest.raises(ScenarioError):
+            read_quantity(typed, unit)
+    else:
+        assert read_quantity(typed, unit) == pytest.approx(value, rel=0.01)
 
 
 # --- The rules ---

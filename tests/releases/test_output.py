@@ -1,7 +1,7 @@
 """Old programs print what they printed on their release, and old solutions still pass.
 
-`make kept` recorded the expected values by running each release. Never update them to match today's
-package.
+`make record-release` recorded the expected values by running each release. Never update them to
+match today's package.
 """
 
 import runpy

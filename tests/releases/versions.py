@@ -1,4 +1,4 @@
-"""The releases in order, and the results that `make kept` recorded for them."""
+"""The releases in order, and the results that `make record-release` recorded for them."""
 
 import json
 from functools import cache

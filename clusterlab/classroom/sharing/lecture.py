@@ -90,7 +90,8 @@ class _Part:
     def steps(self) -> list[Step]:
         body, poll = self.slide.body, self.poll
         if poll is None:
-            return [Step("slide", body=body)] * bool(body or not self._before) + self._before
+            opening = [Step("slide", body=body)] if body or not self._before else []
+            return [*opening, *self._before]
         # A slide's own text or figure introduces the question, and then the whole run waits.
         before, story = ([Step("slide", body=body)], self._before) if body else (self._before, [])
         beside = before[-1] if before else Step("slide")
@@ -101,7 +102,8 @@ class _Part:
             heading = f"The class chose {letter}" if has_won else f"What if we choose {letter}?"
             after = _replay_steps(self._runs[option], heading)
         voting = [beside._replace(kind="vote"), beside._replace(kind="results")]
-        return [*before, *voting, *story, *after] + [Step("answer")] * (poll.answer is not None)
+        answer = [] if poll.answer is None else [Step("answer")]
+        return [*before, *voting, *story, *after, *answer]
 
     @property
     def shown_option(self) -> int | None:

@@ -165,7 +165,8 @@ class _Style(ShopStyle):
     def server_reaction(self, before: Any, after: Any) -> str:
         old, new = (server.versions.get(KEY, ()) for server in (before, after))
         if new != old and not new:
-            return f"{'stores and then ' * (old[0].value == POPCORN)}deletes the tombstone"
+            action = "stores and then deletes" if old[0].value == POPCORN else "deletes"
+            return f"{action} the tombstone"
         if len(after.hints) > len(before.hints):
             return f"keeps a copy for {min(after.hints)[0]}"
         return f"stores {_words(new)}" if new != old else ""

@@ -106,7 +106,8 @@ def _buyers(records: tuple[Record, ...]) -> list[str]:
 
 def _orders(records: tuple[Record, ...]) -> str:
     names = _buyers(records)
-    return join_with_and(f"{name}'s" for name in names) + " order" + "s" * (len(names) > 1)
+    owners = join_with_and(f"{name}'s" for name in names)
+    return f"{owners} orders" if len(names) > 1 else f"{owners} order"
 
 
 class _Style(ServerStyle):

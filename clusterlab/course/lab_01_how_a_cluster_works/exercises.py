@@ -99,7 +99,8 @@ RUNS = (_run(WORKERS[:2], 1), _run(("n3", "n1", "n4", "n2"), 2))
 
 def _describe_leader(leader: Any) -> str:
     waits = [
-        f"part{'s' * (len(parts) > 1)} {join_with_and(sorted(parts))} of request {number}"
+        f"{'parts' if len(parts) > 1 else 'part'} {join_with_and(sorted(parts))} "
+        f"of request {number}"
         for number, parts in leader.missing.items()
     ]
     state = f"is waiting for {', and for '.join(waits)}" if waits else "has no open request"

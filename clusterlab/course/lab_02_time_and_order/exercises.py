@@ -113,7 +113,7 @@ def _clock_exceeds(least: int) -> Assertion:
 
 def _lamport_node(time: int) -> Callable[[Answer], Any]:
     """Return a factory for a node whose Lamport clock has this value."""
-    received = [Deliver("n3", Written(KEY, "early", time - 1, "n3"))] * bool(time)
+    received = [Deliver("n3", Written(KEY, "early", time - 1, "n3"))] if time else []
     return prepared_node(lambda answer: answer("n1", members=MEMBERS), received, time=time)
 
 
@@ -194,7 +194,7 @@ def _vector_node(counts: Mapping[NodeId, int]) -> Callable[[Answer], Any]:
     comes = [Deliver(others[0], Written(KEY, "early", received, others[0]))]
     events: list[Event] = [
         Start(),
-        *comes * any(counts.values()),
+        *(comes if any(counts.values()) else []),
         *[LOCAL_WRITE] * (counts[own] - 1),
     ]
     return prepared_node(lambda answer: answer(own, members=(*counts,)), events, counts=counts)

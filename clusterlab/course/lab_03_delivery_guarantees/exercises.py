@@ -59,7 +59,7 @@ def _model_checks(
 
     for crashes in (0, 2):
         yield ModelCheck(
-            f"every interleaving of {description}" + ", plus two crashes" * bool(crashes),
+            f"every interleaving of {description}" + (", plus two crashes" if crashes else ""),
             partial(model_for, crashes),
             no_progress_hint=idle,
         )

@@ -172,7 +172,7 @@ BOUNDED_LOADS = Exercise(
     source="Mirrokni, Thorup and Zadimoghaddam 2018",
     tests=(
         _pick_test(dict.fromkeys(SERVERS, 0), "ann", 1.25),
-        _pick_test({server: 6 * (server == "n1") for server in SERVERS}, "ann", 1.25),
+        _pick_test(dict.fromkeys(SERVERS, 0) | {"n1": 6}, "ann", 1.25),
     ),
     checks=(GeneratedTests(BOUND_RULE, _every_load),),
 )

@@ -163,7 +163,7 @@ FRESH = Exercise(
         *(
             ModelCheck(
                 "every interleaving of a primary, a replica and a client that writes and then "
-                "reads" + ", plus a crash of the replica" * crashes,
+                "reads" + (", plus a crash of the replica" if crashes else ""),
                 partial(_replica_read, crashes),
                 no_progress_hint="The read must eventually be served, at least by the primary, "
                 "which has every write.",
@@ -179,7 +179,7 @@ FRESH = Exercise(
 
 def _client(token: int, operation: object = None) -> Callable[[Answer], Node]:
     """Return a factory for a client with this token and a pending operation."""
-    seen = [Deliver("n2", Stamped(0, None, token))] * bool(token)
+    seen = [Deliver("n2", Stamped(0, None, token))] if token else []
     return prepared_node(
         lambda answer: answer("ann", servers=("n1", "n2")), seen, token=token, operation=operation
     )

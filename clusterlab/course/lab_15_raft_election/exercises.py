@@ -179,7 +179,7 @@ def _every_log() -> Iterator[MethodTest]:
     """Yield a test for every pair of logs, described by their last terms and lengths."""
     ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1)]
     for (term, length), (last, index) in product(ends, (*ends, (1, 2_000_000))):
-        log = (1,) * (length - 1) + (term,) * bool(length)
+        log = (1,) * (length - 1) + (term,) if length else ()
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
         yield MethodTest(

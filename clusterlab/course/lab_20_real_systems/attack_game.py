@@ -140,7 +140,7 @@ class AttackGame(OperatorGame):
 
     def _harm(self) -> str:
         is_over = len(self.moves) >= MOVES_MAX and not self._achievement()
-        return "You are out of moves, and no acknowledged write has been lost." * is_over
+        return "You are out of moves, and no acknowledged write has been lost." if is_over else ""
 
     def _situation(self) -> str:
         left = pluralize(MOVES_MAX - len(self.moves), "move")

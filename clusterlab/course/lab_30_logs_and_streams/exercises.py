@@ -178,7 +178,8 @@ def _decides(expected: str, record: Record) -> Assertion:
             "tries again without a pause": JobDone() in timers,
         }
         taken = [action for action, is_taken in actions.items() if is_taken]
-        if taken == [list(actions)[expected == GIVE_UP]]:
+        correct = "sends it to the dead-letter queue" if expected == GIVE_UP else "retries it"
+        if taken == [correct]:
             return ""
         found = join_with_and(taken) or "does nothing"
         return f"{node.id} should now {expected}, but it {found}"

@@ -69,5 +69,5 @@ def _amounts(resources: Resources) -> str:
 
 def _amount(name: str, count: float) -> str:
     if name in ("CPU", "GPU"):
-        return f"{count:g} {name}{'' if count == 1 else 's'}"
+        return f"1 {name}" if count == 1 else f"{count:g} {name}s"
     return f"{count:,.0f} bytes of memory" if name == "memory" else f"{count:g} of {name!r}"

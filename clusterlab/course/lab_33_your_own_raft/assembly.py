@@ -97,7 +97,7 @@ def _notebooks_for(name: str) -> Iterator[Path]:
         with suppress(OSError, ValueError):
             if re.search(rf"""{name}(\\"|')""", read_text(path)):  # as a string in a cell's JSON
                 saved_at[path] = path.stat().st_mtime
-    yield from sorted(saved_at, key=saved_at.__getitem__, reverse=True)
+    yield from sorted(saved_at, key=lambda path: saved_at[path], reverse=True)
 
 
 def _code_cells(path: Path) -> dict[str, str]:

@@ -66,7 +66,9 @@ class Answer:
     @cached_property
     def causes(self) -> list[str]:
         """The choices that probably explain the outcomes, each with its fix."""
-        names = [row.name for row in self.broken_rows] + ["lag"] * ("slow" in self.outcomes)
+        names = [row.name for row in self.broken_rows]
+        if "slow" in self.outcomes:
+            names.append("lag")
         own = [self.follow_up.cause] if self.follow_up.cause and "wrong" in self.outcomes else []
         return causes_of(self.card, names, self.follow_up.kind) or own
 
@@ -80,16 +82,15 @@ class Answer:
             steps = card._timeline[int(self.start_ms // STEP_MS) : int(scored_ms // STEP_MS)]
             failed, requests = sum(s.failed for s in steps), sum(s.requests for s in steps)
             slowest = format_ms(max(step.slowest_ms for step in steps))
+            successes = f", and the slowest success took {slowest}" if failed < requests else ""
             yield (
                 f"Within {len(steps) * STEP_MS / 1000:g} s of the fault, {failed or 'none'} of "
-                f"{pluralize(requests, 'request')} failed"
-                + f", and the slowest success took {slowest}" * (failed < requests)
-                + "."
+                f"{pluralize(requests, 'request')} failed{successes}."
             )
         if card.availability is not None:
             latency = "" if card.p99_ms is None else f", with a p99 of {format_ms(card.p99_ms)}"
             yield (
-                f"{'After that, ' * bool(card.faults)}{format_fraction(card.availability)} of "
+                f"{'After that, ' if card.faults else ''}{format_fraction(card.availability)} of "
                 f"{pluralize(card.requests, 'request')} succeeded{latency}."
             )
         counts = [pluralize(int(r.value or 0), r.counts) for r in self.broken_rows if r.counts]

@@ -124,10 +124,11 @@ def _crashes(design: Design) -> Iterator[FollowUp]:
         machine = machines[-1 if is_cache else 0]
         role = "a primary of your database" if is_database else f"one of your {_plural(part)}"
         is_alone = len(part.shard_ids()[0] if is_database else machines) == 1
+        subject = machine if is_alone else f"{machine}, {role},"
         yield FollowUp(
             f"crash {part.name}",
             "crash",
-            f"{machine}{f', {role},' * (not is_alone)} crashes and stays down. What happens?",
+            f"{subject} crashes and stays down. What happens?",
             design,
             ((0, Kill(machine)),),
             is_suspect=is_alone
@@ -168,8 +169,11 @@ def _other_shards(design: Design) -> Iterator[FollowUp]:
 
 
 def _plural(part: Part) -> str:
-    kind = part.kind.removeprefix("group of ")
-    return "cache servers" if isinstance(part, Cache) else kind + "s" * (kind == part.kind)
+    if isinstance(part, Cache):
+        return "cache servers"
+    if part.kind.startswith("group of "):
+        return part.kind.removeprefix("group of ")
+    return f"{part.kind}s"
 
 
 def _retries_and_races(design: Design, writers: list[Users]) -> Iterator[FollowUp]:
@@ -214,7 +218,7 @@ def _redeliveries(design: Design) -> Iterator[FollowUp]:
             design,
             ((0, Link(*ends, block=True)), *crash),
             is_suspect=not group.idempotent,
-            cause=REDELIVERY * (not group.idempotent),
+            cause="" if group.idempotent else REDELIVERY,
             is_about_results=True,
         )
 
@@ -302,7 +306,7 @@ def _growth(design: Design, users: list[Users], *, may_add_keys: bool) -> Iterat
     yield FollowUp("hot key", "hot key", question, with_spike(hot=HOT_FRACTION))
     keys = 100 if may_add_keys else 1
     grown = with_users(design, users, lambda u: replace(u, keys=min(KEYS_MAX, keys * u.keys)))
-    more = f"there are {keys} times as many keys, and " * may_add_keys
+    more = f"there are {keys} times as many keys, and " if may_add_keys else ""
     yield FollowUp(
         "data",
         "data",

@@ -43,8 +43,10 @@ class Captions:
         src, dst = endpoints(event)
         if event.kind == "invoke":
             call = format_call(event.data["operation"].operation)
-            purpose = ", which leaves its value behind for later reads" * (request == "the fill")
-            return f"A user asks for {call}. This request is {request}{purpose}"
+            caption = f"A user asks for {call}. This request is {request}"
+            if request == "the fill":
+                caption += ", which leaves its value behind for later reads"
+            return caption
         if event.kind == "return":
             return f"{request.capitalize()} {_describe_outcome(event.data)}"
         if event.kind in ("deliver", "drop") and self._parts[src or ""] == self._parts[dst or ""]:

@@ -71,7 +71,9 @@ def describe_load(card: Measurements) -> str:
         return ""
     (machine, utilization, _, from_ms), mean = card._peaks[part], card.utilization[card.bottleneck]
     length, queue_machine, at_ms = card._longest_queue
-    sentences = [describe_bottleneck(card._loads, "was")] * (mean >= BOTTLENECK_UTILIZATION)
+    sentences = []
+    if mean >= BOTTLENECK_UTILIZATION:
+        sentences.append(describe_bottleneck(card._loads, "was"))
     if utilization >= BOTTLENECK_UTILIZATION and not (sentences and part == card.bottleneck):
         sentences.append(
             f"In its worst second, from {from_ms / 1000:.1f} s, {machine} was {utilization:.0%} "

@@ -174,7 +174,7 @@ class Scorecard(Measurements):
 
     def _describe_gaps(self, rows: Sequence[Row]) -> list[str]:
         return [
-            f"{row.label} were not {'all ' * bool(row.value)}checked: {self._gaps[row.counts]}."
+            f"{row.label} were not {'all ' if row.value else ''}checked: {self._gaps[row.counts]}."
             for row in rows
             if row.counts is not None and row.counts in self._gaps
         ]
@@ -263,7 +263,9 @@ def _groups(run: str, card: Scorecard) -> list[Group]:
     groups = []
     for name, score in card.groups.items() if len(card.groups) > 1 else ():
         texts = {row.name: row.text for row in rows_of(score._asdict(), None)}
-        title = f"{run}{': ' * bool(run)}{name}{' (not counted)' * (name in card._ignored_users)}"
+        title = f"{run}: {name}" if run else name
+        if name in card._ignored_users:
+            title += " (not counted)"
         numbers = (texts[row] for row in ("availability", "p50_ms", "p99_ms"))
         groups.append(Group(title, f"{score.requests:,}", *numbers))
     return groups

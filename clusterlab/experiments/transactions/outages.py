@@ -63,6 +63,6 @@ def lock_time(coordinators: int = 1, downtime_ms: int = 3_000) -> Plot:
         {"Locked keys": [*samples, (DURATION_MS / 1000, still_locked)]},
         x_label="Time since the crash (s)",
         y_label="Locked keys",
-        caption=f"{caption}{'more than ' * bool(still_locked)}{locked_s:.1f} s.",
+        caption=f"{caption}{'more than ' if still_locked else ''}{locked_s:.1f} s.",
         y_max=3,
     )

@@ -185,7 +185,7 @@ class Database:
             return f"<tr>{''.join(cells)}</tr>"
 
         body = "".join(
-            row("td", [(s.text + _outcome(s)) * (s.session == name) for name in self.sessions])
+            row("td", [s.text + _outcome(s) if s.session == name else "" for name in self.sessions])
             for s in self.steps
         )
         return (

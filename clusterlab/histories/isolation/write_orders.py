@@ -96,7 +96,7 @@ class WriteOrderSearch:
         guess = [
             (writes, earlier, later)
             for writes in self._unordered
-            for earlier, later in pairwise(sorted(writes.readers, key=ranks.__getitem__))
+            for earlier, later in pairwise(sorted(writes.readers, key=lambda writer: ranks[writer]))
         ]
         conflicts = [c for c in guess if any(ranks[a] > ranks[b] for a, b in self._edges(c))]
         return conflicts if conflicts and not self._sort(self._extended(self._graph, guess)) else []

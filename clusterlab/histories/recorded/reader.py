@@ -308,7 +308,9 @@ def _is_nemesis(entry: Entry) -> bool:
 def _check_one_run(entries: list[Entry]) -> None:
     """Raise TraceError if a file holds several runs, because each run starts from scratch."""
     names = set[str]().union(*(entry.fields for entry in entries))
-    for name in filter(names.__contains__, ("run", "runid", "test", "testid", "seed")):
+    for name in ("run", "runid", "test", "testid", "seed"):
+        if name not in names:
+            continue
         runs = {str(entry.fields[name]) for entry in entries if entry.fields.get(name) is not None}
         if len(runs) > 1:
             listed = ", ".join(sorted(runs)[:3])

@@ -79,7 +79,9 @@ def parse_time(value: Any, unit: str | None = None) -> int | float | None:
 def _date(match: re.Match[str]) -> int | None:
     day, hour, minute, second, part, half, _, ahead, ahead_minutes = match.groups()
     since_1970 = _day(day) if day else 0
-    hours = int(hour) % 12 + 12 * (half.upper() == "PM") if half else int(hour)
+    hours = int(hour)
+    if half:
+        hours = hours % 12 + (12 if half.upper() == "PM" else 0)
     if since_1970 is None or not (day or second) or hours > (23 if day else 99) or minute > "59":
         return None
     minutes = hours * 60 + int(minute)

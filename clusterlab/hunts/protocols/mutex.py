@@ -96,7 +96,7 @@ def guarantee(state: GlobalState) -> bool:
 def outcomes(state: GlobalState) -> set[str]:
     waiting = {node.id for node in state.nodes if node.stage == "waiting"}
     return {
-        f"{node.id} holds the lock" + " while another server waits" * bool(waiting)
+        f"{node.id} holds the lock" + (" while another server waits" if waiting else "")
         for node in state.nodes
         if node.stage == "holding"
     }

@@ -129,7 +129,7 @@ class Brief(NamedTuple):
         )
 
     def _title(self) -> str:
-        return f"Design challenge: {self.text['title']}{' (solved)' * self.is_solved}"
+        return f"Design challenge: {self.text['title']}{' (solved)' if self.is_solved else ''}"
 
     def facts(self) -> list[tuple[str, str]]:
         """Return the paragraphs after the task, each with its label."""
@@ -140,7 +140,7 @@ class Brief(NamedTuple):
             ("Scale", self.text["scale"]),
             ("Faults", self.text["faults"]),
             ("Follow-ups", f"{self.text['follow_ups']} {RECOVERY}"),
-            ("Your part", WHO_DECIDES + WITH_HANDLER * self.has_handler),
+            ("Your part", WHO_DECIDES + (WITH_HANDLER if self.has_handler else "")),
         ]
 
 

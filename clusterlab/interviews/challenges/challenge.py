@@ -95,7 +95,8 @@ class DesignChallenge:
                     f"The follow-up “{follow_up.name}” takes too long to simulate. Look for a "
                     "request or a job that makes hundreds of calls."
                 )
-            failed += [answer] * review.breaks_brief(answer)
+            if review.breaks_brief(answer):
+                failed.append(answer)
         if failed:
             return Verdict.of(failed[0].card, self.text, RUNS, review, failed)
         for seed in range(1, RUNS):

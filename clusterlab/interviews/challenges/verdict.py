@@ -95,7 +95,7 @@ class Verdict(Scorecard):
             )
             return f"It passed {self._runs} runs and {count}. The last run had {self.coverage[0]}."
         luck = f"It passed {seed} of {self._runs} runs by luck, and then failed this one. "
-        return f"{luck * bool(seed)}{self.coverage[0]}."
+        return f"{luck if seed else ''}{self.coverage[0]}."
 
     def _advice(self) -> list[tuple[str, str]]:
         if forgotten_yields := super()._advice():
@@ -116,7 +116,7 @@ class Verdict(Scorecard):
         return [
             *self._look_at(),
             *_likely(causes_of(self, symptoms)),
-            *hint * (not self._is_draft),
+            *([] if self._is_draft else hint),
         ]
 
     def _look_at(self) -> list[tuple[str, str]]:

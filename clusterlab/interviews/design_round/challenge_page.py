@@ -47,7 +47,7 @@ class ChallengePage(DesignPage):
             ui.head("Design challenge" if challenge else "Design studio", session.title),
             self._brief(is_interview=False) + self._html(*hints_of(challenge)),
             form,
-            self._banner() * is_solved + self._result + self._printed_html(),
+            (self._banner() if is_solved else "") + self._result + self._printed_html(),
             layout="bench",
             announcement="".join(news),
             needs_history=False,

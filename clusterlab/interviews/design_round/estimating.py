@@ -1,18 +1,7 @@
 """Compares an estimate with the correct value."""
 
-from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.typed_answers import read_quantity
-
 TOLERANCE = 2
 """An estimate is good if it is within this factor."""
-
-
-def read_number(text: str, unit: str = "") -> float | None:
-    """Return the value of a number or a calculation in this unit, or None if it is unclear."""
-    try:
-        return read_quantity(text, unit)
-    except ScenarioError:
-        return None
 
 
 def format_estimate(value: float) -> str:

@@ -111,7 +111,7 @@ class DesignInterviewPage(DesignPage):
             head,
             self._text,
             self._form(),
-            self._result + self._printed_html() * screen.is_editable,
+            self._result + (self._printed_html() if screen.is_editable else ""),
             layout="bench" if self._board else "card",
             announcement=" ".join(texts),
             is_over=session.is_over,
@@ -123,7 +123,7 @@ class DesignInterviewPage(DesignPage):
         if stage is None or self._session.is_over:
             return ""
         items = "".join(
-            f"<li{' aria-current=step' * (name == stage.name)}><span>{name}</span></li>"
+            f"<li{' aria-current=step' if name == stage.name else ''}><span>{name}</span></li>"
             for name in MINUTES
         )
         return f'<ol class="pr-stages" aria-label="Stages">{items}</ol>'

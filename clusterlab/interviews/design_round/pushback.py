@@ -131,7 +131,8 @@ class Pushback:
                 *self._evidence(answer),
             )
             can_fix = bool(answer.outcomes) and self._bench.code is not None
-            blocks += (Speech("Can you fix it? Change the design, and run it again."),) * can_fix
+            if can_fix:
+                blocks += (Speech("Can you fix it? Change the design, and run it again."),)
             actions = (CHANGE, "Accept this, and go on") if can_fix else ("Go on",)
             shown = Screen(blocks, Choice(actions), title, is_timed=can_fix, subject=answer)
             if (yield shown) or not can_fix:
@@ -214,7 +215,9 @@ def _editing(answer: Answer, editor: Editor) -> Screen:
 def findings(review: Review) -> Iterator[Block]:
     """Describe the worst weaknesses that the follow-ups so far have found, and what held up."""
     weaknesses, answers = review.weaknesses(), review.answers()
-    counted = f"{len(weaknesses) or 'No'} weakness{'es' * (len(weaknesses) != 1)}"
+    counted = (
+        pluralize(len(weaknesses), "weakness", "weaknesses") if weaknesses else "No weaknesses"
+    )
     yield Speech(
         f"{counted} in {pluralize(len(answers), 'run')}." if answers else "No run has finished."
     )

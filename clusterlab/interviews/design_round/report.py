@@ -35,7 +35,9 @@ class DesignReview:
         with_progress_line(self._review.searching())
         lines = []
         for block in findings(self._review):
-            lines += [""] * isinstance(block, Speech | Aside) + as_text(block).splitlines()
+            if isinstance(block, Speech | Aside):
+                lines.append("")
+            lines += as_text(block).splitlines()
         wrap = partial(fill, width=TEXT_WIDTH, subsequent_indent="  ", break_on_hyphens=False)
         return "\n".join(map(wrap, lines)).strip()
 

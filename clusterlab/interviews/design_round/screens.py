@@ -167,11 +167,13 @@ def _timeline_html(timeline: Timeline) -> str:
     cells = "".join(
         cell(
             _state(step),
-            f" title='{step.failed} of {step.requests} failed'" + " data-first" * (at == first),
+            f" title='{step.failed} of {step.requests} failed'"
+            + (" data-first" if at == first else ""),
         )
         for at, step in enumerate(timeline.steps)
     )
     legend = " ".join(f"{cell(state)} {words}" for state, words in enumerate(_LEGEND))
-    legend += " <i data-first></i>the trouble starts" * (first >= 0)
+    if first >= 0:
+        legend += " <i data-first></i>the trouble starts"
     end = f"{len(timeline.steps) * STEP_MS / 1000:g} s"
     return f"<div class='timeline'><span>0 s {cells} {end}</span><small>{legend}</small></div>"

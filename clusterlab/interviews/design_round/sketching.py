@@ -61,7 +61,8 @@ def brief_html(challenge: DesignChallenge | None, *, is_interview: bool, more: s
     del facts["Requirements"]
     limits = as_html(tuple(challenge.brief.limits))
     task = as_html(challenge.text["brief"]) + limits + facts.pop("Rules")
-    task = as_html(Speech("Now build a small, simplified version.")) * is_interview + task
+    if is_interview:
+        task = as_html(Speech("Now build a small, simplified version.")) + task
     return task + folded("Load, faults and other details", "".join(facts.values()) + more)
 
 

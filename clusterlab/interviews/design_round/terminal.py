@@ -106,8 +106,10 @@ class Terminal:
 
     def _input(self, label: str) -> str:
         left_s = self._session.left_s
-        clock = f"{format_clock(left_s)} left" if left_s and left_s > 0 else "time is up"
-        return input(f"{f'[{clock}] ' * (left_s is not None)}{label}: ").strip()
+        if left_s is not None:
+            clock = f"{format_clock(left_s)} left" if left_s > 0 else "time is up"
+            label = f"[{clock}] {label}"
+        return input(f"{label}: ").strip()
 
     def _read(self, prompt: Prompt) -> Reply:
         if isinstance(prompt, Line):
@@ -133,10 +135,11 @@ class Terminal:
         label = "Your answer"
         if not prompt.is_question:
             numbers[""] = 0
-            label = (
-                f"{'A number, or ' * (len(prompt.options) > 1)}Enter to {prompt.options[0].lower()}"
-            )
-            label += ", or r for the replay" * bool(self._replay)
+            label = f"Enter to {prompt.options[0].lower()}"
+            if len(prompt.options) > 1:
+                label = f"A number, or {label}"
+            if self._replay:
+                label += ", or r for the replay"
         while (reply := self._input(label).lower().rstrip(".")) not in numbers:
             if reply == "r" and self._replay:
                 self._show(tuple(text for _, text in self._replay.trace().meta["captions"]))

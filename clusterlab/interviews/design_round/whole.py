@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from random import Random
 
-from clusterlab.core.display.words import format_clock, truncate
+from clusterlab.core.display.words import format_clock, pluralize, truncate
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design.follow_ups.review import Review
 from clusterlab.exercises.typed_answers import read_quantity
@@ -19,7 +19,6 @@ from clusterlab.interviews.design_round.estimating import (
     TOLERANCE,
     compare_estimate,
     format_estimate,
-    read_number,
 )
 from clusterlab.interviews.design_round.pushback import Pushback
 from clusterlab.interviews.design_round.screens import (
@@ -119,11 +118,9 @@ class DesignInterview(Session):
         return chosen
 
     def _time_of(self, stage: Stage) -> str:
-        spent_s, over = self.spent_s[stage], ", which is too long"
-        return (
-            f"{format_clock(spent_s)} of {format_clock(stage.target_s)}"
-            f"{over * (spent_s > 1.2 * stage.target_s)}"
-        )
+        spent_s = self.spent_s[stage]
+        text = f"{format_clock(spent_s)} of {format_clock(stage.target_s)}"
+        return f"{text}, which is too long" if spent_s > 1.2 * stage.target_s else text
 
     def _known(self) -> tuple[str, ...]:
         return tuple(f"{fact['question']} {fact['answer']}" for fact in self._facts)
@@ -208,8 +205,7 @@ class DesignInterview(Session):
             screen = Screen((*blocks, Speech(item["question"])), prompt, title)
             value = yield from _read_estimate(screen, item)
             expression, result = calculations[item["calculation"]]
-            correct = read_number(expression)
-            assert correct is not None
+            correct = read_quantity(expression)
             is_good, verdict = compare_estimate(value, correct) if value else (False, "Skipped.")
             if value:
                 verdict = f"You said {format_estimate(value)} {item['unit']}. {verdict}"
@@ -272,16 +268,17 @@ class DesignInterview(Session):
         while result := (yield from self.bench.edit(editing, "Go on", self._try)):
             verdict, runs = result, runs + 1
             state = "met the brief" if verdict.ok else "didn't meet the brief"
-            self.measured["Design"] = (
-                f"it {state} in run {runs}, with {hints or 'no'} hint{'s' * (hints != 1)}"
-            )
-            actions = [CHANGE, "Get a hint", "Go on to the follow-ups"]
-            actions = actions[::-2] if verdict.ok else actions
-            action = actions[(yield Screen((verdict,), Choice(tuple(actions)), title))]
-            if action.startswith("Go on"):
+            used = pluralize(hints, "hint") if hints else "no hints"
+            self.measured["Design"] = f"it {state} in run {runs}, with {used}"
+            get_hint, go_on = "Get a hint", "Go on to the follow-ups"
+            actions = (go_on, CHANGE) if verdict.ok else (CHANGE, get_hint, go_on)
+            chosen = yield Screen((verdict,), Choice(actions), title)
+            if actions[chosen] == go_on:
                 break
-            hints = min(hints + (action == "Get a hint"), len(brief.text["hints"]))
-            notes = (verdict, self.challenge.hint(hints)) if action == "Get a hint" else ()
+            notes = ()
+            if actions[chosen] == get_hint:
+                hints = min(hints + 1, len(brief.text["hints"]))
+                notes = (verdict, self.challenge.hint(hints))
         if verdict is None:
             self.measured["Design"] = "you ran none, so there were no follow-ups"
         yield from self._feedback(Speech(f"Your design: {self.measured['Design']}."))

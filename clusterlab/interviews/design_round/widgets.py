@@ -127,7 +127,8 @@ class Panel:
         _show_if(self.board, needed=has_board)
         _show_if(self.brief, needed=has_board and bench.code is not None)
         brief = brief_html(bench.challenge, is_interview=not self._is_sketch)
-        brief += "".join(map(as_html, hints_of(bench.challenge))) * self._is_sketch
+        if self._is_sketch:
+            brief += "".join(map(as_html, hints_of(bench.challenge)))
         self.brief.value = folded("The brief", brief) if screen.subject else brief
 
     def _show_page(self, *, has_board: bool) -> None:
@@ -194,7 +195,7 @@ class Panel:
                 "Continue": lambda: [at for at in range(len(points)) if self.points[at].value]
             }
         elif isinstance(prompt, Choice):
-            actions = {option: at.__int__ for at, option in enumerate(prompt.options)}
+            actions = {option: _replying(at) for at, option in enumerate(prompt.options)}
             actions.pop(CHANGE, None)
         is_question = isinstance(prompt, Choice) and prompt.is_question
         has_default = not (
@@ -223,6 +224,10 @@ class Panel:
             self.status.value = as_html(Aside(str(error)))
         else:
             self.status.value = as_html(Aside(f"Saved in {self._file.path}."))
+
+
+def _replying(reply: Reply) -> Callable[[], Reply]:
+    return lambda: reply
 
 
 def _wide() -> widgets.Layout:

@@ -93,7 +93,7 @@ class Workbench:
 def sketch_of(challenge: DesignChallenge) -> str:
     """Return a challenge's starting design, with imports for all the parts."""
     code = re.sub("from clusterlab.design import .*", IMPORTS, challenge.brief.code())
-    operations = "CompareAndSet, Get, Put, " * challenge._is_audited
+    operations = "CompareAndSet, Get, Put, " if challenge._is_audited else ""
     return re.sub(
         "from clusterlab import .*", f"from clusterlab import {operations}interview", code
     )

@@ -90,7 +90,8 @@ class _Commits:
                 )
                 return Problem("lost commit", text, (highest, op), is_stale=True)
         if len(set(listed.values())) > 1:
-            behind, ahead = min(listed, key=listed.__getitem__), max(listed, key=listed.__getitem__)
+            behind, _ = min(listed.items(), key=lambda item: item[1])
+            ahead, _ = max(listed.items(), key=lambda item: item[1])
             text = (
                 f"At the end, the committed offset of key {short_json(key)} was {listed[ahead]} on "
                 f"{ahead.node}, but only {listed[behind]} on {behind.node}."

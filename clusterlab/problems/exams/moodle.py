@@ -103,7 +103,9 @@ def _field(part: Part, points: int) -> str:
             alternatives = [_alternative(part, (o,), _quoted(o)) for o in part.options]
         case "selection":
             kind = "MULTIRESPONSE"
-            alternatives = ["=" * (o in part.accepted[0]) + _quoted(o) for o in part.options]
+            alternatives = [
+                f"={_quoted(o)}" if o in part.accepted[0] else _quoted(o) for o in part.options
+            ]
         case "number":
             kind = "NUMERICAL"
             answers = (*part.accepted, *part.mistakes)

@@ -75,7 +75,8 @@ class _Block(NamedTuple):
         for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", html):
             text = unescape(re.sub("<[^>]*>", "", paragraph.replace("</span>", " " * 6)))
             lines = sum(math.ceil(len(line or " ") / _LINE_LENGTH) for line in text.splitlines())
-            height += _LINE_MM * lines + 1.8 * bool(lines)
+            if lines:
+                height += _LINE_MM * lines + 1.8
         return height
 
 
@@ -121,9 +122,9 @@ def _with_room(number: int, item: Pool | OpenQuestion, block: _Block) -> _Block:
     """Add the heading and the room. A page's spare height is shared in proportion to the points."""
     content = f"<div>{_title(number, item.title, item.points)}{block.html}</div>"
     is_long = block._replace(html=content).height_mm > PAGE_MM
-    room = "<small>The room for your answer continues on the next page.</small>" * is_long
+    room = "<small>The room for your answer continues on the next page.</small>" if is_long else ""
     room += '<div class="room"></div>' * block.room_points
-    attributes = f' style="flex-grow: {block.room_points}"' + ' class="long"' * is_long
+    attributes = f' style="flex-grow: {block.room_points}"' + (' class="long"' if is_long else "")
     return block._replace(html=f"\n<section{attributes}>{content}{room}</section>")
 
 

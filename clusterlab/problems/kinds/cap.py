@@ -231,7 +231,7 @@ def _price(served: str, total: int, small: int) -> tuple[Part, str]:
 
 def _quorums(random: Random, difficulty: int, count: int) -> Problem | None:
     sizes = dict(zip(("West", "East"), random.sample(range(2, 10), 2), strict=True))
-    total, larger = sum(sizes.values()), max(sizes, key=sizes.__getitem__)
+    total, larger = sum(sizes.values()), max(sizes, key=lambda site: sizes[site])
     crashed = random.randint(1, 2) if difficulty == 2 else 0
     running = sizes | {larger: sizes[larger] - crashed}
     places = [("West",), ("East",), ("West", "East"), ()]

@@ -48,8 +48,8 @@ def _majority(random: Random, difficulty: int, outcome: int) -> Problem | None:
     crashed = dict.fromkeys(SITES, 0)
     for site in random.choices(SITES, k=difficulty):
         crashed[site] += 1
-    total, largest = sum(servers.values()), max(servers, key=servers.__getitem__)
-    majority, smallest = total // 2 + 1, min(servers, key=servers.__getitem__)
+    total, largest = sum(servers.values()), max(servers, key=lambda site: servers[site])
+    majority, smallest = total // 2 + 1, min(servers, key=lambda site: servers[site])
     added = 2 * servers[largest] + 1 - total
     alone, leader = random.choice(SITES), random.choice(SITES)
     sides = ([alone], [site for site in SITES if site != alone])

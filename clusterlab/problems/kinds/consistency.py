@@ -66,7 +66,7 @@ def _run(random: Random, size: int) -> tuple[Interval, ...]:
         sim.add_client(RoundRobinClient(client, servers=tuple(random.sample(names, 3))))
     calls = [Put("x", value) for value in range(1, 2 + (size > 4) + random.randrange(2))]
     operations = [*calls, *[Get("x")] * (size - len(calls))]
-    places = sorted(range(size), key=lambda n: random.random() + (n >= len(calls)) * 0.4)
+    places = sorted(range(size), key=lambda n: random.random() + (0.4 if n >= len(calls) else 0))
     waiting = [operations[place] for place in places]
     while waiting or len(idle) < len(clients):
         messages = sorted((m.src, m.dst) for m in sim.pending()[0])

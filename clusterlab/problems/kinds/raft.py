@@ -163,7 +163,7 @@ def _is_protected(logs: Mapping[str, Log], prefix: Log) -> bool:
 
 def _survival(random: Random, difficulty: int, _: None) -> Problem | None:
     size = (3, 5, random.choice((3, 5)))[difficulty]
-    for logs in _states(RaftRun(random, size, entries_max=1), 2 * (difficulty == 2)):
+    for logs in _states(RaftRun(random, size, entries_max=1), 2 if difficulty == 2 else 0):
         majority = len(logs) // 2 + 1
         for name in random.sample([*logs], len(logs)):
             log = logs[name]

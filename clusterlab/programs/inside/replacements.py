@@ -163,7 +163,9 @@ def _datetime_class() -> type:
     members = {
         "now": classmethod(lambda cls, tz=None: cls.fromtimestamp(time.time(), tz)),
         "utcnow": classmethod(lambda cls: cls.now(dt.UTC).replace(tzinfo=None)),
-        "__repr__": lambda self: ("datetime." * (type(self) is virtual)) + real.__repr__(self),
+        "__repr__": lambda self: (
+            ("datetime." if type(self) is virtual else "") + real.__repr__(self)
+        ),
         "__module__": "datetime",
         "__slots__": (),
     }

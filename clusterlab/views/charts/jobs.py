@@ -181,9 +181,10 @@ def _summary(done: list[Task]) -> str:
     numbers = {task.number for task in used}
     together = len(numbers) < len(used)  # the members of a gang-scheduled job share one task
     workers = pluralize(len({task.worker for task in used}), "worker")
+    who = f"{workers} together" if together else workers
     where = "" if together else f" on {last.worker}"
     summary = (
-        f"{pluralize(len(numbers), 'task')} completed by {workers}{' together' * together}; "
+        f"{pluralize(len(numbers), 'task')} completed by {who}; "
         f"the last to finish was task {last.number}{where}, which took "
         f"{seconds(last.until_ms - last.since_ms):.2g} s"
     )

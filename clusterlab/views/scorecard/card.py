@@ -92,11 +92,12 @@ def card_text(card: Card) -> str:
         texts = ["" if load is None else f"{load.utilization:.0%}" for load in loads]
         if card.is_comparison:
             flags = [" (bottleneck)" if load and load.is_bottleneck else "" for load in loads]
-            table.append([f"Utilization of {part}", *map(str.__add__, texts, flags), ""])
+            flagged = [text + flag for text, flag in zip(texts, flags, strict=True)]
+            table.append([f"Utilization of {part}", *flagged, ""])
         else:
             table.append([f"Utilization of {part}", *texts, _bar(loads[0])])
     heads = [
-        f"{name}{': ' * bool(name)}{headline}. {conditions}"
+        f"{name}: {headline}. {conditions}" if name else f"{headline}. {conditions}"
         for name, (headline, _), conditions in zip(
             card.names, card.headlines, card.conditions, strict=True
         )
@@ -114,7 +115,7 @@ def _bar(load: Load | None) -> str:
         return ""
     filled = round(load.utilization * BAR_WIDTH)
     bar = ("█" * filled).ljust(round(load.peak * BAR_WIDTH), "░").ljust(BAR_WIDTH, "·")
-    return f"{bar} worst second {load.peak:.0%}{', bottleneck' * load.is_bottleneck}"
+    return f"{bar} worst second {load.peak:.0%}{', bottleneck' if load.is_bottleneck else ''}"
 
 
 def _aligned(table: Sequence[Sequence[str]]) -> list[str]:

@@ -45,8 +45,10 @@ def _buttons(card: Card, index: int) -> str:
 
     return (
         button("▶ Replay", f"Replay {example.title}", f'data-example="{index}"')
-        + button("&lsaquo;", "Previous", 'data-step="-1"' + " disabled" * example.is_first)
-        + button("&rsaquo;", "Next", 'data-step="1"' + " disabled" * is_last)
+        + button(
+            "&lsaquo;", "Previous", 'data-step="-1"' + (" disabled" if example.is_first else "")
+        )
+        + button("&rsaquo;", "Next", 'data-step="1"' + (" disabled" if is_last else ""))
     )
 
 
@@ -59,13 +61,13 @@ def _single(card: Card) -> str:
     )
     remarks = "".join(f"<p>{escape(remark)}</p>" for remark in card.remarks[0])
     title = "Utilization of the busiest machine: the mean, and the worst second"
-    loads = f'<div class="cl-loads"><small>{title}</small>{bars}</div>'
+    loads = f'<div class="cl-loads"><small>{title}</small>{bars}</div>' if bars else ""
+    footer = f'<div class="cl-cardloads">{loads}<div>{remarks}</div></div>'
     return (
         f'<div class="cl-cardhead">{_headline(*card.headlines[0])}'
         f"<span>{escape(card.conditions[0])}</span></div>"
         + tiles
-        + f'<div class="cl-cardloads">{loads * bool(bars)}<div>{remarks}</div></div>'
-        * bool(bars or remarks)
+        + (footer if bars or remarks else "")
     )
 
 
@@ -82,11 +84,11 @@ def _comparison(card: Card) -> str:
     has_limits = any(line.requirement for line in card.lines)
 
     def row(label: str, cells: list[str], limit: str = "") -> str:
-        last = f'<td class="cl-limit">{escape(limit)}</td>' * has_limits
+        last = f'<td class="cl-limit">{escape(limit)}</td>' if has_limits else ""
         return f'<tr><th scope="row">{escape(label)}</th>{"".join(cells)}{last}</tr>'
 
     names = "".join(f'<th scope="col">{escape(name)}</th>' for name in card.names)
-    rows = [f"<tr><td></td>{names}{'<th scope=col>Requirement</th>' * has_limits}</tr>"]
+    rows = [f"<tr><td></td>{names}{'<th scope=col>Requirement</th>' if has_limits else ''}</tr>"]
     rows.append(row("Result", [f"<td>{_headline(*headline)}</td>" for headline in card.headlines]))
     rows += [row(line.label, [*map(_cell, line.cells)], line.requirement) for line in card.lines]
     for part, loads in card.loads.items():
@@ -97,7 +99,7 @@ def _comparison(card: Card) -> str:
 
 
 def _cell(cell: Cell) -> str:
-    best = "<small>best</small>" * cell.is_best
+    best = "<small>best</small>" if cell.is_best else ""
     return f"<td{_state(cell)}>{MARKS[cell.is_met]}<b>{escape(cell.text)}</b>{best}</td>"
 
 
@@ -111,10 +113,10 @@ def _headline(text: str, is_good: bool) -> str:
 
 
 def _bar(load: Load) -> str:
-    percent, flag = f"{load.utilization:.0%}", " data-bottleneck" * load.is_bottleneck
+    percent, flag = f"{load.utilization:.0%}", " data-bottleneck" if load.is_bottleneck else ""
     return (
         f'<span class="cl-usage"{flag}><span style="width:{percent}"></span>'
         f'<span style="width:{max(0, load.peak - load.utilization):.0%}"></span></span>'
         f"<span>{percent} <small>peak {load.peak:.0%}</small>"
-        f"{' <b>bottleneck</b>' * load.is_bottleneck}</span>"
+        f"{' <b>bottleneck</b>' if load.is_bottleneck else ''}</span>"
     )

@@ -72,7 +72,7 @@ def architecture_html(layout: Layout, board: Board, health: Mapping[NodeId, str]
         numbers, is_bottleneck = board["parts"][part["name"]], board["bottleneck"] == part["name"]
         busy = "" if numbers["utilization"] is None else f" {numbers['utilization']:.0%} busy"
         rows = [" ".join(chip(m["name"]) for m in row["machines"]) for row in part["rows"]]
-        lines = [f"<b>{escape(part['title'])}</b>{busy}{' (bottleneck)' * is_bottleneck}"]
+        lines = [f"<b>{escape(part['title'])}</b>{busy}{' (bottleneck)' if is_bottleneck else ''}"]
         lines += [*(() if part["is_users"] else rows), escape(numbers["detail"])]
         border = f"2px solid {BAD}" if is_bottleneck else f"1px solid {MUTED}"
         style = f"border:{border};border-radius:8px;padding:4px 8px;margin:4px 0"

@@ -194,13 +194,16 @@ def _receipt(work: StudentWork, tasks: Sequence[Task]) -> str:
     found = [task.name for task in tasks if task.has_answer(work)]
     missing = [task.name for task in tasks if task.name not in found]
     lines = [f"Answers found: {', '.join(found) or 'none'}."]
-    lines += [f"No answer found: {', '.join(missing)}."] * bool(missing)
-    lines += ["Submitted after the due date."] * work.late
+    if missing:
+        lines.append(f"No answer found: {', '.join(missing)}.")
+    if work.late:
+        lines.append("Submitted after the due date.")
     lines += work.problems
     for task in tasks:
         lines += task.problems(work)
         for latest in task.candidates(work)[:1]:
-            lines += [f"{task.name}: {latest.error}"] * bool(latest.error)
+            if latest.error:
+                lines.append(f"{task.name}: {latest.error}")
             lines += [
                 f"{task.name}: The grader doesn't have `{name}`, which your answer uses."
                 for name in latest.unavailable

@@ -90,7 +90,8 @@ class _RunningNode:
 
     def changes(self, saved: Mapping[str, Any]) -> list[list[Any]]:
         """Return the position and the `_difference` of each field that has changed."""
-        current, changes = [*map(vars(self.node).__getitem__, self._names)], []
+        fields = vars(self.node)
+        current, changes = [fields[name] for name in self._names], []
         self._compared = []
         for position in compress(count(), map(is_not, current, self.values)):
             old, new = self.values[position], current[position]

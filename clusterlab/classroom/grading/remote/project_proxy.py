@@ -70,7 +70,7 @@ class ProjectSandbox(Sandbox):
         self, files: Mapping[str, str], *, allows_provided: bool, variant: int = 0
     ) -> None:
         setup = {"files": files, "imports": imported_names(files), "provided": allows_provided}
-        find_class = partial(trusted_class, is_trusted=_SHARED_MODULES.__contains__)
+        find_class = partial(trusted_class, is_trusted=lambda module: module in _SHARED_MODULES)
         super().__init__(project_host.__name__, setup, find_class, variant=variant)
 
 

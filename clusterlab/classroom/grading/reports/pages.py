@@ -64,7 +64,7 @@ def student_page(grade: Grade) -> str:
     """A self-contained page with one student's feedback."""
     work = grade.work
     total = f"{grade.total:g} of {grade.points_max:g} points." if grade.has_total else "Not graded."
-    parts = [f"<p>{total}{' Submitted late.' * work.late}</p>"]
+    parts = [f"<p>{total}{' Submitted late.' if work.late else ''}</p>"]
     if len(work.authors) > 1:
         names = ", ".join(author.name for author in work.authors)
         parts.append(f"<p>Group submission by {escape(names)}.</p>")

@@ -127,7 +127,7 @@ class ClassList:
                     f"{self._quoted(self.header)} in {path} was read as a header. If it is a "
                     "student, add a first row with the titles of the columns, such as Name and ID."
                 )
-        self.titles = [cell.strip() * (self.header >= 0) for cell in self.rows[self.header]]
+        self.titles = [cell.strip() if self.header >= 0 else "" for cell in self.rows[self.header]]
         self.students = self._read_students(body)
         """Each student, by row. `other_ids` has all of the student's IDs and email addresses."""
         self._warn_of_damage()
@@ -283,7 +283,7 @@ class ClassList:
             row_ids = tuple(filter(None, (_clean_id(row[column]) for column in ids)))
             if self.width == 1:
                 if not names or self.header < 0:
-                    row_ids = tuple(filter(_may_be_id, row)) or row_ids * (not names)
+                    row_ids = tuple(filter(_may_be_id, row)) or (() if names else row_ids)
                 name, row_ids = _split_line(_BULLET.sub("", " ".join(row[0].split())), row_ids)
             elif len(cells := _filled(row)) == 1 and re.search(r"\d.* .* | .*\d{4}", cells[0]):
                 self._skip(n)  # such as "Exported on 1 October 2026"

@@ -239,7 +239,8 @@ class Roster:
         titles = [title for title in header if title not in ("learner", "id")]
         if not self._adds_details:
             # Moodle ignores columns that it doesn't know. Other platforms import them as grades.
-            titles = ["points"] if self._column is None else ["problems"] * self.is_moodle
+            extra = ["problems"] if self.is_moodle else []
+            titles = ["points"] if self._column is None else extra
         table = [row + [""] * len(titles) for row in self._rows]
         if self._header >= 0:
             table[self._header][self._width :] = titles

@@ -49,12 +49,13 @@ def mark_late(
                 "times, so check in Canvas that the extension was met."
             )
         elif submitted is None or dates.has_unreadable_extension:
-            undated += [work.learner] * (work.platform != "Canvas")
+            if work.platform != "Canvas":
+                undated.append(work.learner)
         else:
             late = assignment.is_late(submitted, *granted, *filter(None, [dates.due]))
         marked.append(work._replace(late=late))
     if undated and assignment.due is not None:
-        names = ", ".join(undated[:NAMES_SHOWN]) + ", ..." * (len(undated) > NAMES_SHOWN)
+        names = ", ".join(undated[:NAMES_SHOWN]) + (", ..." if len(undated) > NAMES_SHOWN else "")
         hints = (_WHERE_TIMES_ARE.get(work.platform) for work in works)
         advice = next(filter(None, hints), "The download doesn't say when they submitted.")
         warnings.append(f"The due date couldn't be checked for {names}. {advice}")

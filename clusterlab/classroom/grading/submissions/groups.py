@@ -119,4 +119,4 @@ def possible_groups(
         f"These submissions seem to be named after groups: {', '.join(names)}. Only one member of "
         "each gets the grade. Export the group set from Canvas, and pass it with --groups."
     )
-    return [warning] * bool(names)
+    return [warning] if names else []

@@ -103,7 +103,7 @@ class ProjectTask(Task):
         elif _size(_project_files(work)) > SOURCE_MAX:
             problem = f"The project's Python files have more than {SOURCE_MAX:,} characters."
         else:
-            others = ", ".join(found[1:4]) + ", ..." * (len(found) > 4)
+            others = ", ".join(found[1:4]) + (", ..." if len(found) > 4 else "")
             problem = f"{found[0]} was graded, and not {others}." if others else ""
         return [printable(f"{self.name}: {problem}")] if problem else []
 
@@ -141,7 +141,7 @@ class ProjectTask(Task):
 
 def _line(result: ProjectResult, points: float) -> str:
     if result.ok:
-        return f"{result.test} passed, {points * bool(result.points):g} of {points:g}"
+        return f"{result.test} passed, {points if result.points else 0:g} of {points:g}"
     message = printable(" ".join(result.message.split())[:MESSAGE_MAX])
     replay = "" if result.seed is None else f" To see the run: {replay_command(result)}"
     return f"{result.test} failed, 0 of {points:g}: {message}{replay}"
