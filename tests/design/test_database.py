@@ -9,6 +9,7 @@ import pytest
 from clusterlab import Get, OperationFailed, Put, fuzz_model
 from clusterlab.design import Append, AppServers, Database, Design, Increment, Spike, Users
 from clusterlab.histories import check_linearizability, check_staleness, lost_writes
+from clusterlab.protocols.failover import SwitchOver
 
 MODES = ("async", "sync", "raft")
 
@@ -54,6 +55,23 @@ def test_only_asynchronous_replication_loses_writes_in_a_failover(mode):
     assert check_linearizability(cluster.history, design.spec).ok == (mode != "async")
     # The old primary has discarded the writes that only it had.
     assert cluster.state("db1a")["changes"] == design["db"].changes(cluster)
+
+
+@pytest.mark.parametrize("mode", ["async", "sync"])
+@pytest.mark.parametrize("is_manager_far", [False, True])
+def test_a_switchover_under_load_finishes_and_loses_nothing(mode, is_manager_far):
+    design = service(
+        mode, until_ms=1_000, users={"writes": 0.9}, lag_ms=5 if is_manager_far else 100
+    )
+    cluster = run(design, 300)
+    if is_manager_far:  # writes arrive after the primary has stepped down
+        cluster.link("db1a", "db1-manager", delay_ms=(60, 60))
+    cluster.invoke("db1-manager", SwitchOver("db1b"))
+    cluster.run(300)
+    assert cluster.leader() == "db1b"
+    cluster.run(800)
+    assert not lost(design, cluster)
+    assert len(cluster.history.ok()) == len(cluster.history)
 
 
 @pytest.mark.parametrize("mode", ["sync", "raft"])

@@ -190,6 +190,12 @@ class AsyncReplica(Replica):
 
     store: ShippedLog = component(AsyncLog)
 
+    def can_serve(self, m: Work) -> bool:
+        """Stop acting as the primary during a switchover, so that the successor can catch up."""
+        if self.store.transfer_to is not None:
+            return self.is_replica_read(m)
+        return super().can_serve(m)
+
     def log_write(self, entry: LoggedWrite) -> None:
         """Append a write to the replicated log."""
         self.store.propose(entry)
