@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from dataclasses import fields
 from pathlib import Path
 
+import pytest
+
 from clusterlab.experiments.base import Outcome
 
 ROOT = Path(__file__).parent.parent
@@ -127,6 +129,121 @@ def test_no_file_contains_a_machine_specific_path() -> None:
             continue
         found += [f"{path}:{n}" for n, line in enumerate(lines, 1) if MACHINE_PATH.search(line)]
     assert not found, f"They mean nothing elsewhere: {found}"
+
+
+# ---- plain code ----------------------------------------------------------------------------------
+
+PREDICATE = re.compile(r"bool|any|all|isinstance|isdigit|_?(is|has|may|can)_\w+")
+OPERATOR_METHOD = re.compile(r"__(getitem|contains|int|len|str|add|mul|eq|ne)__")
+
+MAY_BE_TERSE = {
+    "check/search/reductions.py",  # a bound `__getitem__` is faster than a lambda
+    "live/wire.py",  # likewise
+    "fuzz/nemesis.py",  # it draws a random number even for a fault that is turned off
+    "fuzz/guided/leader_attacks.py",  # a table of weights, in which impossible attacks get 0
+}
+
+
+def is_boolean(node: ast.expr) -> bool:
+    match node:
+        case ast.Compare() | ast.UnaryOp(op=ast.Not()):
+            return True
+        case ast.BoolOp(values=values):
+            return all(map(is_boolean, values))
+        case ast.Call(func=function):
+            return is_boolean(function)
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            return bool(PREDICATE.fullmatch(name))
+    return False
+
+
+def is_operator_method(node: ast.expr) -> bool:
+    return isinstance(node, ast.Attribute) and bool(OPERATOR_METHOD.fullmatch(node.attr))
+
+
+def plainer_form(node: ast.AST) -> str:
+    """Say how to rewrite a clever expression. Return "" for any other node."""
+    match node:
+        case ast.BinOp(left, ast.Mult(), right) if is_boolean(left) or is_boolean(right):
+            return "use `if` instead of multiplying by a Boolean"
+        case ast.Call(args=values) | ast.Dict(values=values) if any(
+            map(is_operator_method, values)
+        ):
+            return "use a lambda or a comprehension instead of a special method"
+        case ast.keyword(value=value) | ast.DictComp(value=value) if is_operator_method(value):
+            return "use a lambda instead of a special method"
+        case ast.Slice(step=ast.UnaryOp(ast.USub(), ast.Constant(step))) if step != 1:
+            return "don't reverse and skip in one slice"
+        case ast.IfExp(_, ast.Constant(one), ast.Constant(other)) if {one, other} == {"", "s"}:
+            return "use `pluralize`, or write out both words"
+    return ""
+
+
+def test_no_expression_is_too_clever() -> None:
+    found = [
+        f"{path}:{node.lineno}: {advice}"
+        for path, text in sources(".py")
+        if path.relative_to("clusterlab").as_posix() not in MAY_BE_TERSE
+        for node in ast.walk(ast.parse(text))
+        if not isinstance(node, (ast.Name, ast.Load, ast.Constant, ast.Attribute))  # saves time
+        if (advice := plainer_form(node))
+    ]
+    assert not found, "\n".join(found)
+
+
+@pytest.mark.parametrize(
+    ("clever", "plain"),
+    [
+        ("'s' * (hints != 1)", "' ' * (width or 1)"),
+        ("[hint] * self.is_stuck", "[hint] * self.count"),
+        ("max(ages, key=ages.__getitem__)", "super().__getitem__(key)"),
+        ("filter(known.__contains__, names)", "print(cls.__name__)"),
+        ("actions[::-2]", "actions[::-1]"),
+        ("'' if count == 1 else 's'", "'is' if count == 1 else 'are'"),
+    ],
+)
+def test_clever_expressions_are_told_from_plain_ones(clever: str, plain: str) -> None:
+    assert any(map(plainer_form, ast.walk(ast.parse(clever))))
+    assert not any(map(plainer_form, ast.walk(ast.parse(plain))))
+
+
+# design/scoring is left out, because its modules together implement `Scorecard`.
+KEEPS_MEMBERS_PRIVATE = re.compile(
+    r"interviews/|problems/|design/(?!scoring)|classroom/sharing/|cli/"
+)
+
+# These have underscores only to stay clear of the names in users' subclasses.
+SHARED_MEMBERS = {
+    "NamedTuple": {"_asdict", "_fields", "_make", "_replace"},
+    "Node": {"_assignable", "_config"},
+    "Simulation": {"_pacer", "_slow_motion"},
+    "ClusterView": {"_chapters", "_feed", "_finding", "_layout", "_leads", "_trace"},
+}
+
+
+def foreign_private_members(text: str) -> set[str]:
+    """The private members of other objects that a module uses, but doesn't define."""
+    own, used = set[str]().union(*SHARED_MEMBERS.values()), set()
+    for node in ast.walk(ast.parse(text)):
+        match node:
+            case ast.FunctionDef(name) | ast.Attribute(ast.Name("self"), name, ast.Store()):
+                own.add(name)
+            case ast.Attribute(ast.Name("self" | "cls") | ast.Call(ast.Name("super"))):
+                pass
+            case ast.Attribute(attr=name) if name.startswith("_") and not name.endswith("_"):
+                used.add(name)
+    return used - own
+
+
+def test_private_members_stay_in_their_module() -> None:
+    assert foreign_private_members("self._a = other._a + self._review._terms") == {"_terms"}
+    found = {
+        str(path): names
+        for path, text in sources(".py")
+        if KEEPS_MEMBERS_PRIVATE.match(path.relative_to("clusterlab").as_posix())
+        if (names := foreign_private_members(text))
+    }
+    assert not found, f"Give them plain names, in a class that isn't public: {found}"
 
 
 # ---- words ---------------------------------------------------------------------------------------

@@ -38,7 +38,16 @@ DESCRIPTION = (
     "Prepare for a system design interview with mock interviews, practice problems, and design "
     "challenges that a simulator tests under load and faults."
 )
-STYLES = ("cluster_view", "play", "scorecard", "traffic", "architecture", "whiteboard", "practice")
+STYLES = (
+    "cluster_view",
+    "play",
+    "scorecard",
+    "traffic",
+    "architecture",
+    "whiteboard",
+    "run_timeline",
+    "practice",
+)
 OPENINGS = 8
 """How many first frames are precomputed for a route that the overview links to."""
 WHEELS = ("fsrs", "typing-extensions")

@@ -7,11 +7,11 @@ from collections.abc import Iterable, Mapping
 from html import escape
 
 from clusterlab._entrances import LEARN
-from clusterlab.interviews import page_frames as ui
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.mock_page import DEFAULTS, LENGTHS
 from clusterlab.interviews.questions import LEVELS, topics
 from clusterlab.problems.standing import SUBJECTS, Standing
+from clusterlab.views import page_frames as ui
 
 # The pictures on the three cards are decoration, so screen readers skip them.
 CONVERSATION = """<p class="pr-speech">How do you know that the leader has

@@ -11,10 +11,10 @@ from tempfile import mkdtemp
 from typing import Any
 
 from clusterlab.interviews.mock_page import MockInterviewPage
-from clusterlab.interviews.page_frames import Activity, Visit
 from clusterlab.interviews.page_host import Host
 from clusterlab.problems.page import ProblemPage
 from clusterlab.problems.standing import standing
+from clusterlab.views.page_frames import Activity, Visit
 
 CHALLENGES = Path(__file__).with_name("practice_challenges.json")
 """In the browser, this lists the challenge for each question without importing the challenges."""

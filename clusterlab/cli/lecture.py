@@ -31,6 +31,7 @@ def run(options: argparse.Namespace) -> int:
 
     from clusterlab.classroom.sharing import Address, codes, lecture_file, open_room, terminal
     from clusterlab.classroom.sharing.lecture import Lecture
+    from clusterlab.classroom.sharing.room import stage_of
     from clusterlab.workspace.my_labs import open_lab
 
     if options.edit:
@@ -49,6 +50,6 @@ def run(options: argparse.Namespace) -> int:
         terminal.invite(console, room, with_qr_code=False)
         console.print("To end the lecture, press Ctrl-C. If you want the votes, save them first.")
         if not options.no_browser:  # some browsers block the call until they are closed
-            link = room._screens.teacher_link
+            link = stage_of(room).screens.teacher_link
             threading.Thread(target=webbrowser.open, args=[link], daemon=True).start()
         lecture.serve()

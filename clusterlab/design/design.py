@@ -123,11 +123,7 @@ class Design:
             check_name(argument, known, f"argument of {type(self[name]).__name__} named")
         changed = replace(self[name], **changes)
         parts = (changed if part.name == name else part for part in self.parts)
-        return self._with_parts(parts)
-
-    def _with_parts(self, parts: Iterable[Part], **changes: Any) -> Design:
-        kept = {name: getattr(self, name) for name in ("zones", "region_delay_ms", "ms_per_kb")}
-        return Design(*parts, **kept | changes)
+        return with_parts(self, parts)
 
     # --- Machines and where they are ---
 
@@ -342,3 +338,9 @@ def _check_parts(parts: Sequence[Any]) -> None:
             f"The design has {machines} machines, but the limit is {MACHINES_MAX}. Scale the load "
             "and the machines down together, or give each machine more slots."
         )
+
+
+def with_parts(design: Design, parts: Iterable[Part], **changes: Any) -> Design:
+    """Return a design with other parts. It keeps the settings that aren't among the changes."""
+    kept = {name: getattr(design, name) for name in ("zones", "region_delay_ms", "ms_per_kb")}
+    return Design(*parts, **kept | changes)

@@ -7,6 +7,7 @@ from typing import Any
 
 from clusterlab.design.picture import BOARD_MS, LivePicture, layout_of
 from clusterlab.design.scoring.blueprint import describe_fault
+from clusterlab.design.scoring.details import details_of, finding_of, forbidden_results
 from clusterlab.design.scoring.outcomes import STEP_MS
 from clusterlab.design.scoring.run import Observer
 from clusterlab.design.scoring.scorecard import Scorecard
@@ -21,22 +22,23 @@ class Playback:
 
     def __init__(self, card: Scorecard) -> None:
         self._card, self._end_ms = card, card.seconds * 1000
-        self._observer = Observer(card._script.design, card._script.seed, record=True)
+        script = details_of(card).script
+        self._observer = Observer(script.design, script.seed, record=True)
         self._picture = LivePicture(self._observer)
         self._faults = [*card.faults]
         self._now_ms = 0.0
 
     def scene(self) -> dict[str, Any]:
         """Return the layout, and the faults and the damage with their times."""
-        card = self._card
-        forbidden = {*map(id, card._forbidden_results())}
+        card, details = self._card, details_of(self._card)
+        forbidden = {*map(id, forbidden_results(card))}
         damage = defaultdict[tuple[str, bool], list[tuple[float, str]]](list)
         for wrong in card.wrong_results:
-            at_ms = min(wrong._finding.until_ms, self._end_ms)
+            at_ms = min(finding_of(wrong).until_ms, self._end_ms)
             name = wrong.cause if wrong.kind == "invalid result" else f"{wrong.kind}s"
             damage[name, id(wrong) in forbidden].append((at_ms, wrong.explanation))
         return {
-            "layout": layout_of(card._script.design),
+            "layout": layout_of(details.script.design),
             "end_ms": self._end_ms,
             "faults": [
                 (at_ms, ", ".join(describe_fault(fault) for _, fault in faults))
@@ -44,7 +46,7 @@ class Playback:
             ],
             "failures": [
                 (min(number * STEP_MS, self._end_ms), step.failed)
-                for number, step in enumerate(card._timeline, 1)
+                for number, step in enumerate(details.timeline, 1)
             ],
             "is_unavailable": "availability" in card.unmet,
             "damage": [

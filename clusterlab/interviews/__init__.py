@@ -8,7 +8,7 @@
 | `mock` | Question order, scoring and spaced repetition |
 | `studio`, `terminal` | The mock interview in a notebook and in a terminal |
 | `mock_page` | The mock interview on the site's practice page |
-| `page_frames`, `page_host` | The frames of that page, and the handling of its requests |
+| `page_host` | The handling of that page's requests |
 | `deck`, `cheat_sheets` | The Anki deck and the printable cheat sheets |
 | `incidents` | Simulated outages to diagnose and fix |
 | `challenges` | Designs to build, which are tested under a load and faults |

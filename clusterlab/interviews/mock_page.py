@@ -6,10 +6,10 @@ from random import Random
 
 from clusterlab.core.display.words import format_clock, pluralize
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.interviews import page_frames as ui
 from clusterlab.interviews.mock import Interview, ScoredAnswer, Turn, due_count
-from clusterlab.interviews.page_frames import Activity, Frame, Values, Visit
 from clusterlab.interviews.questions import InterviewQuestion, topics
+from clusterlab.views import page_frames as ui
+from clusterlab.views.page_frames import Activity, Frame, Values, Visit
 
 LENGTHS = ("10", "20", "45")
 DEFAULTS = {"level": "mid-level", "minutes": "20"}

@@ -25,7 +25,7 @@ from urllib.parse import parse_qsl
 
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.interviews.page_frames import Activity, Values, Visit
+from clusterlab.views.page_frames import Activity, Values, Visit
 from clusterlab.workspace import progress
 
 CHANGED = "This session couldn't be restored exactly, so it continues from here."

@@ -35,7 +35,7 @@ class Stopwatch(ResponsiveWidget):
     """A widget that shows the time spent on this question and the time remaining."""
 
     _esm = script("stopwatch")
-    _css = (HERE / "studio.css").read_text(encoding="utf-8") + style("editors")
+    _css = (HERE / "studio.css").read_text(encoding="utf-8") + style("editors", "run_timeline")
     turn = traitlets.Int(0).tag(sync=True)
     began_ms = traitlets.Float(0.0).tag(sync=True)
     """When the question appeared, according to the browser's clock."""

@@ -15,6 +15,7 @@ from clusterlab.design.design import Design
 from clusterlab.design.part import MACHINES_MAX, Part
 from clusterlab.design.picture import BOARD_MS, LivePicture, layout_of
 from clusterlab.design.scoring.blueprint import describe_fault, ends_of
+from clusterlab.design.scoring.details import details_of
 from clusterlab.design.scoring.meters import (
     PartLoad,
     describe_bottleneck,
@@ -76,9 +77,10 @@ class DesignRun(ControlledRun):
 
     def replay(self, kind: str | None = None) -> "ClusterView":
         """Show the latest "stale read", "lost write" or "duplicated effect"."""
-        return self._latest_wrong_result(kind).replay()
+        return self.latest_wrong_result(kind).replay()
 
-    def _latest_wrong_result(self, kind: str | None) -> WrongResult:
+    def latest_wrong_result(self, kind: str | None) -> WrongResult:
+        """Return the newest wrong result of this kind, or of any kind."""
         if kind is not None:
             check_name(kind, KINDS, "kind of wrong result named")
         for wrong in reversed(self.wrong_results):
@@ -263,7 +265,8 @@ class ScorecardRun(DesignRun):
 
     def __init__(self, card: Scorecard, *, speed: float = 1.0) -> None:
         self._card, self._is_audited = card, card.invalid_results is not None
-        super().__init__(lambda: card._script.design, {}, speed=speed, seed=card._script.seed)
+        script = details_of(card).script
+        super().__init__(lambda: script.design, {}, speed=speed, seed=script.seed)
 
     def _begin(self) -> None:
         super()._begin()

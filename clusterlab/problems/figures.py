@@ -30,17 +30,19 @@ class Figure(ABC):
         """Return the figure for a terminal or a screen reader."""
 
     @abstractmethod
-    def _size(self) -> tuple[float, float]: ...
+    def size(self) -> tuple[float, float]:
+        """Return the width and the height in pixels."""
 
     @abstractmethod
-    def _shapes(self) -> Iterator[str]: ...
+    def shapes(self) -> Iterator[str]:
+        """Yield the SVG elements."""
 
     def svg(self) -> str:
         """Return the figure as an SVG element."""
-        width, height = self._size()
+        width, height = self.size()
         return element(
             "svg",
-            "".join(self._shapes()),
+            "".join(self.shapes()),
             xmlns="http://www.w3.org/2000/svg",
             viewBox=f"0 0 {width:.0f} {height:.0f}",
             width=round(width),
@@ -118,10 +120,10 @@ class Table(Figure):
     def _row_height(self) -> int:
         return 30 if self.has_boxes else 22
 
-    def _size(self) -> tuple[float, float]:
+    def size(self) -> tuple[float, float]:
         return sum(self._widths()) + 2, self._row_height() * (len(self.rows) + 1) + 4
 
-    def _shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[str]:
         widths, height = self._widths(), self._row_height()
         for row, line in enumerate((self.header, *self.rows)):
             y = (row + 0.5) * height + (2 if row else 0)
@@ -155,15 +157,15 @@ class Stack(Figure):
         """Return the tables with an empty line between them."""
         return "\n\n".join(table.text() for table in self.tables)
 
-    def _size(self) -> tuple[float, float]:
-        widths, heights = zip(*(table._size() for table in self.tables), strict=True)
+    def size(self) -> tuple[float, float]:
+        widths, heights = zip(*(table.size() for table in self.tables), strict=True)
         return max(widths), sum(heights) + 8 * (len(heights) - 1)
 
-    def _shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[str]:
         top = 0.0
         for table in self.tables:
-            yield element("g", "".join(table._shapes()), transform=f"translate(0 {top:.0f})")
-            top += table._size()[1] + 8
+            yield element("g", "".join(table.shapes()), transform=f"translate(0 {top:.0f})")
+            top += table.size()[1] + 8
 
 
 class Event(NamedTuple):
@@ -204,7 +206,7 @@ class SpaceTime(Figure):
         messages = (f"{event.sent_by} -> {event.name}" for event in self.events if event.sent_by)
         return "\n".join([*lines, f"Messages: {', '.join(messages)}"])
 
-    def _size(self) -> tuple[float, float]:
+    def size(self) -> tuple[float, float]:
         return self._x(len(self.events)) + 44, self._y(self.processes[-1]) + 30
 
     def _x(self, position: float) -> float:
@@ -213,7 +215,7 @@ class SpaceTime(Figure):
     def _y(self, process: str) -> float:
         return 30 + 66.0 * self.processes.index(process)
 
-    def _shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[str]:
         end = self._x(len(self.events))
         for process in self.processes:
             y = self._y(process)
@@ -288,11 +290,11 @@ class Timeline(Figure):
     def _x(self, time: int) -> float:
         return 26 + 46.0 * time
 
-    def _size(self) -> tuple[float, float]:
+    def size(self) -> tuple[float, float]:
         return self._x(2 * len(self.operations)) + 56, 44.0 * len(self._clients()) + 28
 
-    def _shapes(self) -> Iterator[str]:
-        clients, (width, height) = self._clients(), self._size()
+    def shapes(self) -> Iterator[str]:
+        clients, (width, height) = self._clients(), self.size()
         for time in range(1, 2 * len(self.operations) + 1):
             dashes = "".join(f"M{self._x(time)} {44 * row + 26}v24" for row in range(len(clients)))
             yield stroke(dashes, INK, 0.6, "1 3")  # interrupted where the labels are
@@ -321,14 +323,14 @@ class Ring(Figure):
             for title, points in (("Servers", self.servers), ("Keys", self.keys))
         )
 
-    def _size(self) -> tuple[float, float]:
+    def size(self) -> tuple[float, float]:
         return 380, 270
 
     def _point(self, position: float, radius_x: float, radius_y: float) -> tuple[float, float]:
         angle = 2 * math.pi * position / 100
         return 190 + radius_x * math.sin(angle), 135 - radius_y * math.cos(angle)
 
-    def _shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[str]:
         yield element("circle", cx=190, cy=135, r=106, fill="none", stroke=INK)
         yield stroke("M190 23v12", INK) + text_at(190, 47, "0", 11, INK, "middle")
         yield stroke("M172 135a18 18 0 0 1 36 -2", INK, 1.3) + _arrow(207, 130, 209, 144)
@@ -362,11 +364,11 @@ class Architecture(Figure):
         rows = ((t.name, str(t.machines), str(t.needed), f"{t.percent}%") for t in self.tiers)
         return Table(("tier", "machines", "needed", "availability of each"), tuple(rows)).text()
 
-    def _size(self) -> tuple[float, float]:
+    def size(self) -> tuple[float, float]:
         return 160.0 * len(self.tiers) - 30, 30.0 * max(t.machines for t in self.tiers) + 56
 
-    def _shapes(self) -> Iterator[str]:
-        height = self._size()[1]
+    def shapes(self) -> Iterator[str]:
+        height = self.size()[1]
         for column, tier in enumerate(self.tiers):
             x = 160.0 * column + 2
             yield _box(x, 2, 126, height - 4, "3 3") + _label(x + 63, 16, tier.name, weight=600)

@@ -4,12 +4,12 @@ from html import escape
 from random import Random
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.interviews import page_frames as ui
-from clusterlab.interviews.page_frames import Activity, Frame, Values, Visit
 from clusterlab.problems.figures import Figure, Stack, Table
 from clusterlab.problems.kinds import EDITION
 from clusterlab.problems.problem import Answer, Part
 from clusterlab.problems.self_test import SelfTest, start_session
+from clusterlab.views import page_frames as ui
+from clusterlab.views.page_frames import Activity, Frame, Values, Visit
 
 SCALE_MIN = 0.72
 """A drawing that would have to shrink further than this scrolls instead."""
@@ -87,7 +87,7 @@ def _figure(figure: Figure) -> str:
     if isinstance(figure, Stack):
         return "".join(map(_figure, figure.tables))
     if not isinstance(figure, Table) or figure.has_boxes:
-        style = f"min-width: {SCALE_MIN * figure._size()[0]:.0f}px"
+        style = f"min-width: {SCALE_MIN * figure.size()[0]:.0f}px"
         return ui.scrollable("Figure", f'<div style="{style}">{figure.svg()}</div>')
     return ui.table(figure.header, figure.rows)
 

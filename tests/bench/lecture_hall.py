@@ -11,7 +11,7 @@ from tornado.httpclient import AsyncHTTPClient
 from tornado.websocket import websocket_connect
 
 from clusterlab import Cluster, Network, Raft, share
-from clusterlab.classroom.sharing.room import GUESTS_MAX
+from clusterlab.classroom.sharing.room import GUESTS_MAX, stage_of
 from clusterlab.protocols.ticket_shop import two_offices
 from tests.bench.machine import BenchPlan
 from tests.bench.results import Section
@@ -125,7 +125,7 @@ def measure(plan: BenchPlan) -> Section:
             room.ask("00/leader-dies")
             room.resume()
             with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as hall:
-                links = room.link, room._screens.teacher_link
+                links = room.link, stage_of(room).screens.teacher_link
                 section = hall.submit(_class, *links, 1 if plan.quick else 10).result()
             assert sum(room.close_vote().values()) == GUESTS_MAX
         finally:

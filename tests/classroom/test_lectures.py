@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from clusterlab.classroom import sharing
 from clusterlab.classroom.sharing import lecture as giving
 from clusterlab.classroom.sharing import lecture_file
-from clusterlab.classroom.sharing.room import Room
+from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.slides import Attack, Vote
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.decisions import Decision
@@ -37,7 +37,7 @@ def give(monkeypatch):
     def start(name, room=None):
         room = room or Room()
         lecture = giving.Lecture(slides_of(name), room)
-        room._screens.on_step = lecture.command
+        stage_of(room).screens.on_step = lecture.command
         started.append((room, lecture))
         return ScreenTab(room, is_private=True)
 
@@ -163,7 +163,7 @@ def test_a_mistake_in_a_lecture_names_its_cell(tmp_path, kind, source, message):
 def test_a_clicker_leads_the_class_and_a_phone_survives_a_restart(give):
     address = sharing.Address(port=free_port(), code="otter-47")
     desk = give("raft", sharing.open_room(address))
-    own = desk.room._screens.teacher_link
+    own = stage_of(desk.room).screens.teacher_link
     pages = ((own, 1366, 768), (f"{own}?screen", 1024, 768), (desk.room.link, 375, 667))
     with browser() as running:
         private, projector, phone = opened = [

@@ -24,7 +24,7 @@ from clusterlab import (
 )
 from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.classroom.sharing.panel import PlayerMenu, panel, vote_chart
-from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room
+from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.course import traitor_puzzles as puzzles
 from clusterlab.notebook.questions import find_question
@@ -303,14 +303,14 @@ def test_replays_and_puzzles_are_shared_without_their_hidden_details(room, clust
 def test_late_guests_share_one_history_and_miss_no_event(room, cluster):
     room.pause()
     tabs = [Tab(room, str(number)) for number in range(6)]
-    feed, idle = room._scene.feed, Tab(room, "idle")
+    feed, idle = stage_of(room).scene.feed, Tab(room, "idle")
     for tab in tabs:
         tab.send("ready", view="the same on every page")
         for _ in range(8):
             cluster.run(20)
             feed._tick()
     feed.stop()
-    assert 1 < room._scene._histories < len(tabs)
+    assert 1 < stage_of(room).scene._histories < len(tabs)
     seen = [
         [r["seq"] for message in tab.received for r in json.loads(message.get("records", "[]"))]
         for tab in tabs

@@ -13,6 +13,7 @@ from tornado.websocket import websocket_connect
 from clusterlab import Cluster, Raft, share
 from clusterlab.classroom import sharing
 from clusterlab.classroom.sharing import codes
+from clusterlab.classroom.sharing.room import stage_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.real.ports import free_port
 
@@ -91,7 +92,7 @@ def test_a_guesser_is_stopped_but_not_the_class_at_the_same_address(cluster, mon
     paths = "/wrong-1", "/wrong-2/socket", "/wrong-3", "/otter-47", "/otter-47?k=wrong"
     assert [get(path).status for path in paths] == [404, 404, 429, 429, 429]
     assert get("/otter-47", Cookie=cookie).status == 200
-    assert get(f"/otter-47?{urlsplit(room._screens.qr_link).query}").status == 200
+    assert get(f"/otter-47?{urlsplit(stage_of(room).screens.qr_link).query}").status == 200
 
 
 def test_the_limit_applies_to_one_address_for_one_minute():
@@ -105,7 +106,7 @@ def test_the_limit_applies_to_one_address_for_one_minute():
 @pytest.mark.parametrize("is_screen", [False, True])
 def test_only_the_teachers_link_reaches_the_controls(cluster, is_screen):
     room = share(cluster, code="otter-47")
-    own = urlsplit(room._screens.teacher_link)
+    own = urlsplit(stage_of(room).screens.teacher_link)
     assert (get(own.path).status, get("/otter-47", own.port).status) == (404, 404)
     room.ask("00/leader-dies")
     messages = [{"do": "hello", "screen": is_screen}]

@@ -345,7 +345,7 @@ def test_a_click_on_the_card_opens_one_replay(failover, monkeypatch):
     view.send = replies.append
     for example in (0, failover[0].stale_reads):
         view.receive({"example": example})
-    _, replay = view._slot.box.children
+    _, replay = view.slot.box.children
     assert replay._chapters[-1].text.startswith("Lost write")
     assert [reply["error"] for reply in replies] == ["", ""]
 

@@ -74,7 +74,7 @@ def assert_fails(verdict, mistake):
 @pytest.mark.parametrize("name", CHALLENGES)
 def test_a_solution_passes_the_first_run(name):
     challenge, (design, *_) = CHALLENGES[name], SOLUTIONS[name].values()
-    verdict = challenge._run(challenge._review(design), 0)
+    verdict = challenge.run_once(challenge.review_of(design), 0)
     assert verdict.ok, verdict
 
 
@@ -117,16 +117,16 @@ def test_a_mistake_fails_for_its_reason(name, label):
 def test_other_seeds_agree(name, seed):
     start = MISTAKES[name]["start"]
     challenge = CHALLENGES[name]
-    assert_fails(challenge._run(challenge._review(start.design), seed), start)
+    assert_fails(challenge.run_once(challenge.review_of(start.design), seed), start)
     for design in SOLUTIONS[name].values():
-        assert challenge._run(challenge._review(design), RUNS + seed).ok
+        assert challenge.run_once(challenge.review_of(design), RUNS + seed).ok
 
 
 @pytest.mark.long
 def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challenge(monkeypatch):
-    challenge, run = CHALLENGES["news-feed"], CHALLENGES["news-feed"]._run
-    unlucky = challenge._review(MISTAKES["news-feed"]["made-up posts"].design)
-    monkeypatch.setattr(challenge, "_run", lambda review, n: run(unlucky if n else review, n))
+    challenge, run = CHALLENGES["news-feed"], CHALLENGES["news-feed"].run_once
+    unlucky = challenge.review_of(MISTAKES["news-feed"]["made-up posts"].design)
+    monkeypatch.setattr(challenge, "run_once", lambda review, n: run(unlucky if n else review, n))
     assert "passed 1 of 3 runs by luck" in words_of(challenge.check(HYBRID))
     assert not challenge.is_solved
 
@@ -187,7 +187,7 @@ RULES = {
 @pytest.mark.parametrize("case", RULES)
 def test_a_rule_of_the_brief_is_enforced(case):
     name, design, follow_up, cause = RULES[case]
-    review = CHALLENGES[name]._review(design)
+    review = CHALLENGES[name].review_of(design)
     answer = review.answer(next(each for each in review.follow_ups if each.name == follow_up))
     assert review.breaks_brief(answer) == bool(cause)
     assert review._events_left == EVENTS_MAX, "a required run leaves the others their budget"

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from clusterlab.classroom.sharing.room import Room
+from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.scene import Page, encode
 from clusterlab.classroom.sharing.screens import Screen, qr_svg
 from clusterlab.core.errors import ClusterlabError
@@ -14,8 +14,9 @@ PUBLIC_SCREENS_MAX = 10
 
 def admit_screen(room: Room, page: Page, screen: Screen) -> bool:
     """Register a page, unless there are too many."""
-    screens = room._screens
-    with room._changing(()):
+    stage = stage_of(room)
+    screens = stage.screens
+    with stage.changing(()):
         public = sum(not other.may_control for other in screens.open.values())
         if public >= PUBLIC_SCREENS_MAX and not screen.may_control:
             return False
@@ -28,19 +29,20 @@ def admit_screen(room: Room, page: Page, screen: Screen) -> bool:
 
 def handle_request(room: Room, page: Page, content: Mapping[str, Any]) -> None:
     """Handle a page's request. Without the teacher's link, a page can only watch."""
-    scene, screen = room._scene, room._screens.open.get(page)
+    stage = stage_of(room)
+    scene, screen = stage.scene, stage.screens.open.get(page)
     if (scene and scene.serve(page, content)) or not (screen and screen.may_control):
         return
     try:
         match content.get("do"):
-            case "next" | "back" | "jump" | "choose" | "discuss" if room._screens.on_step:
-                room._screens.on_step(content)
+            case "next" | "back" | "jump" | "choose" | "discuss" if stage.screens.on_step:
+                stage.screens.on_step(content)
             case "discuss":
                 room.discuss()
             case "close_vote":
                 room.close_vote()
             case "save":
-                page(encode({"type": "votes", "csv": room._votes_csv()}))
+                page(encode({"type": "votes", "csv": stage.votes_csv()}))
             case "position" if scene:
                 scene.move_to(content.get("position"), page)
             case _ if scene:

@@ -6,16 +6,15 @@ All runs but an attack are recorded beforehand, so any step can be shown at any 
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from html import escape
 from queue import Empty, SimpleQueue
 from typing import Any, Literal, NamedTuple, NoReturn
 
 from clusterlab.classroom.sharing.lecture_file import Slide
 from clusterlab.classroom.sharing.polls import LETTERS, Poll
-from clusterlab.classroom.sharing.room import Room
+from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.scene import Scene
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, view_of
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.exercises.decisions import Decision
 from clusterlab.views.arrangements import AUTO
@@ -74,12 +73,12 @@ class _Part:
             self._before = _replay_steps(content.before.show())
             self._runs = [option.run.show() for option in content.options]
         elif isinstance(content, Vote):
-            self.poll = replace(content._poll)
-            if isinstance(content._run, Demo):
-                self._before = _replay_steps(content._run._view(0))
-                self._after = _replay_steps(content._run._view())[1:]
-            elif content._run is not None:
-                chart = f"{plot_html(content._run)}<p>{escape(content._run.caption)}</p>"
+            self.poll, run = contents_of(content)
+            if isinstance(run, Demo):
+                self._before = _replay_steps(view_of(run, 0))
+                self._after = _replay_steps(view_of(run))[1:]
+            elif run is not None:
+                chart = f"{plot_html(run)}<p>{escape(run.caption)}</p>"
                 self._after = [Step("slide", body=chart)]
         elif isinstance(content, Attack):
             self._before = [Step("attack"), Step("damage")]
@@ -133,13 +132,14 @@ class Lecture:
 
     def __init__(self, slides: Sequence[Slide], room: Room) -> None:
         self._parts, self._room = [_Part(slide) for slide in slides], room
+        self._stage = stage_of(room)
         self._slide = self._step = 0
         self._view: ClusterView | None = None
         self._cluster: BaseCluster | None = None
         self._began_s: float | None = None
         self._commands: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
-        room.acts, room._act_gap_s = ACTS, ACT_GAP_S
-        room._screens.on_step = self._commands.put
+        room.acts, self._stage.act_gap_s = ACTS, ACT_GAP_S
+        self._stage.screens.on_step = self._commands.put
         self._show()
 
     def serve(self) -> NoReturn:
@@ -159,7 +159,7 @@ class Lecture:
                     return
             case {"do": "jump", "slide": int(slide)} if 0 <= slide < len(self._parts):
                 self._slide, self._step = slide, 0
-            case {"do": "discuss"} if poll and poll is self._room._poll and _may_discuss(poll):
+            case {"do": "discuss"} if poll and poll is self._stage.poll and _may_discuss(poll):
                 part.poll, self._step = poll.second_round(), kinds.index("vote")
             case {"do": "choose", "option": int(option)} if (
                 poll and part.shown_option is not None and 0 <= option < len(poll.options)
@@ -194,7 +194,7 @@ class Lecture:
             self._show_replay(step)
             self.stop()
         self._show_poll(part, step)
-        room._screens.lecture = self._notes(part)
+        self._stage.screens.lecture = self._notes(part)
         shown = {"heading": step.heading or slide.heading, "kind": step.kind, "body": step.body}
         if step.kind == "answer" and part.poll and part.shown_option in part.poll.hints:
             option = part.shown_option or 0
@@ -202,24 +202,22 @@ class Lecture:
         if isinstance(slide.content, Attack) and step.kind != "slide":
             self._run_attack(slide.content, shown)
         else:
-            room._set_slide(**shown, caption=step.caption, invites=self._slide == 0)
+            self._stage.set_slide(**shown, caption=step.caption, invites=self._slide == 0)
 
     def _show_replay(self, step: Step) -> None:
-        room = self._room
         position = None if step.chapter is None else {"chapter": step.chapter}
-        if step.view is not None and step.view is self._view and room._scene is not None:
-            room._scene.move_to(position)
+        if step.view is not None and step.view is self._view and self._stage.scene is not None:
+            self._stage.scene.move_to(position)
         else:
-            room._set_scene(step.view and Scene(step.view, None, AUTO, ()), position)
+            self._stage.set_scene(step.view and Scene(step.view, None, AUTO, ()), position)
         self._view = step.view
 
     def _show_poll(self, part: _Part, step: Step) -> None:
-        room = self._room
         is_asked = any(earlier.kind == "vote" for earlier in part.steps[: self._step + 1])
         poll = part.poll if is_asked else None
-        with room._changing():
-            room._set_poll(poll)
-            room._close_poll()
+        with self._stage.changing():
+            self._stage.set_poll(poll)
+            self._stage.close_poll()
             if poll is not None and step.kind == "vote":
                 poll.open = poll.revealed is None
             elif poll is not None and step.kind == "answer":
@@ -229,22 +227,22 @@ class Lecture:
         room = self._room
         try:
             if shown["kind"] == "attack":
-                room._set_slide(**shown, caption="The cluster is starting …")
+                self._stage.set_slide(**shown, caption="The cluster is starting …")
                 self._cluster = attack.start()
                 room.show(self._cluster, hide=attack.hide)
                 room.let("act")
-                room._set_slide(**shown)
+                self._stage.set_slide(**shown)
             elif self._cluster is not None:
-                room._set_slide(**shown, caption="Repairing all faults …")
+                self._stage.set_slide(**shown, caption="Repairing all faults …")
                 self._cluster.recover()
                 self._cluster.run(SETTLE_MS)
                 report = str(attack.report(self._cluster))
-                room._set_scene(None)
+                self._stage.set_scene(None)
                 lines = "".join(f"<p>{escape(line)}</p>" for line in report.splitlines())
-                room._set_slide(heading="The damage", kind="damage", body=lines)
+                self._stage.set_slide(heading="The damage", kind="damage", body=lines)
                 self.stop()
         except Exception as error:  # noqa: BLE001 - the lecture must go on, and keep its votes
-            room._set_slide(**shown, caption=f"This step failed, but you can go on. {error}")
+            self._stage.set_slide(**shown, caption=f"This step failed, but you can go on. {error}")
         while not self._commands.empty():  # impatient presses would skip this step
             self._commands.get()
 

@@ -15,7 +15,7 @@ from urllib.parse import unquote
 
 from markdown_it import MarkdownIt
 
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, view_of
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text, save_text
@@ -114,7 +114,7 @@ def _attach(value: object, slides: list[Slide]) -> None:
     if isinstance(value, Game | BaseCluster):
         raise ScenarioError("To put a cluster or a puzzle on a slide, use a Demo or an Attack.")
     if isinstance(value, Demo):
-        value = value._view()
+        value = view_of(value)
     if isinstance(value, ClusterView | Vote | Decision | Attack):
         if not slides or slides[-1].content is not None:
             raise ScenarioError("This cell needs its own slide. Add a heading above it.")

@@ -8,7 +8,7 @@ import ipywidgets as widgets
 from IPython.display import display
 
 from clusterlab.classroom.sharing.polls import Poll
-from clusterlab.classroom.sharing.room import Room
+from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.screens import qr_svg
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.exercises.catalog import questions
@@ -102,9 +102,10 @@ class PlayerMenu:
 
 def panel(room: Room) -> widgets.Widget:
     """A widget with the room's link as a QR code, and buttons to control the room."""
-    link, own = escape(room.link), escape(room._screens.teacher_link)
+    screens = stage_of(room).screens
+    link, own = escape(room.link), escape(screens.teacher_link)
     code = widgets.HTML(
-        f'{qr_code(room._screens.qr_link)}<p><a href="{link}" target="_blank">{link}</a></p>'
+        f'{qr_code(screens.qr_link)}<p><a href="{link}" target="_blank">{link}</a></p>'
         f'<p>Open <a href="{own}?screen" target="_blank"><u>the projector page</u></a>, or '
         f'<a href="{own}" target="_blank"><u>your private page</u></a> with the live votes.</p>'
         f"<p>{LOCAL_ONLY if room.is_local_only else ''}</p>"

@@ -68,15 +68,7 @@ class Room:
         self.on_close: Callable[[], None] = lambda: None
         self.show_panel: Callable[[], None] = lambda: None
         """Shows the teacher's panel in a notebook."""
-        self._scene: Scene | None = None
-        self._poll: Poll | None = None
-        """The poll that is on the screens."""
-        self._screens = Screens()
-        self._is_closed = False
-        self._act_gap_s = self._next_act_s = 0.0
-        """The shortest time between two guests' faults, and the time when the next is allowed."""
-        self._lock = threading.RLock()
-        """The server's thread waits for this lock, so do nothing slow while holding it."""
+        self._stage = Stage(self)
 
     # --- what the teacher does ---
 
@@ -90,21 +82,21 @@ class Room:
     ) -> None:
         """Show this cluster, game or replay instead of the previous one. See `share`."""
         self._check_open()
-        self._set_scene(Scene(cluster, speed, layout, hide))
-        if self._poll is not None and self._poll.open:
+        self._stage.set_scene(Scene(cluster, speed, layout, hide))
+        if self._stage.poll is not None and self._stage.poll.open:
             self.pause()
-        elif self._poll is not None and self._poll.revealed is not None:
-            self._set_poll(None)
+        elif self._stage.poll is not None and self._stage.poll.revealed is not None:
+            self._stage.set_poll(None)
 
     def pause(self) -> None:
         """Freeze the cluster on every screen. A simulation halts, but real processes go on."""
-        if self._scene is not None:
-            self._scene.pause()
+        if self._stage.scene is not None:
+            self._stage.scene.pause()
 
     def resume(self) -> None:
         """Continue after `pause`, or let the cluster run while a poll is open."""
-        if self._scene is not None:
-            self._scene.resume()
+        if self._stage.scene is not None:
+            self._stage.scene.resume()
 
     def let(self, may: Permission, who: str | None = None) -> None:
         """Set the guests' permissions, and reset their action counts.
@@ -124,7 +116,7 @@ class Room:
             raise ScenarioError("This room shows no game. Use `share(be_the_traitor(...))` first.")
         if may == "act":
             self.resume()
-        with self._changing():
+        with self._stage.changing():
             if who is None:
                 self.may = may
                 for guest in self.guests.values():
@@ -150,7 +142,7 @@ class Room:
 
     def choose_player(self, guest: Guest | None) -> None:
         """Let this guest, or nobody, make the moves of the shared game."""
-        with self._changing():
+        with self._stage.changing():
             if (player := self.player) is not None:
                 player.may = None
             if guest is not None:
@@ -171,7 +163,7 @@ class Room:
             ScenarioError: There is no such question, or the options are invalid.
         """
         self._check_open()
-        self._set_poll(make_poll(question, options))
+        self._stage.set_poll(make_poll(question, options))
         self.pause()
 
     def discuss(self) -> dict[str, int]:
@@ -183,16 +175,16 @@ class Room:
         first = self._latest_poll()
         if first.revealed is not None:
             raise ScenarioError("The class has already seen the answer. Ask another question.")
-        self._set_poll(first.second_round())
+        self._stage.set_poll(first.second_round())
         self.pause()
         return dict(zip(first.options, first.counts, strict=True))
 
     def close_vote(self) -> dict[str, int]:
         """Close the poll, show its results to the guests, and return the votes per option."""
-        with self._changing():
+        with self._stage.changing():
             vote = self._latest_poll()
             was_open = vote.open
-            self._close_poll()
+            self._stage.close_poll()
         if was_open:
             self.resume()
         return dict(zip(vote.options, vote.counts, strict=True))
@@ -210,11 +202,11 @@ class Room:
         """
         self._check_open()
         vote = self._latest_poll()
-        if run is None and self._scene is not None:
-            run = self._scene.run
+        if run is None and self._stage.scene is not None:
+            run = self._stage.scene.run
         correct, caveat = vote.decide(answer, run)
         self.close_vote()
-        with self._changing():
+        with self._stage.changing():
             vote.revealed, vote.caveat = correct, caveat
         return vote.options[correct]
 
@@ -224,21 +216,21 @@ class Room:
         Raises:
             ScenarioError: Nobody has voted, or the file can't be written.
         """
-        return save_text("the votes", Path(path), [self._votes_csv()], encoding="utf-8-sig")
+        return save_text("the votes", Path(path), [self._stage.votes_csv()], encoding="utf-8-sig")
 
     def close(self) -> None:
         """Close the room and its server. The cluster keeps running.
 
         An open poll is closed first, so that its results stay on every screen.
         """
-        if self._is_closed:
+        if self._stage.is_closed:
             return
-        with self._changing():
-            self._close_poll()
-            self._is_closed = True
-        if self._scene is not None:
-            self._scene.stop()
-        self._broadcast({"type": "closed"})
+        with self._stage.changing():
+            self._stage.close_poll()
+            self._stage.is_closed = True
+        if self._stage.scene is not None:
+            self._stage.scene.stop()
+        self._stage.broadcast({"type": "closed"})
         self.on_close()
         self.on_change()
 
@@ -250,7 +242,7 @@ class Room:
     @property
     def has_game(self) -> bool:
         """Whether the room shows a game, rather than a running cluster."""
-        return self._scene is not None and isinstance(self._scene.feed, GameFeed)
+        return self._stage.scene is not None and isinstance(self._stage.scene.feed, GameFeed)
 
     @property
     def player(self) -> Guest | None:
@@ -281,7 +273,7 @@ class Room:
         A returning guest is recognized instead of being added again. Return None if the room is
         full.
         """
-        with self._changing(()):
+        with self._stage.changing(()):
             guest = self.guests.get(browser)
             if guest is None:
                 if len(self.guests) >= GUESTS_MAX:
@@ -289,32 +281,32 @@ class Room:
                 guest = self.guests[browser] = Guest(len(self.guests) + 1)
             _send(guest, {"type": "replaced"})
             guest.send = send
-            _send(guest, self._state_for(guest))
+            _send(guest, self._stage.state_for(guest))
             return guest
 
     def leave(self, guest: Guest, send: Callable[[str], None]) -> None:
         """Record that a guest's page was closed, unless the guest has since opened another page."""
-        with self._changing(()):
+        with self._stage.changing(()):
             if guest.send is send:
                 guest.send = None
 
     def handle_message(self, guest: Guest, content: Mapping[str, Any]) -> None:
         """Handle a request from a guest's page, if the guest has permission."""
-        scene, page = self._scene, guest.send
+        scene, page = self._stage.scene, guest.send
         match content:
             case {"do": "name", "name": str(name)}:
                 printable = "".join(filter(str.isprintable, " ".join(name.split())))
-                with self._changing(None if guest.may == "play" else [guest]):
+                with self._stage.changing(None if guest.may == "play" else [guest]):
                     guest.name = printable[:NAME_MAX]
             case {"do": "vote", "option": int(option)}:
                 self._record_vote(guest, option, content.get("poll"))
-            case {"do": str(action)} if scene and page and not self._is_closed:
+            case {"do": str(action)} if scene and page and not self._stage.is_closed:
                 if not scene.serve(page, content):
                     self._act(guest, scene, action, content)
 
     def _record_vote(self, guest: Guest, option: int, poll: object) -> None:
-        with self._changing([guest]):
-            vote = self._poll
+        with self._stage.changing([guest]):
+            vote = self._stage.poll
             if vote is None or poll not in (None, self.votes.index(vote) + 1):
                 return  # the next question was asked while this vote was in flight
             may = PERMISSIONS.index(guest.may or self.may) >= PERMISSIONS.index("vote")
@@ -327,7 +319,7 @@ class Room:
             _send(guest, {"type": "error", "text": refusal})
         elif scene.act(content, lambda reply: _send(guest, reply)) and not is_game:
             guest.acts += 1
-            self._next_act_s = time.monotonic() + self._act_gap_s
+            self._stage.next_act_s = time.monotonic() + self._stage.act_gap_s
             is_node = content.get("node") in getattr(scene.run, "servers", ())
             text = f"{guest}: {action}" + (f" {content['node']}" if is_node else "")
             for other in self.present:  # not the screens, which show no names
@@ -344,116 +336,148 @@ class Room:
             return f"In a shared cluster guests can {', '.join(others)} and {last}."
         if guest.acts >= self.acts:
             return f"You have used all {self.acts} of your actions. Let others have a turn."
-        is_early = time.monotonic() < self._next_act_s
+        is_early = time.monotonic() < self._stage.next_act_s
         return "A fault has just happened. Watch its effect, and try again." if is_early else ""
 
-    # --- updating the pages ---
-
     def _check_open(self) -> None:
-        if self._is_closed:
+        if self._stage.is_closed:
             raise ScenarioError("This room is closed. Open a new one with `room = share(cluster)`.")
-
-    def _set_scene(self, scene: Scene | None, position: object = None) -> None:
-        if self._scene is not None:
-            self._scene.stop(scene)
-        if scene is not None:
-            scene.start()
-            if position is not None:
-                scene.move_to(position)
-        with self._changing():
-            self._scene = scene
-            self.choose_player(None)
-        self._broadcast({"type": "again"})
-
-    def _set_slide(self, **slide: Any) -> None:
-        with self._changing():
-            self._screens.slide = slide
-
-    def _set_poll(self, poll: Poll | None) -> None:
-        """Replace the poll on the screens. One that was asked before gets its votes back."""
-        with self._changing():
-            if poll is self._poll:
-                return
-            self._close_poll()
-            if poll is not None and poll not in self.votes:
-                for last in [self._poll] if self._poll else self.votes[-1:]:
-                    if last.content == poll.content:
-                        poll.earlier_counts = last.counts
-                self.votes.append(poll)
-            self._poll = poll
-            for guest in self.guests.values():
-                guest.vote = poll.choices.get(guest.number) if poll else None
 
     def _latest_poll(self) -> Poll:
         if not self.votes:
             raise ScenarioError("There is no poll yet. Start one with room.ask(...).")
-        return self._poll or self.votes[-1]
+        return self._stage.poll or self.votes[-1]
+
+
+class Stage:
+    """Holds what a room is showing, and keeps the pages up to date.
+
+    Teachers use only the `Room`. The server, lectures and the terminal also use its stage.
+    """
+
+    def __init__(self, room: Room) -> None:
+        self._room = room
+        self.scene: Scene | None = None
+        self.poll: Poll | None = None
+        """The poll that is on the screens."""
+        self.screens = Screens()
+        self.is_closed = False
+        self.act_gap_s = self.next_act_s = 0.0
+        """The shortest time between two guests' faults, and the time when the next is allowed."""
+        self.lock = threading.RLock()
+        """The server's thread waits for this lock, so do nothing slow while holding it."""
+
+    def set_scene(self, scene: Scene | None, position: object = None) -> None:
+        """Replace the cluster, game or replay on every page."""
+        if self.scene is not None:
+            self.scene.stop(scene)
+        if scene is not None:
+            scene.start()
+            if position is not None:
+                scene.move_to(position)
+        with self.changing():
+            self.scene = scene
+            self._room.choose_player(None)
+        self.broadcast({"type": "again"})
+
+    def set_slide(self, **slide: Any) -> None:
+        """Replace the text around the scene. `Screens.slide` describes the arguments."""
+        with self.changing():
+            self.screens.slide = slide
+
+    def set_poll(self, poll: Poll | None) -> None:
+        """Replace the poll on the screens. One that was asked before gets its votes back."""
+        with self.changing():
+            if poll is self.poll:
+                return
+            self.close_poll()
+            if poll is not None and poll not in self._room.votes:
+                for last in [self.poll] if self.poll else self._room.votes[-1:]:
+                    if last.content == poll.content:
+                        poll.earlier_counts = last.counts
+                self._room.votes.append(poll)
+            self.poll = poll
+            for guest in self._room.guests.values():
+                guest.vote = poll.choices.get(guest.number) if poll else None
 
     def _count(self, poll: Poll) -> list[int]:
         """Bring an open poll's choices up to date, and return the votes per option."""
         if poll.open:
-            poll.choices = {g.number: g.vote for g in self.guests.values() if g.vote is not None}
+            poll.choices = {
+                g.number: g.vote for g in self._room.guests.values() if g.vote is not None
+            }
         chosen = list(poll.choices.values())
         return [chosen.count(position) for position in range(len(poll.options))]
 
-    def _close_poll(self) -> None:
-        if self._poll is not None:
-            self._poll.counts = self._count(self._poll)
-            self._poll.open = False
+    def close_poll(self) -> None:
+        """Count the votes, and accept no more."""
+        if self.poll is not None:
+            self.poll.counts = self._count(self.poll)
+            self.poll.open = False
 
-    def _votes_csv(self) -> str:
-        with self._lock:
-            return votes_csv(self.votes, {g.number: g.name for g in self.guests.values()})
+    def votes_csv(self) -> str:
+        """Return the votes of all polls as CSV."""
+        with self.lock:
+            return votes_csv(
+                self._room.votes, {g.number: g.name for g in self._room.guests.values()}
+            )
 
     @contextmanager
-    def _changing(self, affected: Sequence[Guest] | None = None) -> Iterator[None]:
+    def changing(self, affected: Sequence[Guest] | None = None) -> Iterator[None]:
         """Lock the room for a change, then notify the screens and the guests (by default, all)."""
-        with self._lock:
-            guests = self.present if affected is None else affected
-            before = [self._state_for(guest) for guest in guests]
+        with self.lock:
+            guests = self._room.present if affected is None else affected
+            before = [self.state_for(guest) for guest in guests]
             yield
             for guest, old in zip(guests, before, strict=True):
-                if (new := self._state_for(guest)) != old:
+                if (new := self.state_for(guest)) != old:
                     _send(guest, new)
             self._update_screens()
-        self.on_change()
+        self._room.on_change()
 
     def _update_screens(self) -> None:
-        poll = self._poll
+        poll = self.poll
         public = {
-            "scene": self._scene is not None,
+            "scene": self.scene is not None,
             "question": poll and poll.for_guests(),
-            "present": len(self.present),
-            "voted": self.voted,
+            "present": len(self._room.present),
+            "voted": self._room.voted,
         }
         tally = poll and {
             "counts": self._count(poll),
             "earlier": poll.earlier_counts,
             "answer": poll.answer,
         }
-        self._screens.update(public, tally)
+        self.screens.update(public, tally)
 
-    def _state_for(self, guest: Guest) -> dict[str, Any]:
-        vote, slide = self._poll, self._screens.slide
+    def state_for(self, guest: Guest) -> dict[str, Any]:
+        """Return what a guest's page should show."""
+        vote, slide = self.poll, self.screens.slide
         return {
             "type": "room",
-            "may": guest.may or self.may,
+            "may": guest.may or self._room.may,
             "name": guest.name,
             "guest": str(guest),
             "heading": slide.get("heading", ""),
             "caption": slide.get("caption", ""),
-            "scene": self._scene is not None,
-            "game": {"player": str(self.player or "")} if self.has_game else None,
+            "scene": self.scene is not None,
+            "game": {"player": str(self._room.player or "")} if self._room.has_game else None,
             "question": None
             if vote is None
-            else {**vote.for_guests(guest.vote), "number": self.votes.index(vote) + 1},
+            else {**vote.for_guests(guest.vote), "number": self._room.votes.index(vote) + 1},
         }
 
-    def _broadcast(self, content: Mapping[str, Any]) -> None:
-        with self._lock:
-            for page in (*(guest.send for guest in self.present), *self._screens.open):
+    def broadcast(self, content: Mapping[str, Any]) -> None:
+        """Send a message to every open page."""
+        with self.lock:
+            for page in (*(guest.send for guest in self._room.present), *self.screens.open):
                 if page is not None:
                     page(encode(content))
+
+
+def stage_of(room: Room) -> Stage:
+    """Return the stage of a room."""
+    return room._stage
 
 
 def _send(guest: Guest, content: Mapping[str, Any]) -> None:

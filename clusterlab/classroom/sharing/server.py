@@ -35,7 +35,7 @@ from tornado.websocket import WebSocketClosedError, WebSocketHandler
 from clusterlab._runtime.open_files import allow_open_files
 from clusterlab.classroom.sharing.codes import CodeCheck, is_same
 from clusterlab.classroom.sharing.controls import PUBLIC_SCREENS_MAX, admit_screen, handle_request
-from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room
+from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.classroom.sharing.scene import encode
 from clusterlab.classroom.sharing.screens import Screen
 from clusterlab.core.display.document import SELF_CONTAINED, html_document
@@ -80,9 +80,10 @@ class RoomServer:
         self._socket, self._teacher_socket = _listen(host, port), _listen("127.0.0.1", 0)
         own_url = f"http://{_address(host)}:{self._socket.getsockname()[1]}"
         room.link = self.link = f"{self.public.geturl() or own_url}/{self.check.code}"
-        room._screens.qr_link = f"{self.link}?k={self.check.key}" if self.check.key else self.link
+        screens = stage_of(room).screens
+        screens.qr_link = f"{self.link}?k={self.check.key}" if self.check.key else self.link
         teacher_port = self._teacher_socket.getsockname()[1]
-        room._screens.teacher_link = f"http://127.0.0.1:{teacher_port}/{self.teacher_token}"
+        screens.teacher_link = f"http://127.0.0.1:{teacher_port}/{self.teacher_token}"
         self.sockets: set[PageSocket] = set()
         self._worker = ThreadPoolExecutor(1, "clusterlab-room")
         self._guests_turn = asyncio.Lock()
@@ -233,7 +234,7 @@ class PageSocket(RoomHandler, WebSocketHandler):
         if not isinstance(content, dict):
             return
         action = content.get("do")
-        if self._guest is None and self._page not in self._room._screens.open:
+        if self._guest is None and self._page not in stage_of(self._room).screens.open:
             if action == "hello":
                 self._enter(content)
         elif self._guest is not None and action in ("vote", "name"):
@@ -276,9 +277,10 @@ class PageSocket(RoomHandler, WebSocketHandler):
         self.server.sockets.remove(self)
         if self._guest is not None:
             self._room.leave(self._guest, self._page)
-        with self._room._lock:
-            self._room._screens.open.pop(self._page, None)
-        if not self._room._is_closed:
+        stage = stage_of(self._room)
+        with stage.lock:
+            stage.screens.open.pop(self._page, None)
+        if not stage.is_closed:
             self._queue({"do": "bye"})
 
     def _send_soon(self, text: str) -> None:

@@ -2,10 +2,10 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from clusterlab.classroom.sharing.polls import LETTERS, make_poll
+from clusterlab.classroom.sharing.polls import LETTERS, Poll, make_poll
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
@@ -53,13 +53,8 @@ class Demo:
         self._views = [*self._views, view]
         return self
 
-    def _view(self, index: int = -1) -> ClusterView:
-        if not self._views:
-            raise ScenarioError('This demo has no steps. Add one with demo.caption("...").')
-        return self._views[index]
-
     def _ipython_display_(self) -> None:
-        self._view()._ipython_display_()
+        view_of(self)._ipython_display_()
 
 
 class Vote:
@@ -89,7 +84,7 @@ class Vote:
         if not isinstance(run, Demo | Plot | None):
             raise ScenarioError("A vote's run must be a Demo or a Plot. Pass options by keyword.")
         if isinstance(run, Demo):
-            run._view()  # raises an error if it is empty
+            view_of(run)  # raises an error if it is empty
         self._run, self._poll = copy(run), make_poll(question, options)
         poll, usual = self._poll, self._poll.answer
         letters = list(LETTERS[: len(poll.options)])
@@ -128,3 +123,15 @@ class Attack:
     start: Callable[[], BaseCluster]
     report: Callable[[BaseCluster], object]
     hide: str | Iterable[str] = ()
+
+
+def view_of(demo: Demo, index: int = -1) -> ClusterView:
+    """Return the replay of a demo up to one of its captions, by default the last."""
+    if not demo._views:
+        raise ScenarioError('This demo has no steps. Add one with demo.caption("...").')
+    return demo._views[index]
+
+
+def contents_of(vote: Vote) -> tuple[Poll, Demo | Plot | None]:
+    """Return a fresh copy of a vote's poll, and the run that answers it."""
+    return replace(vote._poll), vote._run

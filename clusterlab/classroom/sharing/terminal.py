@@ -11,7 +11,7 @@ from rich.console import Console
 from clusterlab.classroom.sharing import Address, open_room
 from clusterlab.classroom.sharing.codes import short_code
 from clusterlab.classroom.sharing.polls import LETTERS
-from clusterlab.classroom.sharing.room import Permission, Room
+from clusterlab.classroom.sharing.room import Permission, Room, stage_of
 from clusterlab.cluster import on_engine
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
@@ -62,7 +62,7 @@ def run(
     room = open_room(Address(host, port, code, public_url), may, short_code())
     demo = _Demo(room, console, selected)
     try:
-        room._set_slide(heading="What will happen?")
+        stage_of(room).set_slide(heading="What will happen?")
         room.ask(name)
         invite(console, room)
         parts = _parts(known()[name](), engine)
@@ -84,6 +84,7 @@ class _Demo:
 
     def __init__(self, room: Room, console: Console, experiment: Experiment) -> None:
         self._room, self._console, self._experiment = room, console, experiment
+        self._stage = stage_of(room)
         self._cluster: BaseCluster | None = None
         self._heading = ""
         self._shown = self._runs = 0
@@ -123,7 +124,7 @@ class _Demo:
             cluster_scope.reset(token)
         for name in recorded:
             _wait(self._console, f"Press Enter for the recording of {name}.")
-            self._room._set_slide(heading=f"Recorded on real servers: {name}")
+            self._stage.set_slide(heading=f"Recorded on real servers: {name}")
             self._room.show(outcome.traces[name])
         return outcome
 
@@ -136,7 +137,7 @@ class _Demo:
         self._heading = f"Run {self._shown} of {self._runs}: {label}" if is_compared else "The run"
         if isinstance(cluster, Simulation):
             cluster._slow_motion = SlowMotion(cluster.speed)
-        self._room._set_slide(heading=self._heading)
+        self._stage.set_slide(heading=self._heading)
         self._room.show(cluster)
         yield cluster
         if isinstance(cluster, Simulation):
@@ -147,7 +148,7 @@ class _Demo:
 
     def _say(self, text: str) -> None:
         self._console.print(f"  {text}")
-        self._room._set_slide(heading=self._heading, caption=text.strip())
+        self._stage.set_slide(heading=self._heading, caption=text.strip())
 
     def reveal(self, outcome: Outcome) -> None:
         """Mark the answer that the runs have shown."""
@@ -158,16 +159,16 @@ class _Demo:
         else:
             console.print(f"Correct answer: {room.reveal(run=outcome)}")
         if self._runs > 1:  # the last run alone may seem to contradict the answer
-            room._set_scene(None)
-            room._set_slide(heading="What the runs showed", body=_results_html(outcome))
+            self._stage.set_scene(None)
+            self._stage.set_slide(heading="What the runs showed", body=_results_html(outcome))
             _wait(console, "Press Enter to return to the last cluster.")
-            room._set_slide(heading=self._heading)
+            self._stage.set_slide(heading=self._heading)
 
     def keep_running(self) -> bool:
         """Let the last cluster run on, and return whether it does."""
         if self._cluster is None or not self._cluster.is_running:
             return False
-        if self._room._scene is None:
+        if self._stage.scene is None:
             self._room.show(self._cluster)
         elif isinstance(self._cluster, Simulation):
             self._cluster.play()
@@ -229,16 +230,17 @@ def _speed_for_a_class(console: Console, engine: str, speed: float, duration_ms:
 
 def invite(console: Console, room: Room, *, with_qr_code: bool = True) -> None:
     """Print the links for the class, the projector and the teacher."""
+    screens = stage_of(room).screens
     if room.is_local_only:
         console.print("This link only works on this machine. To admit phones, add --host 0.0.0.0.")
     elif with_qr_code and console.is_terminal:
-        code = segno.make(room._screens.qr_link, error="l")
+        code = segno.make(screens.qr_link, error="l")
         width, height = code.symbol_size()
         # The normal form is twice as large as the compact one, with two characters per square.
         code.terminal(compact=console.width < 2 * width or console.height < height + 3)
     console.print(f"Join at {room.link}", soft_wrap=True)
-    console.print(f"Projector page: {room._screens.teacher_link}?screen", soft_wrap=True)
-    console.print(f"Your private page: {room._screens.teacher_link}", soft_wrap=True)
+    console.print(f"Projector page: {screens.teacher_link}?screen", soft_wrap=True)
+    console.print(f"Your private page: {screens.teacher_link}", soft_wrap=True)
 
 
 def _wait(console: Console, text: str) -> str:

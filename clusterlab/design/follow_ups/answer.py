@@ -9,6 +9,7 @@ from clusterlab.core.display.reprs import format_call
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.follow_ups.diagnosis import causes_of
+from clusterlab.design.scoring.details import RunDetails, details_of, failed_rows, finding_of
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.outcomes import STEP_MS
 from clusterlab.design.scoring.remarks import describe_growth, describe_load, saturated_part
@@ -45,15 +46,21 @@ class Answer:
     """When the trouble started."""
 
     @cached_property
+    def details(self) -> RunDetails:
+        """The measurements that have no row on the card."""
+        return details_of(self.card)
+
+    @cached_property
     def broken_rows(self) -> list[Row]:
         """The rows that were measured, and failed."""
-        return [row for row in self.card._failed_rows() if row.value is not None]
+        return [row for row in failed_rows(self.card) if row.value is not None]
 
     @cached_property
     def outcomes(self) -> tuple[Outcome, ...]:
         """The ways in which the design broke, starting with the worst."""
         found = {_ROWS.get(row.name, "wrong") for row in self.broken_rows}
-        if (self.card._growing or self.card._stalled_jobs) and not self.follow_up.is_about_results:
+        is_piling_up = self.details.growing or self.details.stalled_jobs
+        if is_piling_up and not self.follow_up.is_about_results:
             found.add("slow")
         return tuple(outcome for outcome in OUTCOMES if outcome in found)
 
@@ -77,9 +84,9 @@ class Answer:
         return " ".join(filter(None, self._sentences()))
 
     def _sentences(self) -> Iterator[str]:
-        card, scored_ms = self.card, self.card._warm_up_seconds * 1000
+        card, scored_ms = self.card, self.details.warm_up_seconds * 1000
         if card.faults:
-            steps = card._timeline[int(self.start_ms // STEP_MS) : int(scored_ms // STEP_MS)]
+            steps = self.details.timeline[int(self.start_ms // STEP_MS) : int(scored_ms // STEP_MS)]
             failed, requests = sum(s.failed for s in steps), sum(s.requests for s in steps)
             slowest = format_ms(max(step.slowest_ms for step in steps))
             successes = f", and the slowest success took {slowest}" if failed < requests else ""
@@ -98,11 +105,11 @@ class Answer:
             yield f"The run had {join_with_and(counts)}."
         if card.staleness_ms and not any(row.name == "stale_reads" for row in self.broken_rows):
             yield f"Reads were up to {format_ms(card.staleness_ms)} stale."
-        for rule in card._rules:
+        for rule in self.details.rules:
             if rule.holds is False:
                 yield f"Your rule “{rule.label}” was broken. {rule.explanation}".strip()
-        if card._stalled_jobs:
-            yield f"The workers stopped, and {pluralize(card._stalled_jobs, 'job')} had to wait."
+        if stalled := self.details.stalled_jobs:
+            yield f"The workers stopped, and {pluralize(stalled, 'job')} had to wait."
         if {"slow", "failing"} & {*self.outcomes}:
             yield describe_load(card) if saturated_part(card) else ""
             yield describe_growth(card)
@@ -113,9 +120,10 @@ class Answer:
         kinds = {MEASURES[r.name].counts or r.name for r in self.broken_rows if r.name in MEASURES}
         kinds |= {"stale read"} if "staleness_ms" in kinds else set()
         if wrong := [result for result in card.wrong_results if result.kind in kinds]:
-            return min(wrong, key=lambda w: (w.kind == "stale read", -w._finding.staleness_ms))
+            return min(wrong, key=lambda w: (w.kind == "stale read", -finding_of(w).staleness_ms))
         is_lasting = bool(self.outcomes) or not card.faults
-        request = card._worst_requests.get(is_lasting) or card._worst_requests.get(not is_lasting)
+        worst = self.details.worst_requests
+        request = worst.get(is_lasting) or worst.get(not is_lasting)
         if request is None or (op := request.operation).returned_ms is None:
             return None
         kind: Any = "slowest request" if op.outcome == "ok" else "failed request"
@@ -126,4 +134,4 @@ class Answer:
         )
         named = (request._replace(name="the example"),)
         finding = Finding(kind, text, named, op.invoked_ms, op.returned_ms)
-        return WrongResult(finding, partial(record, card._script))
+        return WrongResult(finding, partial(record, self.details.script))

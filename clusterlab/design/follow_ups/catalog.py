@@ -9,7 +9,7 @@ from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, 
 from clusterlab.core.node import NodeId
 from clusterlab.design.cache import Cache
 from clusterlab.design.database import Database
-from clusterlab.design.design import Design
+from clusterlab.design.design import Design, with_parts
 from clusterlab.design.follow_ups.diagnosis import REDELIVERY
 from clusterlab.design.part import Part
 from clusterlab.design.rate_limiter import RateLimiter
@@ -101,7 +101,7 @@ def follow_ups_for(
 def with_users(design: Design, groups: Iterable[Users], change: Callable[[Users], Users]) -> Design:
     """Return a design in which some groups of users are different."""
     changed = {group.name: change(group) for group in groups}
-    return design._with_parts(changed.get(part.name, part) for part in design.parts)
+    return with_parts(design, [changed.get(part.name, part) for part in design.parts])
 
 
 def _crashes(design: Design) -> Iterator[FollowUp]:
@@ -311,7 +311,7 @@ def _growth(design: Design, users: list[Users], *, may_add_keys: bool) -> Iterat
         "data",
         "data",
         f"A year has passed: {more}every value is ten times as large. What happens?",
-        grown._with_parts(grown.parts, ms_per_kb=10 * (design.ms_per_kb or 1)),
+        with_parts(grown, grown.parts, ms_per_kb=10 * (design.ms_per_kb or 1)),
     )
     everyone = [part for part in design.parts if isinstance(part, Users)]
     is_light = users == everyone and sum(group.requests_per_s for group in users) <= 150

@@ -14,6 +14,7 @@ from clusterlab.design.cache import Cache
 from clusterlab.design.database import Database
 from clusterlab.design.part import Part
 from clusterlab.design.rate_limiter import RateLimiter
+from clusterlab.design.scoring.details import details_of
 from clusterlab.design.scoring.pressure import CONSUMER_LAG
 from clusterlab.design.scoring.remarks import saturated_part
 from clusterlab.design.scoring.scorecard import Scorecard
@@ -51,7 +52,8 @@ def causes_of(card: Scorecard, unmet: Collection[str], kind: str = "") -> list[s
 
 class _Run:
     def __init__(self, card: Scorecard, kind: str) -> None:
-        self.card, self.kind, self.design = card, kind, card._script.design
+        self.card, self.kind, self.details = card, kind, details_of(card)
+        self.design = self.details.script.design
         self.crashed: set[NodeId] = set()
         self.down: set[NodeId] = set()
         """The machines that were still down at the end."""
@@ -71,7 +73,7 @@ class _Run:
 
     def parts(self, cls: type[SomePart]) -> list[SomePart]:
         parts = (part for part in self.design.parts if isinstance(part, cls))
-        return [part for part in parts if part.name not in self.card._ignored_users]
+        return [part for part in parts if part.name not in self.details.ignored_users]
 
     def lost_writes(self) -> Iterator[str]:
         is_failover = NOT_REPLICATED in self.causes
@@ -159,7 +161,7 @@ class _Run:
     def overload(self) -> Iterator[str]:
         if (name := saturated_part(self.card)) is None:
             return
-        part, is_explained, is_abuse = self.design[name], False, bool(self.card._ignored_users)
+        part, is_explained, is_abuse = self.design[name], False, bool(self.details.ignored_users)
         for limiter in (
             self.parts(RateLimiter) if is_abuse or self.kind not in ("load", "hot key") else ()
         ):
@@ -182,7 +184,7 @@ class _Run:
                 )
         if not is_explained:
             yield self._capacity(part)
-        timeouts = any(error.endswith(TIMED_OUT) for error in self.card._errors)
+        timeouts = any(error.endswith(TIMED_OUT) for error in self.details.errors)
         if self.card.faults and timeouts and getattr(part, "queue_max", 0) is None:
             yield (
                 f"The queue of {name} has no limit, so requests time out in it, and their retries "
@@ -218,14 +220,14 @@ class _Run:
         )
 
     def backlog(self) -> Iterator[str]:
-        if CONSUMER_LAG in self.card._growing:
+        if CONSUMER_LAG in self.details.growing:
             yield (
                 "The workers are slower than the writes arrive. Add workers and partitions, but "
                 "remember that the jobs of one key run one at a time."
             )
 
     def errors(self) -> Iterator[str]:
-        error, _ = next(iter(self.card._errors.most_common(1)), ("", 0))
+        error, _ = next(iter(self.details.errors.most_common(1)), ("", 0))
         if error.endswith(f"-store {TIMED_OUT}"):
             yield (
                 "The limiters fail closed, so their store is a single point of failure. With "

@@ -21,6 +21,7 @@ from clusterlab.design.follow_ups.catalog import (
     healthy,
 )
 from clusterlab.design.follow_ups.scaling import excess_load, scaled_down
+from clusterlab.design.scoring.details import describe_gaps, details_of
 from clusterlab.design.scoring.judge import Audit, Evidence
 from clusterlab.design.scoring.keys import is_acknowledged
 from clusterlab.design.scoring.outcomes import STEP_MS
@@ -87,7 +88,7 @@ class Review:
         self.scale = 1 if terms else excess_load(design)
         self._unscaled = design
         self.design = scaled_down(design, self.scale)
-        self._requirements, self._rules, self._terms = requirements, rules, terms
+        self.requirements, self.rules, self.terms = requirements, rules, terms
         self._answers: dict[str, Answer | None] = {}
         self._events_left = EVENTS_MAX
         self._acknowledged: list[tuple[float, Collection[str]]] = []
@@ -96,7 +97,7 @@ class Review:
     @cached_property
     def follow_ups(self) -> list[FollowUp]:
         """All follow-ups, starting with the healthy run and those most likely to matter."""
-        terms = self._terms
+        terms = self.terms
         ignored, has_audit = (terms.ignored_users, terms.audit) if terms else ((), None)
         standard = follow_ups_for(self.design, ignored, may_add_keys=not has_audit)
         by_name = {each.name: each for each in (*standard, *(terms.follow_ups if terms else ()))}
@@ -111,12 +112,12 @@ class Review:
     @property
     def _needs_full_size(self) -> bool:
         """Whether there is a limit on latency, which a scaled design's slower machines distort."""
-        given = self._requirements or Requirements()
+        given = self.requirements or Requirements()
         return self.scale > 1 and (given.p50_ms, given.p99_ms) != (None, None)
 
     def is_required(self, follow_up: FollowUp) -> bool:
         """Whether a follow-up belongs to the brief of a challenge."""
-        return self._terms is not None and self._terms.is_required(follow_up)
+        return self.terms is not None and self.terms.is_required(follow_up)
 
     def has_run(self, follow_up: FollowUp) -> bool:
         """Whether `answer` would return at once."""
@@ -134,7 +135,7 @@ class Review:
                 answer = None
             self._answers[follow_up.name] = answer
             if not is_essential:
-                self._events_left -= answer.card._events if answer else events_max
+                self._events_left -= answer.details.events if answer else events_max
         return self._answers[follow_up.name]
 
     def untried(self) -> list[str]:
@@ -153,7 +154,7 @@ class Review:
         # A challenge's budget pays for surviving the loss of a zone, but not for staying fast.
         excused = ("p50_ms", "p99_ms") if answer.follow_up.kind == "zone" else ()
         rows = [row for row in answer.broken_rows if row.name not in excused]
-        has_failed = bool(rows or answer.card._stalled_jobs)
+        has_failed = bool(rows or answer.details.stalled_jobs)
         return has_failed and self.is_required(answer.follow_up)
 
     def is_weakness(self, answer: Answer) -> bool:
@@ -199,7 +200,7 @@ class Review:
         if untried := [each.name for each in self.follow_ups if not self.has_run(each)]:
             yield f"The review ended before these follow-ups: {', '.join(untried)}."
         if baseline := self._answers.get("healthy"):
-            yield from baseline.card._describe_gaps(baseline.card._rows(baseline.card.requirements))
+            yield from describe_gaps(baseline.card)
 
     # --- One run ---
 
@@ -216,12 +217,12 @@ class Review:
             follow_up.design,
             seconds,
             [(start_ms + ms, fault) for ms, fault in follow_up.faults],
-            self._requirements,
+            self.requirements,
             scored_ms / 1000,
             seed=0,
-            rules=self._rules,
-            audit=self._terms and self._terms.audit,
-            ignored_users=self._terms.ignored_users if self._terms else (),
+            rules=self.rules,
+            audit=self.terms and self.terms.audit,
+            ignored_users=self.terms.ignored_users if self.terms else (),
             on_evidence=self._note_writes if follow_up.name == "healthy" else None,
             events_max=events_max,
         )
@@ -251,13 +252,14 @@ class Review:
         self, follow_up: FollowUp, card: Scorecard, baseline: Answer | None
     ) -> Requirements:
         """Adapt the requirements to a short run, and fill in those that the designer left out."""
-        given = self._requirements or Requirements()
+        given = self.requirements or Requirements()
         availability: float | None = min(given.availability or 1, AVAILABILITY)
-        failures = card._errors.total() - card._errors[TOO_MANY_REQUESTS]
+        errors = details_of(card).errors
+        failures = errors.total() - errors[TOO_MANY_REQUESTS]
         if given.availability is None and failures <= (1 - AVAILABILITY) * card.requests:
-            availability = None if card._errors[TOO_MANY_REQUESTS] else availability  # as intended
+            availability = None if errors[TOO_MANY_REQUESTS] else availability  # as intended
         limits = replace(given, availability=availability, machines=None, hit_rate=None, lag=None)
-        if self._terms is None:
+        if self.terms is None:
             usual_ms = baseline and baseline.card.p99_ms
             slow_ms = max(SLOW_MS, round(5 * usual_ms)) if usual_ms else None
             if self.scale > 1 and follow_up.design is not self._unscaled:

@@ -6,7 +6,7 @@ from typing import Any
 
 from clusterlab.core.delays import scaled
 from clusterlab.design.cache import Cache
-from clusterlab.design.design import Design
+from clusterlab.design.design import Design, with_parts
 from clusterlab.design.part import Part, ServerPart
 from clusterlab.design.rate_limiter import RateLimiter
 from clusterlab.design.scoring.run import expected_requests
@@ -29,7 +29,7 @@ def scaled_down(design: Design, factor: int) -> Design:
     """Divide the load and the capacities. A machine loses slots first, and then speed."""
     if factor == 1:
         return design
-    return design._with_parts(replace(part, **_changes(part, factor)) for part in design.parts)
+    return with_parts(design, [replace(part, **_changes(part, factor)) for part in design.parts])
 
 
 def _changes(part: Part, factor: int) -> dict[str, Any]:

@@ -132,14 +132,6 @@ class Scorecard(Measurements):
         )
         return [row for row in applicable if row.is_met is False]
 
-    def _forbidden_results(self) -> tuple[WrongResult, ...]:
-        """Return the wrong results that make the design fail."""
-        kinds = {row.counts for row in self._failed_rows()}
-        allowed_ms = getattr(self.requirements, "staleness_ms", None) or math.inf
-        return tuple(
-            w for w in self.wrong_results if w.kind in kinds or w._finding.staleness_ms > allowed_ms
-        )
-
     def _headline(self) -> str:
         if not self.requests:
             return "No requests were sent"

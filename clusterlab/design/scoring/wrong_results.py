@@ -91,13 +91,15 @@ class WrongResult:
         """Show that trace, with a caption for each step."""
         from clusterlab.views import show  # noqa: PLC0415 - views load slowly
 
-        trace, chapters = self._captioned_trace()
+        trace, chapters = captioned_trace(self)
         return show(trace, layout="tiers", chapters=chapters)
-
-    def _captioned_trace(self) -> tuple[Trace, Script]:
-        trace = self.trace()
-        captions = trace.meta["captions"]
-        return trace, [(lambda e, seq=seq: e.seq == seq, text) for seq, text in captions]
 
     def __repr__(self) -> str:
         return f"{self.kind.capitalize()}: {self.explanation}"
+
+
+def captioned_trace(wrong: WrongResult) -> tuple[Trace, Script]:
+    """Return the trace of a wrong result, and a chapter for each of its captions."""
+    trace = wrong.trace()
+    captions = trace.meta["captions"]
+    return trace, [(lambda e, seq=seq: e.seq == seq, text) for seq, text in captions]

@@ -12,6 +12,7 @@ from clusterlab.core.faults import Fault, Heal, Kill, Link, Restart
 from clusterlab.core.files.content import load
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.design import AppServers, Cache, Design, Part, Requirements, Users
+from clusterlab.design.design import with_parts
 from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.follow_ups.review import Review, Steps, Terms, with_progress_line
@@ -77,13 +78,13 @@ class DesignChallenge:
         Raises:
             ScenarioError: The design changes something that the challenge decides.
         """
-        review = self._review(design)
-        return with_progress_line(self._checking(review))
+        review = self.review_of(design)
+        return with_progress_line(self.checking(review))
 
-    def _checking(self, review: Review) -> Steps[Verdict]:
+    def checking(self, review: Review) -> Steps[Verdict]:
         """Do the work of `check`, one run at a time. Follow-ups that have run aren't repeated."""
         yield "Running your design under the challenge's faults"
-        if not (verdict := self._run(review, 0)).ok:
+        if not (verdict := self.run_once(review, 0)).ok:
             return verdict
         failed: list[Answer] = []
         for follow_up in filter(self.is_required, review.follow_ups):
@@ -101,7 +102,7 @@ class DesignChallenge:
             return Verdict.of(failed[0].card, self.text, RUNS, review, failed)
         for seed in range(1, RUNS):
             yield f"Running your design with seed {seed}"
-            if not (verdict := self._run(review, seed)).ok:
+            if not (verdict := self.run_once(review, seed)).ok:
                 return verdict
         progress.add_record("passed", DESIGN_CHALLENGES[self.name])
         return verdict
@@ -123,7 +124,7 @@ class DesignChallenge:
         """The task, the requirements and the starting design."""
         rows = (row for row in rows_of({}, self.requirements) if row.requirement)
         limits = [f"{row.label}: {row.requirement}" for row in rows]
-        return Brief(self.name, self.text, limits, self._is_audited, self.is_solved)
+        return Brief(self.name, self.text, limits, self.is_audited, self.is_solved)
 
     def __repr__(self) -> str:
         return self.brief.program()
@@ -132,16 +133,19 @@ class DesignChallenge:
         return self.brief.html()
 
     @property
-    def _is_audited(self) -> bool:
+    def is_audited(self) -> bool:
+        """Whether the candidate writes a handler, whose results `audit` checks."""
         return isinstance(self.requirements, AuditedRequirements)
 
-    def _review(self, design: Design) -> Review:
-        design = with_conditions(design, self.conditions, has_handler=self._is_audited)
-        audit, own = self.audit if self._is_audited else None, [*self.follow_ups(design)]
+    def review_of(self, design: Design) -> Review:
+        """Give a design the challenge's load and follow-ups, without running it yet."""
+        design = with_conditions(design, self.conditions, has_handler=self.is_audited)
+        audit, own = self.audit if self.is_audited else None, [*self.follow_ups(design)]
         terms = Terms(audit, self.conditions.abusive_users, own, self.is_required)
         return Review(design, self.requirements, terms=terms)
 
-    def _run(self, review: Review, seed: int, *, is_draft: bool = False) -> Verdict:
+    def run_once(self, review: Review, seed: int, *, is_draft: bool = False) -> Verdict:
+        """Run a design under the challenge's faults, with one seed and no follow-ups."""
         design = review.design
         shared = SharedState(type("Code", (), dict(_functions_in(design))))
         card = run_design(
@@ -151,7 +155,7 @@ class DesignChallenge:
             self.requirements,
             self.warm_up_seconds,
             seed,
-            audit=self.audit if self._is_audited else None,
+            audit=self.audit if self.is_audited else None,
             ignored_users=self.conditions.abusive_users,
         )
         if variable := shared.changed():
@@ -159,7 +163,7 @@ class DesignChallenge:
                 f"Your code changes the variable `{variable}`, which all machines would share and "
                 "no crash would reset. Real machines can't do that. Keep the data in the database."
             )
-        return replace(Verdict.of(card, self.text, RUNS, review), _is_draft=is_draft)
+        return replace(Verdict.of(card, self.text, RUNS, review), is_draft=is_draft)
 
 
 def _functions_in(design: Design) -> Iterator[tuple[str, Any]]:
@@ -237,7 +241,7 @@ def crash_loop(design: Design, from_ms: float = 0) -> Schedule:
 def with_more_users(design: Design, more: Users) -> Design:
     """Return the design with another group of users, beside its first."""
     at = design.parts.index(parts_of(design, Users)[0]) + 1
-    return design._with_parts((*design.parts[:at], more, *design.parts[at:]))
+    return with_parts(design, (*design.parts[:at], more, *design.parts[at:]))
 
 
 def invalid(

@@ -9,6 +9,7 @@ from clusterlab.design import Requirements, Scorecard
 from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.diagnosis import causes_of
 from clusterlab.design.follow_ups.review import Review, Steps, is_news, with_progress_line
+from clusterlab.design.scoring.details import forbidden_results
 from clusterlab.design.scoring.rows import Row
 from clusterlab.interviews.challenges.brief import ChallengeText
 
@@ -45,12 +46,12 @@ class Verdict(Scorecard):
     _text: ChallengeText = field(compare=False)
     _runs: int
     """The number of seeds on which a design must pass."""
-    _review: Review = field(compare=False)
-    _failed: Sequence[Answer] = field(compare=False)
+    review: Review = field(compare=False)
+    failed: Sequence[Answer] = field(compare=False)
     """The follow-ups that the design has failed. If there are any, this is the first one's run."""
-    _is_draft: bool = False
+    is_draft: bool = False
     """Whether this is only the first run, in an interview whose follow-ups are yet to come."""
-    _has_hint_menu: bool = False
+    has_hint_menu: bool = False
     """Whether the card is shown beside a button or a menu that offers the hints."""
 
     @classmethod
@@ -64,34 +65,34 @@ class Verdict(Scorecard):
     ) -> Self:
         """Turn a scorecard into a verdict, which lists only the wrong results that fail it."""
         numbers = {item.name: getattr(card, item.name) for item in fields(card)}
-        own = {"_text": text, "_runs": runs, "_review": review, "_failed": failed}
-        return cls(**numbers | own | {"wrong_results": card._forbidden_results()})
+        own = {"_text": text, "_runs": runs, "review": review, "failed": failed}
+        return cls(**numbers | own | {"wrong_results": forbidden_results(card)})
 
     def _rows(self, requirements: Requirements | None) -> list[Row]:
         """Leave out the counts of wrong results that the challenge allows or doesn't check."""
         rows = [row for row in super()._rows(requirements) if row.requirement or not row.counts]
-        if not (self._failed and self._stalled_jobs):
+        if not (self.failed and self._stalled_jobs):
             return rows
         limit = "the workers must keep going"
         return [r._replace(requirement=limit, is_met=False) if r.name == "lag" else r for r in rows]
 
     def _headline(self) -> str:
-        if self._failed:
+        if self.failed:
             return super()._headline().replace("Fails on", "Fails a follow-up on")
-        return "Challenge solved" if self.ok and not self._is_draft else super()._headline()
+        return "Challenge solved" if self.ok and not self.is_draft else super()._headline()
 
     def _conditions(self) -> str:
         seed = self._script.seed
-        if self._failed and self._failed[0].follow_up.is_about_results:
-            return f"{self._failed[0].follow_up.situation} Only wrong results count."
-        if self._failed:
+        if self.failed and self.failed[0].follow_up.is_about_results:
+            return f"{self.failed[0].follow_up.situation} Only wrong results count."
+        if self.failed:
             return (
-                f"{self._failed[0].follow_up.situation} Latency and availability count from "
+                f"{self.failed[0].follow_up.situation} Latency and availability count from "
                 f"{self._warm_up_seconds:g} s to {self.seconds:.3g} s."
             )
-        if self.ok and not self._is_draft:
+        if self.ok and not self.is_draft:
             count = pluralize(
-                sum(map(self._review.is_required, self._review.follow_ups)), "follow-up"
+                sum(map(self.review.is_required, self.review.follow_ups)), "follow-up"
             )
             return f"It passed {self._runs} runs and {count}. The last run had {self.coverage[0]}."
         luck = f"It passed {seed} of {self._runs} runs by luck, and then failed this one. "
@@ -100,15 +101,15 @@ class Verdict(Scorecard):
     def _advice(self) -> list[tuple[str, str]]:
         if forgotten_yields := super()._advice():
             return forgotten_yields
-        if self.ok and self._is_draft:
+        if self.ok and self.is_draft:
             return []
         if self.ok:
             trade_offs = [(f"{lead}.", text) for lead, text in self._text["trade_offs"].items()]
             return [*self._beyond_the_brief(), *trade_offs]
-        hint = [] if self._has_hint_menu else [HOW_TO_GET_HINTS]
-        if self._failed:
-            first, *others = self._failed
-            news = [a for at, a in enumerate(others, 1) if is_news(a, self._failed[:at])]
+        hint = [] if self.has_hint_menu else [HOW_TO_GET_HINTS]
+        if self.failed:
+            first, *others = self.failed
+            news = [a for at, a in enumerate(others, 1) if is_news(a, self.failed[:at])]
             also = [("It also fails this.", _describe(answer)) for answer in news]
             return [*(_likely(first.causes) or self._look_at()), *also, *hint]
         # The cause of a wrong result is the challenge's puzzle, so only the hints give that away.
@@ -116,7 +117,7 @@ class Verdict(Scorecard):
         return [
             *self._look_at(),
             *_likely(causes_of(self, symptoms)),
-            *([] if self._is_draft else hint),
+            *([] if self.is_draft else hint),
         ]
 
     def _look_at(self) -> list[tuple[str, str]]:
@@ -126,13 +127,14 @@ class Verdict(Scorecard):
             advice.setdefault(NO_DATABASE if row.counts and row.value is None else text, row.label)
         return [(f"{label}.", text) for text, label in advice.items()]
 
-    def _search_beyond(self) -> Steps[None]:
-        return self._review.searching(BEYOND_MAX)
+    def search_beyond(self) -> Steps[None]:
+        """Run optional follow-ups until the card has enough weaknesses to name."""
+        return self.review.searching(BEYOND_MAX)
 
     def _beyond_the_brief(self) -> list[tuple[str, str]]:
         """Run the other follow-ups, now that somebody wants to read about them."""
-        with_progress_line(self._search_beyond())
-        review = self._review
+        with_progress_line(self.search_beyond())
+        review = self.review
         texts = [_describe(answer) for answer in review.weaknesses()[:BEYOND_MAX]]
         optional = [each.name for each in review.follow_ups[1:] if not review.is_required(each)]
         untried = review.untried()

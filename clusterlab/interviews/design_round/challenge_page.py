@@ -2,13 +2,14 @@
 
 from html import escape
 
-from clusterlab.interviews import page_frames as ui
+from clusterlab.design.scoring.details import headline_of
 from clusterlab.interviews.challenges.challenge import find_challenge
 from clusterlab.interviews.design_round.design_page import Animate, DesignPage, tool
 from clusterlab.interviews.design_round.sketching import OWN, OWN_SKETCH, SketchSession, hints_of
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.workbench import Workbench, sketch_of
-from clusterlab.interviews.page_frames import Frame, Values, Visit
+from clusterlab.views import page_frames as ui
+from clusterlab.views.page_frames import Frame, Values, Visit
 
 
 class ChallengePage(DesignPage):
@@ -40,7 +41,7 @@ class ChallengePage(DesignPage):
             self._download(name),
             tool("Load the design from your interview", f'data-load="interview/{name}" hidden'),
         )
-        news = [str(block) for block in blocks[-1:]] if card is None else [card._headline()]
+        news = [str(block) for block in blocks[-1:]] if card is None else [headline_of(card)]
         return Frame(
             session.title,
             name,

@@ -9,18 +9,19 @@ from typing import Any
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard, WrongResult
 from clusterlab.design.scoring.scorecard import card_contents
-from clusterlab.interviews import page_frames as ui
+from clusterlab.design.scoring.wrong_results import captioned_trace
 from clusterlab.interviews.design_round import parts_reference
 from clusterlab.interviews.design_round.files import LAST_LINE, file_stem
 from clusterlab.interviews.design_round.screens import Block, Folded, Screen, Speech, as_html
 from clusterlab.interviews.design_round.sketching import brief_html
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.workbench import DOES_NOT_RUN
-from clusterlab.interviews.page_frames import Activity, Visit
 from clusterlab.runner.output import FirstLines
 from clusterlab.runner.timeouts import start_watchdog, stop_watchdog
+from clusterlab.views import page_frames as ui
 from clusterlab.views.chapters import find_chapters
 from clusterlab.views.page import replay_page
+from clusterlab.views.page_frames import Activity, Visit
 from clusterlab.views.scorecard.html import card_html
 from clusterlab.views.traffic.messages import DesignMessages
 
@@ -57,7 +58,7 @@ class DesignPage(Activity):
                     self._animation = run, DesignMessages(run, self._outbox.append)
                     return {}
                 case {"message": {"do": "replay", "kind": str(kind)}} if self._animation:
-                    return _replay(self._animation[0]._latest_wrong_result(kind))
+                    return _replay(self._animation[0].latest_wrong_result(kind))
                 case {"message": dict(message)} if self._animation:
                     self._outbox.clear()
                     self._animation[1].receive(message)
@@ -115,7 +116,7 @@ class DesignPage(Activity):
     def _brief(self, *, is_interview: bool) -> str:
         """Return the brief, which is folded to make room for a result."""
         challenge = self._whiteboard.bench.challenge
-        parts = parts_reference.parts_reference(has_handler=not challenge or challenge._is_audited)
+        parts = parts_reference.parts_reference(has_handler=not challenge or challenge.is_audited)
         brief = without_help(brief_html(challenge, is_interview=is_interview, more=parts))
         return ui.folded("The brief", brief) if self._result else brief
 
@@ -136,6 +137,6 @@ def without_help(content: str) -> str:
 
 
 def _replay(wrong: WrongResult) -> dict[str, Any]:
-    trace, script = wrong._captioned_trace()
+    trace, script = captioned_trace(wrong)
     chapters = find_chapters(trace, script)
     return {"page": replay_page(trace, repr(wrong), layout="tiers", chapters=chapters)}

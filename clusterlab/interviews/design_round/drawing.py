@@ -49,7 +49,7 @@ def _drawing(source: Source, name: str | None) -> dict[str, Any]:
         raise ScenarioError(f"Line {source.call.lineno}: list the parts inside Design(...).")
     challenge, requirements = challenge_of(source, name), None
     if challenge:
-        design = with_conditions(own, challenge.conditions, has_handler=challenge._is_audited)
+        design = with_conditions(own, challenge.conditions, has_handler=challenge.is_audited)
         requirements = challenge.requirements
     elif "requirements" in source.variables:
         with suppress(NeedsRunError):

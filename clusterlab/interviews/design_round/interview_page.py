@@ -5,7 +5,6 @@ from random import Random
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard
-from clusterlab.interviews import page_frames as ui
 from clusterlab.interviews.design_round.design_page import Animate, DesignPage
 from clusterlab.interviews.design_round.screens import (
     CHANGE,
@@ -22,7 +21,8 @@ from clusterlab.interviews.design_round.screens import (
 )
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.whole import MINUTES, DesignInterview
-from clusterlab.interviews.page_frames import Frame, Values, Visit
+from clusterlab.views import page_frames as ui
+from clusterlab.views.page_frames import Frame, Values, Visit
 
 
 class _Interview(DesignInterview):

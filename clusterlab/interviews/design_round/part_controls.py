@@ -29,7 +29,7 @@ def controls_of(
     """Return a control for each setting that the candidate may choose, starting with the sizes."""
     part: Part = source.value(call)
     design: Design = source.value(source.call)
-    has_handler = challenge is None or challenge._is_audited
+    has_handler = challenge is None or challenge.is_audited
     texts = allowed_settings(type(part), has_handler=has_handler, is_own=challenge is None)
     if challenge and challenge.conditions.gives_idempotency_keys:
         texts.pop("idempotency_keys", None)

@@ -9,10 +9,10 @@ from html import escape
 from clusterlab.core.display.document import prose_html
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.design import Append, Design, Increment, Part, Users
-from clusterlab.interviews import page_frames as ui
 from clusterlab.interviews.challenges.challenge import DesignChallenge
 from clusterlab.interviews.challenges.rules import CLIENT_SETTINGS, HARDWARE
 from clusterlab.protocols.load_balancing import POLICIES
+from clusterlab.views import page_frames as ui
 
 TITLE = "Parts and settings"
 PARTS: list[type[Part]] = [Users, *HARDWARE]
@@ -76,7 +76,7 @@ def summary_of(kind: type) -> str:
 
 def completions(challenge: DesignChallenge | None) -> dict[str, dict[str, str]]:
     """Return names with their help, by what precedes them, such as "Cache(" or "request."."""
-    has_handler = challenge is None or challenge._is_audited
+    has_handler = challenge is None or challenge.is_audited
     classes: list[type] = [Design, *PARTS]
     names = {"": {kind.__name__: summary_of(kind) for kind in classes}}
     for kind in OPERATIONS if has_handler else ():

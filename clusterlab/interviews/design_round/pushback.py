@@ -156,12 +156,12 @@ class Pushback:
     def _evidence(self, answer: Answer) -> Iterator[Block]:
         yield answer.measurements()
         is_steady = answer.follow_up.kind in ("healthy", "race", "data")
-        yield Timeline(answer.card._timeline, None if is_steady else answer.start_ms)
+        yield Timeline(answer.details.timeline, None if is_steady else answer.start_ms)
         if answer.causes:
             yield f"Likely cause: {' '.join(answer.causes)}"
         if excess := self._excess_machines(answer):
             yield Speech(excess)
-        if answer.outcomes and self._review._terms and answer.follow_up.kind != "healthy":
+        if answer.outcomes and self._review.terms and answer.follow_up.kind != "healthy":
             is_needed = self._review.breaks_brief(answer)
             yield Aside(
                 "Your design must survive this to solve the challenge."
@@ -172,8 +172,8 @@ class Pushback:
             yield example
 
     def _excess_machines(self, answer: Answer) -> str:
-        budget, used = getattr(self._review._requirements, "machines", None), answer.card.machines
-        if budget is None or self._review._terms is None or used <= budget:
+        budget, used = getattr(self._review.requirements, "machines", None), answer.card.machines
+        if budget is None or self._review.terms is None or used <= budget:
             return ""
         return f"Your design has {used} machines, but the budget is {budget}."
 

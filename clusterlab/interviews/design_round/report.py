@@ -58,4 +58,4 @@ def review_of(
         return DesignReview(Review(design, requirements, rules))
     if requirements or rules:
         raise ScenarioError("A challenge has its own requirements and rules, so pass no others.")
-    return DesignReview(design._review)
+    return DesignReview(design.review)

@@ -140,7 +140,7 @@ def as_text(block: Block) -> str:
 
 
 def as_html(block: Block) -> str:
-    """Format a block as HTML, which studio.css styles."""
+    """Format a block as HTML, for a notebook or the practice page."""
     if isinstance(block, Speech):
         return f"<p><b>{prose_html(block.text)}</b></p>"
     if isinstance(block, Aside):

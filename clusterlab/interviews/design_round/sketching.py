@@ -23,7 +23,7 @@ from clusterlab.interviews.design_round.screens import (
 )
 from clusterlab.interviews.design_round.session import Dialog, Session, wait, waiting
 from clusterlab.interviews.design_round.workbench import IMPORTS, Workbench, sketch_of
-from clusterlab.interviews.page_frames import folded
+from clusterlab.views.page_frames import folded
 
 OWN, OWN_TITLE = "own", "Your own design"
 OWN_SKETCH = f"""from clusterlab import CompareAndSet, Get, Put
@@ -120,13 +120,13 @@ class SketchSession(Session):
             yield wait("Running your design")
             design = self.bench.variables["design"]
             card: Scorecard = design.run(
-                OWN_SECONDS, requirements=review._requirements, rules=review._rules
+                OWN_SECONDS, requirements=review.requirements, rules=review.rules
             )
             return card
-        verdict = yield from waiting(challenge._checking(review))
+        verdict = yield from waiting(challenge.checking(review))
         if verdict.ok:
-            yield from waiting(verdict._search_beyond())
-        return replace(verdict, _has_hint_menu=True)
+            yield from waiting(verdict.search_beyond())
+        return replace(verdict, has_hint_menu=True)
 
     def summary(self) -> Screen:
         """Only an interrupt ends this session."""

@@ -9,6 +9,7 @@ from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.picture import affected_by, still_picture
 from clusterlab.design.playback import Playback
+from clusterlab.design.scoring.details import headline_of
 from clusterlab.interviews.challenges.verdict import Verdict
 from clusterlab.interviews.design_round.drawing import draw
 from clusterlab.interviews.design_round.parts_reference import completions
@@ -35,10 +36,10 @@ class Whiteboard:
         """Return the editor's state, or None if the screen has no use for it."""
         bench, subject = self.bench, screen.subject
         card = next((block for block in screen.blocks if isinstance(block, Scorecard)), None)
-        if isinstance(card, Verdict) and card._failed:
-            subject = card._failed[0]
+        if isinstance(card, Verdict) and card.failed:
+            subject = card.failed[0]
         question = subject.question if isinstance(subject, FollowUp) else ""
-        self._outcome = "" if card is None else f"{card._headline()}."
+        self._outcome = "" if card is None else f"{headline_of(card)}."
         if isinstance(subject, Answer):
             self._outcome = subject.headline
             card, question = subject.card, subject.follow_up.situation

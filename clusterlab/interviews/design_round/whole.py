@@ -10,6 +10,7 @@ from random import Random
 from clusterlab.core.display.words import format_clock, pluralize, truncate
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design.follow_ups.review import Review
+from clusterlab.design.scoring.details import headline_of
 from clusterlab.exercises.typed_answers import read_quantity
 from clusterlab.interviews.challenges.brief import Estimate, Fact
 from clusterlab.interviews.challenges.challenge import design_challenges, find_challenge
@@ -285,7 +286,7 @@ class DesignInterview(Session):
 
     def _try(self, review: Review) -> Dialog[Verdict]:
         yield wait("Running your design under the challenge's faults")
-        return self.challenge._run(review, 0, is_draft=True)
+        return self.challenge.run_once(review, 0, is_draft=True)
 
     def _push_back(self) -> Dialog[None]:
         self._begin("Follow-ups")
@@ -317,11 +318,11 @@ class DesignInterview(Session):
         yield from self._feedback(*marks, intro, result)
 
     def _check(self, review: Review) -> Dialog[Verdict]:
-        verdict = yield from waiting(self.challenge._checking(review))
-        self.verdict = replace(verdict, _has_hint_menu=True)
+        verdict = yield from waiting(self.challenge.checking(review))
+        self.verdict = replace(verdict, has_hint_menu=True)
         if self.verdict.ok:  # its card names other weaknesses, which take some runs to find
-            yield from waiting(self.verdict._search_beyond())
-        headline = self.verdict._headline()
+            yield from waiting(self.verdict.search_beyond())
+        headline = headline_of(self.verdict)
         self.measured["Final design"] = headline[0].lower() + headline[1:]
         return self.verdict
 

@@ -32,9 +32,9 @@ from clusterlab.interviews.design_round.sketching import SketchSession, brief_ht
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.whiteboard_widget import WhiteboardWidget
 from clusterlab.interviews.design_round.whole import DesignInterview
-from clusterlab.interviews.page_frames import folded
 from clusterlab.interviews.studio import Stopwatch
 from clusterlab.views.page import script, style
+from clusterlab.views.page_frames import folded
 from clusterlab.views.replay_slot import ReplaySlot
 from clusterlab.workspace.progress import save_pending
 
@@ -163,7 +163,7 @@ class Panel:
                 continue
             for block in group:
                 if isinstance(block, Scorecard):
-                    yield card_view({"": block})._slot.box
+                    yield card_view({"": block}).slot.box
                 elif isinstance(block, WrongResult):
                     yield self._example(block)
 

@@ -62,7 +62,7 @@ class Workbench:
         if "design" not in variables:
             raise ScenarioError(NO_DESIGN)
         if challenge := self.loaded_challenge:
-            return challenge._review(variables["design"])
+            return challenge.review_of(variables["design"])
         return Review(
             variables["design"], variables.get("requirements"), variables.get("rules", ())
         )
@@ -93,7 +93,7 @@ class Workbench:
 def sketch_of(challenge: DesignChallenge) -> str:
     """Return a challenge's starting design, with imports for all the parts."""
     code = re.sub("from clusterlab.design import .*", IMPORTS, challenge.brief.code())
-    operations = "CompareAndSet, Get, Put, " if challenge._is_audited else ""
+    operations = "CompareAndSet, Get, Put, " if challenge.is_audited else ""
     return re.sub(
         "from clusterlab import .*", f"from clusterlab import {operations}interview", code
     )

@@ -1,5 +1,5 @@
 // The site's practice page. It shows the overview or the activity that the URL's fragment names.
-// Python decides every rule and writes the frames (clusterlab/interviews/page_frames.py), and this page draws them.
+// Python decides every rule and writes the frames (clusterlab/views/page_frames.py), and this page draws them.
 
 import { html } from "./dom.js";
 import { PythonWorker } from "./play/backend.js";

@@ -23,16 +23,16 @@ class CardView(ResponsiveWidget):
     def __init__(self, card: Card, replays: Sequence[Callable[[], ClusterView]]) -> None:
         super().__init__(html=card_html(card, has_buttons=True))
         self._card, self._replays = card, replays
-        self._slot = ReplaySlot(self)
+        self.slot = ReplaySlot(self)
         self.on_msg(lambda _, content, __: self.receive(content))
 
     def show(self) -> None:
         """Display the widget and its static fallback."""
-        StaticFallback(lambda: self._slot.bundle(card_text(self._card)), self._still).show()
+        StaticFallback(lambda: self.slot.bundle(card_text(self._card)), self._still).show()
 
     def receive(self, content: Mapping[str, Any]) -> None:
         """Handle a click."""
-        self.send({"type": "replayed", "error": self._slot.open(self._replays[content["example"]])})
+        self.send({"type": "replayed", "error": self.slot.open(self._replays[content["example"]])})
 
     def _still(self) -> str:
         body = card_html(self._card, has_buttons=False)

@@ -1,0 +1,76 @@
+"""What follow-ups and interviews need to know about a run, beyond the public API.
+
+`Scorecard` and `WrongResult` hide these members from users. Outside `scoring`, read them from here.
+"""
+
+import math
+from collections import Counter
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from clusterlab.design.scoring.outcomes import Step
+from clusterlab.design.scoring.own_rules import CheckedRule
+from clusterlab.design.scoring.rows import Row
+from clusterlab.design.scoring.scorecard import Scorecard
+from clusterlab.design.scoring.simulation import Script
+from clusterlab.design.scoring.wrong_results import Finding, Request, WrongResult
+
+
+class RunDetails(NamedTuple):
+    """The internal fields of `Measurements`."""
+
+    script: Script
+    warm_up_seconds: float
+    ignored_users: tuple[str, ...]
+    errors: Counter[str]
+    growing: Mapping[str, float]
+    timeline: tuple[Step, ...]
+    worst_requests: Mapping[bool, Request]
+    rules: tuple[CheckedRule, ...]
+    stalled_jobs: int
+    events: int
+
+
+def details_of(card: Scorecard) -> RunDetails:
+    """Return how a run was set up, and the measurements that have no row on its card."""
+    return RunDetails(
+        script=card._script,
+        warm_up_seconds=card._warm_up_seconds,
+        ignored_users=card._ignored_users,
+        errors=card._errors,
+        growing=card._growing,
+        timeline=card._timeline,
+        worst_requests=card._worst_requests,
+        rules=card._rules,
+        stalled_jobs=card._stalled_jobs,
+        events=card._events,
+    )
+
+
+def headline_of(card: Scorecard) -> str:
+    """Return the result in a few words, such as "Meets every requirement"."""
+    return card._headline()
+
+
+def failed_rows(card: Scorecard) -> list[Row]:
+    """Return the rows whose requirement wasn't met."""
+    return card._failed_rows()
+
+
+def describe_gaps(card: Scorecard) -> list[str]:
+    """Say which kinds of wrong result the run couldn't check, and why."""
+    return card._describe_gaps(card._rows(card.requirements))
+
+
+def forbidden_results(card: Scorecard) -> tuple[WrongResult, ...]:
+    """Return the wrong results that make the design fail."""
+    kinds = {row.counts for row in failed_rows(card)}
+    allowed_ms = getattr(card.requirements, "staleness_ms", None) or math.inf
+    return tuple(
+        w for w in card.wrong_results if w.kind in kinds or finding_of(w).staleness_ms > allowed_ms
+    )
+
+
+def finding_of(wrong: WrongResult) -> Finding:
+    """Return the requests and the times behind a wrong result."""
+    return wrong._finding
