@@ -73,7 +73,8 @@ def _parse(source: str, code: CodeType) -> ast.FunctionDef:
     tree = tree.body[0] if is_indented else tree
     if not isinstance(tree, ast.FunctionDef) or tree.name != code.co_name:
         raise SyntaxError(f"{code.co_name} has moved")
-    return ast.increment_lineno(tree, code.co_firstlineno - 1 - is_indented)
+    first_line = 2 if is_indented else 1
+    return ast.increment_lineno(tree, code.co_firstlineno - first_line)
 
 
 def _compile(tree: ast.FunctionDef, like: CodeType) -> CodeType:

@@ -33,8 +33,11 @@ def _check_tables(tokens: Sequence[Any], lines: Sequence[str]) -> None:
     """Refuse a row whose last cells Markdown would drop."""
     columns = 0
     for token in tokens:
-        columns = 0 if token.type == "table_open" else columns + (token.type == "th_open")
-        if token.type == "tr_open" and columns:
+        if token.type == "table_open":
+            columns = 0
+        elif token.type == "th_open":
+            columns += 1
+        elif token.type == "tr_open" and columns:
             row = lines[token.map[0]].strip()
             cells = re.split(r"(?<!\\)\|", row.lstrip("> \t").removeprefix("|"))
             if "".join(cells[columns:]).strip():
