@@ -5,7 +5,6 @@ from random import Random
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard
-from clusterlab.interviews import page_frames as ui
 from clusterlab.interviews.design_round.design_page import Animate, DesignPage
 from clusterlab.interviews.design_round.screens import (
     CHANGE,
@@ -22,7 +21,8 @@ from clusterlab.interviews.design_round.screens import (
 )
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.whole import MINUTES, DesignInterview
-from clusterlab.interviews.page_frames import Frame, Values, Visit
+from clusterlab.views import page_frames as ui
+from clusterlab.views.page_frames import Frame, Values, Visit
 
 
 class _Interview(DesignInterview):
@@ -111,7 +111,7 @@ class DesignInterviewPage(DesignPage):
             head,
             self._text,
             self._form(),
-            self._result + self._printed_html() * screen.is_editable,
+            self._result + (self._printed_html() if screen.is_editable else ""),
             layout="bench" if self._board else "card",
             announcement=" ".join(texts),
             is_over=session.is_over,
@@ -123,7 +123,7 @@ class DesignInterviewPage(DesignPage):
         if stage is None or self._session.is_over:
             return ""
         items = "".join(
-            f"<li{' aria-current=step' * (name == stage.name)}><span>{name}</span></li>"
+            f"<li{' aria-current=step' if name == stage.name else ''}><span>{name}</span></li>"
             for name in MINUTES
         )
         return f'<ol class="pr-stages" aria-label="Stages">{items}</ol>'

@@ -131,7 +131,8 @@ class Pushback:
                 *self._evidence(answer),
             )
             can_fix = bool(answer.outcomes) and self._bench.code is not None
-            blocks += (Speech("Can you fix it? Change the design, and run it again."),) * can_fix
+            if can_fix:
+                blocks += (Speech("Can you fix it? Change the design, and run it again."),)
             actions = (CHANGE, "Accept this, and go on") if can_fix else ("Go on",)
             shown = Screen(blocks, Choice(actions), title, is_timed=can_fix, subject=answer)
             if (yield shown) or not can_fix:
@@ -155,12 +156,12 @@ class Pushback:
     def _evidence(self, answer: Answer) -> Iterator[Block]:
         yield answer.measurements()
         is_steady = answer.follow_up.kind in ("healthy", "race", "data")
-        yield Timeline(answer.card._timeline, None if is_steady else answer.start_ms)
+        yield Timeline(answer.details.timeline, None if is_steady else answer.start_ms)
         if answer.causes:
             yield f"Likely cause: {' '.join(answer.causes)}"
         if excess := self._excess_machines(answer):
             yield Speech(excess)
-        if answer.outcomes and self._review._terms and answer.follow_up.kind != "healthy":
+        if answer.outcomes and self._review.terms and answer.follow_up.kind != "healthy":
             is_needed = self._review.breaks_brief(answer)
             yield Aside(
                 "Your design must survive this to solve the challenge."
@@ -171,8 +172,8 @@ class Pushback:
             yield example
 
     def _excess_machines(self, answer: Answer) -> str:
-        budget, used = getattr(self._review._requirements, "machines", None), answer.card.machines
-        if budget is None or self._review._terms is None or used <= budget:
+        budget, used = getattr(self._review.requirements, "machines", None), answer.card.machines
+        if budget is None or self._review.terms is None or used <= budget:
             return ""
         return f"Your design has {used} machines, but the budget is {budget}."
 
@@ -214,7 +215,9 @@ def _editing(answer: Answer, editor: Editor) -> Screen:
 def findings(review: Review) -> Iterator[Block]:
     """Describe the worst weaknesses that the follow-ups so far have found, and what held up."""
     weaknesses, answers = review.weaknesses(), review.answers()
-    counted = f"{len(weaknesses) or 'No'} weakness{'es' * (len(weaknesses) != 1)}"
+    counted = (
+        pluralize(len(weaknesses), "weakness", "weaknesses") if weaknesses else "No weaknesses"
+    )
     yield Speech(
         f"{counted} in {pluralize(len(answers), 'run')}." if answers else "No run has finished."
     )

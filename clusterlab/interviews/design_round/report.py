@@ -35,7 +35,9 @@ class DesignReview:
         with_progress_line(self._review.searching())
         lines = []
         for block in findings(self._review):
-            lines += [""] * isinstance(block, Speech | Aside) + as_text(block).splitlines()
+            if isinstance(block, Speech | Aside):
+                lines.append("")
+            lines += as_text(block).splitlines()
         wrap = partial(fill, width=TEXT_WIDTH, subsequent_indent="  ", break_on_hyphens=False)
         return "\n".join(map(wrap, lines)).strip()
 
@@ -56,4 +58,4 @@ def review_of(
         return DesignReview(Review(design, requirements, rules))
     if requirements or rules:
         raise ScenarioError("A challenge has its own requirements and rules, so pass no others.")
-    return DesignReview(design._review)
+    return DesignReview(design.review)
