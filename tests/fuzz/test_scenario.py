@@ -150,7 +150,7 @@ def test_choices_and_clocks_follow_the_script() -> None:
         ("kill n2 soon", "is not valid"),
         ("invoke n1 Import('os')", "there is no message class Import"),
         ("invoke n1 Put('#', ' #", "is not valid"),
-        ("invoke n1 Put(1)", "missing 1 required positional argument"),
+        ("invoke n1 CompareAndSet(1, 2)", "missing 1 required positional argument"),
         ("restart n2 keeps", "write `restart n2` or `restart n2 lose`"),
         ("lose", "`lose` needs a sender"),
         ("settle n1 n4", "no node 'n4'"),
