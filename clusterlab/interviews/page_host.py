@@ -102,7 +102,7 @@ class Host:
     def _continue(self, request: Mapping[str, Any], file: Path) -> dict[str, Any]:
         session, activity = self._restore(request["session"], file)
         kept = len(session["steps"])
-        fits = "step" not in request or request["step"]["frame"] == activity.frame().id
+        fits = "step" not in request or _fits(request["step"], activity)
         if kept < len(request["session"]["steps"]) or not fits:
             return {"frame": activity.frame().as_json(), "kept": kept, "notice": CHANGED}
         if request["type"] == "view":
@@ -127,7 +127,7 @@ class Host:
         session["steps"] = []
         try:
             for number, step in enumerate(wanted["steps"], 1):
-                if step["frame"] != activity.frame().id:
+                if not _fits(step, activity):
                     break
                 self._prefix = f"Restoring step {number} of {len(wanted['steps'])}. "
                 self._say("")
@@ -151,6 +151,10 @@ class Host:
 
     def _say(self, text: str) -> None:
         self._report(f"{self._prefix}{text}".strip())
+
+
+def _fits(step: Step, activity: Activity) -> bool:
+    return step["frame"] == activity.frame().id or activity.still_fits(step["action"])
 
 
 def _write_progress(file: Path, texts: Sequence[str]) -> None:

@@ -76,6 +76,10 @@ class Activity:
         """Return the current frame."""
         raise NotImplementedError
 
+    def still_fits(self, action: str) -> bool:  # noqa: ARG002 - used by subclasses
+        """Whether a stored action keeps its meaning, although an update has changed its frame."""
+        return False
+
     def act(self, action: str, values: Values) -> None:
         """Handle a button. Raise ScenarioError, and change nothing, if the values aren't usable."""
         raise NotImplementedError

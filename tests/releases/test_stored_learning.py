@@ -103,6 +103,15 @@ def test_the_site_restores_a_whole_backup(path):
     }
 
 
+@kept("practice/interviews.json")
+def test_an_unfinished_design_interview_continues_in_the_editor(path, tmp_path):
+    host = new_host(folder=tmp_path, challenges={})
+    for session in read(path):
+        response = host.respond({"type": "open", "session": session})
+        assert "notice" not in response, (session["route"], response["kept"])
+        assert response["frame"]["board"]["is_editable"]
+
+
 @kept("design/my_*.py")
 def test_a_saved_design_has_the_same_parts(path):
     assert readings.saved_design(path.read_text("utf-8")) == read(path.with_suffix(".json"))

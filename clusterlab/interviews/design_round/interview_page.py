@@ -24,6 +24,8 @@ from clusterlab.interviews.design_round.whole import MINUTES, DesignInterview
 from clusterlab.views import page_frames as ui
 from clusterlab.views.page_frames import Frame, Values, Visit
 
+_LINE_ACTIONS = ("send", "hint", "skip")
+
 
 class _Interview(DesignInterview):
     """An interview whose summary mentions no file and no command."""
@@ -50,9 +52,30 @@ class DesignInterviewPage(DesignPage):
         self._title = self._text = ""
         self._show("")
 
+    def still_fits(self, action: str) -> bool:
+        """Accept the steps up to the design's first verdict, whose order is always the same."""
+        screen, stage = self._session.screen, self._session.stage
+        if stage is None or self._session.bench.review is not None:
+            return action == "run" and screen.is_editable
+        match screen.prompt:
+            case Line() if stage.name == "Estimates" and not isinstance(screen.blocks[-1], Speech):
+                return False  # the previous estimate is no longer accepted
+            case Line() | Choice(is_question=True):
+                return action in _LINE_ACTIONS
+            case Choice():
+                return action == "0"
+            case Editor():
+                return action in ("0", "run")
+        return False  # a checklist may have other points now
+
     def act(self, action: str, values: Values) -> None:
         """Submit a reply, and do the runs that follow from it."""
         session = self._session
+        match session.screen.prompt:  # these two cases occur only in steps that an update affected
+            case Choice(options=options) if action in _LINE_ACTIONS:
+                session.submit(len(options) - 1)  # declines "Did you mean...?"
+            case Editor() if action == "0":
+                return  # the editor is already open
         reply = None if action in ("end", "run") else self._reply(action, values)
         typed = reply if isinstance(session.screen.prompt, Line) and action == "send" else ""
         with self._running() as printed:

@@ -26,7 +26,8 @@ export class Editor {
     const state = frame.board ?? boardFrom(form.querySelector("[name=code]"));
     const designs = this.store.storage.designs();
     for (const button of form.querySelectorAll("[data-load]")) button.hidden = !designs[button.dataset.load];
-    const saved = frame.needs_history ? session.state.draft?.code?.[0] : designs[state.key];
+    const { draft, resumesDesign } = session.state;
+    const saved = frame.needs_history && !resumesDesign ? draft?.code?.[0] : designs[state.key];
     this.key = state.key;
     this.code ??= saved ?? state.code;
     await this.loading;

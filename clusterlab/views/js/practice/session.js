@@ -115,6 +115,10 @@ export class Session {
   }
 
   advance({ frame, kept }, steps) {
+    // If steps have to be dropped, the editor will open with the saved design instead of the sketch.
+    if (kept !== undefined && (this.state.draft?.code || steps.some(({ values }) => values.code))) {
+      this.state.resumesDesign = true;
+    }
     Object.assign(this.state, { frame, steps: steps.slice(0, kept), spentS: 0, draft: null });
     this.save();
   }
