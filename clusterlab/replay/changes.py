@@ -103,10 +103,12 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
             ]
             return _limit_phrases(phrases, name)
     removed, added = old[kept:], new[kept:]
-    phrases = [f"truncates {_entries(len(removed))} from {name} ({_items(removed)})"] * bool(
-        removed
-    )
-    return phrases + [f"appends {_items(added)} to {name}"] * bool(added)
+    phrases = []
+    if removed:
+        phrases.append(f"truncates {_entries(len(removed))} from {name} ({_items(removed)})")
+    if added:
+        phrases.append(f"appends {_items(added)} to {name}")
+    return phrases
 
 
 def common_prefix_length(first: Sequence[Any], second: Sequence[Any]) -> int:
@@ -182,7 +184,7 @@ def glimpse(value: Any, depth: int = 3) -> str:
     if isinstance(value, Mapping | AbstractSet):
         return f"{{{', '.join(texts)}}}"
     if isinstance(value, tuple):
-        return f"({', '.join(texts)}{',' * (len(value) == 1)})"
+        return f"({', '.join(texts)}{',' if len(value) == 1 else ''})"
     return f"[{', '.join(texts)}]"
 
 
@@ -208,7 +210,8 @@ def _format(value: Any, exact: bool) -> str:
         inner = ", ".join(_format(item, exact) for item in value)
         if exact and kind in (set, frozenset):
             return f"{{{inner}}}" if inner else "set()"
-        return f"({inner}{',' * (len(value) == 1)})" if exact and kind is tuple else f"[{inner}]"
+        comma = "," if len(value) == 1 else ""
+        return f"({inner}{comma})" if exact and kind is tuple else f"[{inner}]"
     return repr(value)
 
 

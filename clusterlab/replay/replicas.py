@@ -132,7 +132,7 @@ class LogDiagrams:
         if self._letters:
             yield "In the logs, 2:A is command A from epoch 2, and [brackets] mean committed."
         for letter, command in self._letters.values():
-            yield f"  {letter} = {abbreviate(command)}{' (a no-op)' * (command is None)}"
+            yield f"  {letter} = {abbreviate(command)}{' (a no-op)' if command is None else ''}"
 
 
 def epoch_text(epoch: Any) -> str:

@@ -106,7 +106,8 @@ class Stall:
                 continue
             receivers: dict[NodeId, set[str]] = defaultdict(set)
             for step, data in group:
-                receivers[step.node].add(data["dst"] + " (down)" * self.last[data["dst"]].crashes)
+                is_down = self.last[data["dst"]].crashes
+                receivers[step.node].add(f"{data['dst']} (down)" if is_down else data["dst"])
             step, data = group[-1]
             variants = len({data["msg"] for _, data in group})
             count = f"{len(group)} times, " + (

@@ -104,21 +104,22 @@ class Ranking:
         """Sort the clues, and add the steps that run rare code on the way to the failure."""
         rarity, scores = self.baseline.rarity, dict[Clue, float]()
         kinds = {(c.weight, _kind_of(c.step), c.declared): c for c in reversed(clues)}
-        for clue in filter({*kinds.values()}.__contains__, clues):
+        earliest = set(kinds.values())
+        for clue in (clue for clue in clues if clue in earliest):
             is_certain = clue.weight is Weight.WRONG  # the earliest one is the cause of the others
             interest = 0 if is_certain else _interest(rarity(clue.step).values())
             scores[clue] = CLUE_SCORES[clue.weight] + (
                 1 if clue.is_specific and not is_certain else interest
             )
         self.clues = list(scores)
-        best = max(scores, key=scores.__getitem__, default=None)
+        best = max(scores, key=lambda clue: scores[clue], default=None)
         if best is not None and best.related:  # it leads to the rare steps, and explains more
             scores[best] += 1
         anchors = [best.step] if best else []
         for step, distance, link in self._sources(anchors):
             clue = Clue(Weight.UNUSUAL, step, f"{step.node} {link}")
             scores[clue] = _nearness(distance) * _interest(rarity(step).values()) + 0.1
-        return sorted(scores, key=scores.__getitem__, reverse=True)
+        return sorted(scores, key=lambda clue: scores[clue], reverse=True)
 
     def _sources(self, ends: Sequence[RecordedStep]) -> list[Source]:
         """Return the steps on which some steps depend, followed by the other candidates."""
@@ -159,7 +160,7 @@ class Ranking:
                 taken = self.baseline.branches(other.step)
                 old = {branch for branch in taken if (branch[0], branch[2]) in lines}
                 scores[other] = factor * _interest(rarity(other.step, old).values())
-            best = max(scores, key=scores.__getitem__, default=None)
+            best = max(scores, key=lambda clue: scores[clue], default=None)
             if best is None or scores[best] < 0.15:
                 break
             related.append(

@@ -112,7 +112,8 @@ def _routine(steps: Sequence[RecordedStep]) -> str:
     rest = sum(count for _, count in counts[4:])
     first, last = steps[0].number, steps[-1].number
     span = f"step {first}" if first == last else f"steps {first} to {last}"
-    return f"       ... {span}: {join_with_and([*kinds, *[f'{rest:,} more'] * bool(rest)])}"
+    more = [f"{rest:,} more"] if rest else []
+    return f"       ... {span}: {join_with_and([*kinds, *more])}"
 
 
 def _is_delayed(step: RecordedStep) -> bool:
