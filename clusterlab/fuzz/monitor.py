@@ -40,7 +40,7 @@ from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
-from clusterlab.sim.host import Host, HostEnv
+from clusterlab.sim.host import DUE_MS, Host, HostEnv
 from clusterlab.sim.recording import Recording
 
 T = TypeVar("T")
@@ -545,7 +545,8 @@ class MonitoredSimulation(Simulation):
 
     def advance_until(self, condition: Callable[[], bool], end_ms: float) -> None:
         """Advance to `end_ms`, or stop earlier as soon as `condition()` is true."""
-        while self._heap and self._heap[0][0] <= end_ms:
+        heap = self._queue.heap
+        while heap and heap[0][DUE_MS] <= end_ms:
             self._advance(end_ms, once=True)
             if condition():
                 end_ms = self._now  # finish the other events at this same instant

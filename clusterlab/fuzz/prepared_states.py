@@ -86,7 +86,8 @@ def _fire(sim: MonitoredSimulation, host: Host, timer: Timer) -> None:
     count, _ = fire_until_visible(host.node, timer, now_ms)
     for number in range(1, count + 1):
         sim.apply(Skew(host.id, now_ms + number * FIRING_MS - int(sim.now_ms)))
-        cause = next(e[5] for e in sim._pending_entries() if e[1] == host.timers[timer])
+        timers = sim._queue.timers(host)
+        cause = next(entry.cause for entry in timers if entry.number == host.timers[timer])
         sim._fire(host, timer, cause)
 
 

@@ -3,6 +3,8 @@
 Ray creates, locates and terminates the process. It also delivers calls from the driver (the user's
 program). Ray's retries and restarts are turned off, because a retried call would run an operation
 that the user never requested. Messages between nodes bypass Ray; see `transport.py`.
+
+`__init__.py` follows a node from `Cluster(...)` to this actor, and a message on to the next actor.
 """
 
 from __future__ import annotations
@@ -76,12 +78,9 @@ class NodeProcess:
 
     @ray.method(concurrency_group="control")
     def control(self, request: bytes) -> bytes:
-        """Call one of the host's control methods between event loop turns.
-
-        Return the pickled result.
-        """
-        method, args = self._wire.loads(request)
-        return self._wire.dumps(self._host.control(method, *args))
+        """Run a function on the host between event loop turns, and return its pickled result."""
+        function, args = self._wire.loads(request)
+        return self._wire.dumps(self._host.control(function, *args))
 
     @ray.method(concurrency_group="invoke")
     def invoke(self, node: NodeId, operation: bytes, limit_s: float) -> bytes | None:

@@ -1,57 +1,31 @@
 """The live cluster, in which each server is a separate process and faults are real.
 
-| fault | implementation |
-|---|---|
-| kill | The process is killed. Its file on disk is kept. |
-| pause, resume | The process receives SIGSTOP or SIGCONT. |
-| restart | A new process starts and reads the old disk (or an empty one). |
-| partition, isolate, link, heal | Every process updates its switch. In-flight messages obey it. |
-| skew | The node's clock is adjusted. |
-| lying disk | Saved values are kept only in the process's memory. |
-| corrupt disk | A bit is flipped in the file. |
-| hold, release, drop, duplicate a message | The receiving process changes its message queue. |
-
-All clients share one extra process, which starts when the first client is added, so that 64 clients
-don't need 64 processes. A fault injected into a client affects only that client, not the process.
+`LiveCluster` is the object that the user's program holds. It owns the run's files, waits for
+conditions and reads the nodes' states. It leaves starting and watching the processes to
+`supervisor.py`, and faults to `fault_injector.py`.
 """
 
 from __future__ import annotations
 
-import contextlib
-import itertools
 import shutil
 import sys
 import tempfile
 import threading
 import time
 import weakref
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar, cast
 
 from clusterlab._runtime import temporary
-from clusterlab._runtime.context import Context
 from clusterlab._runtime.starting import shown_as_starting
 from clusterlab._runtime.waiting import Wait, bind, ipython_shell, waiting_for
-from clusterlab.core import errors
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Health
-from clusterlab.core.effects import ACCURATE_CLOCK, Clock
-from clusterlab.core.errors import ClusterlabError, ClusterStopped, EngineUnavailable, ScenarioError
+from clusterlab.core.errors import ClusterStopped, EngineUnavailable
 from clusterlab.core.faults import (
-    DiskFault,
     Fault,
-    Heal,
-    Kill,
-    LinkFault,
-    MessageFault,
-    Pause,
-    ProcessFault,
     Restart,
-    Resume,
-    Skew,
-    has_effect,
 )
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.aliases import with_old_keys
@@ -61,23 +35,20 @@ from clusterlab.core.node import Message, Node, NodeId, restart
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, StateData
-from clusterlab.live import records as r
+from clusterlab.live import host_faults
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
-from clusterlab.live.disk import change_disk, delete_disk, newest_frame, read_disk
-from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
-from clusterlab.live.merge import DRIVER, Crash
-from clusterlab.live.processes import CLIENTS, Process, Processes
+from clusterlab.live.disk import read_disk
+from clusterlab.live.fault_injector import FaultInjector
+from clusterlab.live.host import Host
+from clusterlab.live.processes import CLIENTS, Processes
 from clusterlab.live.remains import Memory, Remains
 from clusterlab.live.remote import Machines
 from clusterlab.live.session import PREFIX, Progress, session
+from clusterlab.live.supervisor import Supervisor, remove_old_files
 from clusterlab.live.wire import Wire, vocabulary
 
 TICK_S = 1 / 30
-TICK_WORK_S = 0.010
-"""How long the collector may work per tick. Unread records stay in the journals."""
-UNRESPONSIVE_S = 3.0
-"""If a machine is unresponsive for this long, the trace stops waiting for its records."""
 TRACE_LIMIT = 1_000_000
 """Once the trace has this many events, further messages, timers and saves are left out."""
 
@@ -138,18 +109,11 @@ class LiveCluster(BaseCluster):
         super().__init__(nodes, network=network, client=client, seed=seed, speed=speed)
         self._record = record
         self.trace.meta["record"] = record
-        self._initial_nodes = {node.id: node for node in nodes}
         self._keep_directory = directory is not None
         self._progress = progress or _print_progress
         self._clock = ClusterClock(time.monotonic(), speed)
-        self._clocks: dict[NodeId, Clock] = {}
-        self._health: dict[NodeId, Health] = {}
-        self._faults: list[Fault] = []  # the network faults currently in effect
-        self._incarnations = itertools.count(1)
         self._control_lock = threading.RLock()
-        self._locks: defaultdict[HostName, threading.RLock] = defaultdict(threading.RLock)
         self._failures: list[Exception] = []
-        self._pending_kills: set[NodeId] = set()  # nodes that were told to crash in their next step
         self._lost: set[str] = set()  # machines whose loss was reported
         self._ticked = threading.Condition()
         self._end_ms: float | None = None
@@ -184,6 +148,12 @@ class LiveCluster(BaseCluster):
         if session.directory is None:
             self._machines.local.home = root
         self._processes = Processes(self._wire, self._directory, self._machines)
+        self._supervisor = Supervisor(
+            self, self._processes, self._collector, self._wire, self._failures, record=self._record
+        )
+        self._injector = FaultInjector(
+            self._supervisor, self._processes, self._collector, self._control_lock
+        )
         self._start_servers(nodes)
         if address not in (None, "local"):
             self._progress(self._describe_placement())
@@ -193,52 +163,16 @@ class LiveCluster(BaseCluster):
             path = Path(directory).absolute()
             path.mkdir(parents=True, exist_ok=True)
             for name in (*self.servers, CLIENTS):
-                self._remove_old_files(path, name)
+                remove_old_files(path, name)
             return path
         return Path(tempfile.mkdtemp(prefix="run-", dir=root))
-
-    def _remove_old_files(self, directory: Path, name: HostName) -> None:
-        """Remove the disk and journals that an earlier cluster's process left behind."""
-        delete_disk(disk_path(directory, name))
-        for old in directory.glob(f"{file_stem(name)}.*.journal"):
-            old.unlink()
-
-    def _create(self, name: HostName, context: Context | None = None) -> Process:
-        """Launch a server's process, or the clients' process, without waiting for it."""
-        incarnation, machine, alone = (
-            next(self._incarnations),
-            self._processes.place(name),
-            name != CLIENTS,
-        )
-        config = ProcessConfig(
-            name,
-            incarnation,
-            str(machine.folder),
-            machine.address(incarnation),
-            self.network,
-            tuple(self._faults),
-            self.seed,
-            alone,
-            self._record,
-            str(machine.home or ""),
-            self._processes.key,
-        )
-        context = context or self._processes.capture()
-        return self._processes.make(config, (name,) if alone else (), machine, context)
 
     def _start_servers(self, nodes: list[Node]) -> None:
         subject = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
         self._progress(f"starting {subject} in its own process ...")
-        start_s, context = time.monotonic(), self._processes.capture()
-        for node in nodes:
-            self._create(node.id, context)
-        self._processes.wait_until_ready(self.servers)
-        self._clock = self._processes.clock = ClusterClock(time.monotonic(), self.speed)
-        self._processes.where.update({node.id: node.id for node in nodes})
-        for process in self._processes.all():
-            self._collector.open(process.name, process.incarnation, process.journal, 0.0)
-        self._processes.begin({node.id: [NodeStart(node)] for node in nodes})
-        self._health.update(dict.fromkeys(self.servers, "up"))
+        start_s = time.monotonic()
+        self._supervisor.start_servers(nodes)
+        self._clock = self._processes.clock
         subject = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
         self._progress(f"{subject} up ({time.monotonic() - start_s:.1f} s).")
 
@@ -256,7 +190,7 @@ class LiveCluster(BaseCluster):
         with self._control_lock:
             if self._stopped:
                 return
-            processes = getattr(self, "_processes", None)
+            processes = self._processes if hasattr(self, "_supervisor") else None
             self._ended_by_shutdown = processes is not None and not processes.connection.is_open
             self._stopped = True
         try:
@@ -270,7 +204,7 @@ class LiveCluster(BaseCluster):
             self._remains.close()
         if processes is not None:
             self._collector.finish()
-            self._process_crashes()
+            self._supervisor.process_crashes()
             processes.leave()
         if not self._keep_directory and hasattr(self, "_directory"):
             shutil.rmtree(self._directory, ignore_errors=True)
@@ -385,22 +319,8 @@ class LiveCluster(BaseCluster):
         """Collect new records and detect processes that have exited unexpectedly."""
         if self._stop_if_ray_was_shut_down():
             return
-        running = [process for process in self._processes.all() if process.alive]
-        self._collector.set_unresponsive(
-            {
-                process.incarnation
-                for process in running
-                if process.machine.unresponsive_s > UNRESPONSIVE_S
-            }
-        )
-        self._collector.collect(TICK_WORK_S)
-        self._process_crashes()
-        for process in self._processes.all():
-            if self._processes.is_gone(process):
-                with self._locks[process.name]:
-                    if self._processes.is_gone(process) and not self._stopped:
-                        process.alive = False
-                        self._on_crash(process, self.now_ms)
+        self._supervisor.read_journals()
+        self._supervisor.detect_exits(lambda: self._stopped)
         self._report_lost_machines()
         with self._ticked:
             self._ticked.notify_all()
@@ -419,35 +339,9 @@ class LiveCluster(BaseCluster):
                 self._progress(message)
                 self._collector.note("machine is gone", message)
 
-    def _process_crashes(self) -> None:
-        crashes = self._collector.crashes
-        while crashes:
-            crash = crashes.popleft()
-            if crash.node in self._health:
-                self._health[crash.node] = "dead"
-            if crash.message:
-                self._failures.append(_as_error(crash))
-
     def _raise_failure(self) -> None:
         if self._failures:
             raise self._failures.pop(0)
-
-    def _on_crash(self, process: Process, at_ms: float) -> None:
-        """Handle the crash of a process that was killed, or found dead, at `at_ms`.
-
-        Mark its nodes as dead, notify the other processes, and finish reading its journal.
-        """
-        for node in process.nodes:
-            self._health[node] = "dead"
-        self._processes.introduce(process)
-        saved = None
-        with contextlib.suppress(ScenarioError):  # its machine is gone or unresponsive
-            saved = process.machine.call(newest_frame, process.disk, process.incarnation)
-        self._collector.close(process.name, process.incarnation, at_ms, saved, process.nodes)
-        self._process_crashes()
-        classes = {cls for node in [*self._initial_nodes.values()] for cls in type(node).__mro__}
-        ours = {cls.__module__ for cls in classes if cls.__module__.startswith("clusterlab.")}
-        self._processes.prepare_replacements(sorted(ours))
 
     # --- inspection ---
 
@@ -457,18 +351,18 @@ class LiveCluster(BaseCluster):
         If the node has crashed or is paused, return its saved fields. After `stop`, return the
         fields that it had at the end.
         """
-        check_name(node, self._health)
+        check_name(node, self._supervisor.health)
         if (memory := self._read_memory(node)) is not None:
-            return with_old_keys(dict(memory[0]), type(self._initial_nodes[node]))
+            return with_old_keys(dict(memory[0]), type(self._supervisor.initial_nodes[node]))
         # The disk holds only the fields that changed. The others keep their initial values.
-        return {**self._initial_nodes[node].saved(), **self._read_disk(node)}
+        return {**self._supervisor.initial_nodes[node].saved(), **self._read_disk(node)}
 
     def _read_memory(self, node: NodeId) -> Memory | None:
         """Return a node's fields and timers, or None if its process can't report them."""
         process, memory = self._processes.of(node), None
-        is_launching = self._is_dead(node) and not process.has_started
+        is_launching = self._supervisor.is_dead(node) and not process.has_started
         if not self._stopped and process.alive and not process.paused and not is_launching:
-            memory = self._processes.query(process, "state", node)
+            memory = self._processes.query(process, Host.state, node)
         # A stopped cluster's process may already belong to the next cluster.
         return self._remains.memory(node, self._wire) if self._stopped else memory
 
@@ -480,16 +374,16 @@ class LiveCluster(BaseCluster):
 
     def health(self, node: NodeId) -> Health:
         """Return the node's health: `up`, `paused` or `dead`."""
-        check_name(node, self._health)
-        return self._health[node]
+        check_name(node, self._supervisor.health)
+        return self._supervisor.health[node]
 
     def pid(self, node: NodeId) -> int:
         """Return the ID of the process that runs the node."""
-        check_name(node, self._health)
+        check_name(node, self._supervisor.health)
         return self._processes.of(node).pid
 
     def _server_pids(self) -> dict[NodeId, int]:
-        running = (node for node in self.servers if self._health[node] != "dead")
+        running = (node for node in self.servers if self._supervisor.health[node] != "dead")
         return {} if self._stopped else {node: self.pid(node) for node in running}
 
     def _process_details(self) -> dict[NodeId, dict[str, str]]:
@@ -508,8 +402,8 @@ class LiveCluster(BaseCluster):
         in_flight = self._collector.in_flight()
         nodes, timers = {}, []
         for name in names:
-            node = self._initial_nodes[name].copy()
-            if self._health[name] == "up":
+            node = self._supervisor.initial_nodes[name].copy()
+            if self._supervisor.health[name] == "up":
                 result = self._read_memory(name)
                 if result is None:
                     return None
@@ -527,68 +421,26 @@ class LiveCluster(BaseCluster):
             servers=[nodes[name] for name in self.servers],
             clients=[nodes[name] for name in self.clients],
             disks={name: node.saved() for name, node in nodes.items()},
-            dead=frozenset(name for name in names if self._health[name] == "dead"),
-            paused=frozenset(name for name in names if self._health[name] == "paused"),
+            dead=frozenset(name for name in names if self._supervisor.health[name] == "dead"),
+            paused=frozenset(name for name in names if self._supervisor.health[name] == "paused"),
             timers=sorted(timers, key=lambda timer: timer.due_ms),
-            faults=tuple(self._faults),
+            faults=tuple(self._supervisor.network_faults),
             statuses={name: cast("StateData", self.status(name)) for name in names},
             in_flight=in_flight,
             events=events,
         )
 
-    # --- clients ---
+    # --- new nodes and operations ---
 
     def _add_client(self, node: Node) -> None:
         with self._control_lock:
             self._check_running()
-            self._register(node)
-            if CLIENTS not in self._processes:
-                self._start_client_process()
-            self._processes.where[node.id] = CLIENTS
-            self._processes.control_all("update_placement", {node.id: CLIENTS})
-            clients = self._processes.of(node.id)
-            clients.nodes += (node.id,)
-            self._health[node.id] = "up"
-            self._processes.control([clients], "start_nodes", [NodeStart(node)])
+            self._supervisor.add_client(node)
 
     def _add_server(self, node: Node) -> None:
         with self._control_lock:
-            self._register(node)
-            self._remove_old_files(self._directory, node.id)
-            process = self._create(node.id)
-            with Wait(self, f"{node.id} to start") as wait:
-                self._processes.wait_until_ready((node.id,), wait.poll)
-            self._collector.open(node.id, process.incarnation, process.journal, self.now_ms)
-            self._processes.where[node.id] = node.id
-            self._health[node.id] = "up"
-            self._register_server(node)
-            # The others must know the new server before its first message makes them reply.
-            self._processes.introduce(process)
-            self._processes.control_all("update_placement", {node.id: node.id})
-            self._processes.begin({node.id: [NodeStart(node)]})
-
-    def _register(self, node: Node) -> None:
-        """Remember a new node's initial state, and tell the processes about its classes."""
-        # An unresponsive process could receive a message before it learns about the new classes. In
-        # that case, we don't register them, and each value is pickled with its class instead.
-        are_all_responsive = all(
-            p.machine.is_responsive and not p.paused for p in self._processes.all()
-        )
-        if new := self._wire.missing(vocabulary([node])):
-            self._processes.send_modules(new)
-        if new and are_all_responsive:
-            shipped = self._wire.ship_vocabulary(new, self._wire.reloaded_modules(new))
-            self._wire.learn(new)
-            self._processes.control_all("learn_classes", shipped)
-        self._initial_nodes[node.id] = node
-
-    def _start_client_process(self) -> None:
-        process = self._create(CLIENTS)
-        with Wait(self, "the clients to start") as wait:
-            self._processes.wait_until_ready((CLIENTS,), wait.poll)
-        self._collector.open(CLIENTS, process.incarnation, process.journal, self.now_ms)
-        self._processes.introduce(process)
-        self._processes.begin({CLIENTS: []})
+            remove_old_files(self._directory, node.id)
+            self._supervisor.add_server(node, on_ready=self._register_server)
 
     def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         self._check_running()
@@ -597,7 +449,7 @@ class LiveCluster(BaseCluster):
         end = time.monotonic() + limit_s
         process = self._processes.of(node)
         with waiting_for(self, node, limit_ms) as wait:
-            if self._health[node] != "dead":
+            if self._supervisor.health[node] != "dead":
                 call = self._processes.invoke(process, node, operation, limit_s)
                 while time.monotonic() < end + 0.5:
                     is_done, result = call(0.05)
@@ -616,140 +468,27 @@ class LiveCluster(BaseCluster):
     def submit(self, node: NodeId, operation: Message) -> None:
         """Submit an operation to a node without waiting. The result appears in the history."""
         self._check_running()
-        check_name(node, self._health)
-        if self._health[node] != "dead":
+        check_name(node, self._supervisor.health)
+        if self._supervisor.health[node] != "dead":
             self._processes.submit(self._processes.of(node), node, operation)
 
     # --- faults ---
 
     def _apply(self, fault: Fault) -> bool:
         self._check_running()
-        if isinstance(fault, LinkFault | Heal):
-            with self._control_lock:
-                self._apply_network_fault(fault)
-            return True
-        if isinstance(fault, MessageFault):
-            return self._apply_message_fault(fault)
-        node = fault.affected_node or ""
-        # Lock per process, so that a restart (about a second) doesn't delay faults on other nodes.
-        with self._locks[self._processes.where[node]]:
-            if not has_effect(fault, self._health[node]):
-                return False
-            self._finish_crash(node)
-            process = self._processes.of(node)
-            if isinstance(fault, DiskFault):
-                return self._apply_disk_fault(process, node, fault)
-            if isinstance(fault, Skew):
-                self._skew(process, fault)
-            elif not isinstance(fault, ProcessFault):  # `apply` injects a compound fault's parts
-                self._log(process.name, fault)
-            elif isinstance(fault, Kill) and fault.effects is not None:
-                self._pending_kills.add(node)
-                # The process keeps running.
-                self._processes.control([process], "apply_fault", fault)
-            elif process.name == CLIENTS:
-                self._apply_client_fault(process, fault)
-            else:
-                self._apply_server_fault(process, fault)
-            return True
-
-    def _finish_crash(self, node: NodeId) -> None:
-        """End the process of a server that has recorded its crash, but wasn't seen to exit yet."""
-        process = self._processes.of(node)
-        if self._is_dead(node) and process.alive and process.name != CLIENTS:
-            self._processes.kill(process)
-            self._on_crash(process, self.now_ms)
+        return self._injector.apply(fault)
 
     def _cancel_pending_kills(self) -> None:
-        while self._pending_kills:
-            node = self._pending_kills.pop()
+        while self._injector.pending_kills:
+            node = self._injector.pending_kills.pop()
             process = self._processes.of(node)
             if process.paused:  # a stopped process can't reply
                 self.resume(node)
-            if self._health[node] == "dead" or self._processes.query(process, "cancel_kill", node):
+            has_crashed = partial(self._supervisor.is_dead, node)
+            if has_crashed() or self._processes.query(process, host_faults.cancel_kill, node):
                 continue
             # The node has just crashed, and it can be restarted only once that has been noticed.
-            self.run_until(partial(self._is_dead, node), what=f"{node}'s crash to be noticed")
-
-    def _is_dead(self, node: NodeId) -> bool:
-        return self._health[node] == "dead"
-
-    def _apply_network_fault(self, fault: Fault) -> None:
-        if isinstance(fault, Heal):
-            self._faults.clear()
-        else:
-            self._faults.append(fault)
-        self._log(DRIVER, fault)
-        self._processes.control_all("set_network_faults", tuple(self._faults))
-        if isinstance(fault, Heal):
-            self._processes.control_all("release")
-
-    def _apply_message_fault(self, fault: MessageFault) -> bool:
-        """Ask the receiving process to apply a fault to a single message."""
-        found = self._collector.flight(fault.message)
-        if found is None:
-            return False
-        name, dst = found
-        process = self._processes.of(dst)
-        if process.paused:  # the process applies the fault when it resumes
-            self._processes.control([process], "apply_message_fault", fault, name)
-            return True
-        return process.alive and bool(
-            self._processes.query(process, "apply_message_fault", fault, name)
-        )
-
-    def _apply_disk_fault(self, process: Process, node: NodeId, fault: DiskFault) -> bool:
-        if process.paused:  # the process applies the fault when it resumes
-            self._processes.control([process], "change_disk", fault)
-            return True
-        if process.alive:
-            return bool(self._processes.query(process, "change_disk", fault))
-        if not process.machine.call(change_disk, process.disk, node, fault):
-            return False
-        self._log(process.name, fault)
-        return True
-
-    def _skew(self, process: Process, fault: Skew) -> None:
-        at_ms = self.now_ms  # shared by this process, its later incarnations and the trace
-        self._clocks[fault.node] = fault.clock(at_ms)
-        if process.alive:
-            self._processes.control([process], "apply_fault", fault, at_ms)
-        else:
-            self._log(process.name, fault, at_ms)
-
-    def _log(self, stream: str, fault: Fault, at_ms: float | None = None) -> None:
-        now = self.now_ms if at_ms is None else at_ms
-        self._collector.add(stream, (r.FAULT, now, fault.affected_node, fault.kind, fault.data()))
-
-    def _apply_client_fault(self, process: Process, fault: ProcessFault) -> None:
-        node = fault.affected_node or ""
-        if not process.alive:
-            raise ScenarioError(
-                "The process that runs the clients was killed from outside clusterlab. Create a "
-                "new cluster."
-            )
-        self._processes.control([process], "apply_fault", fault)
-        self._health[node] = fault.health_after
-
-    def _apply_server_fault(self, process: Process, fault: Fault) -> None:
-        node = process.name
-        match fault:
-            case Kill():
-                self._health[node] = "dead"
-                killed_ms = self.now_ms  # on a busy machine, a process exits long after it stops
-                self._processes.kill(process)
-                self._on_crash(process, killed_ms)
-            case Restart():
-                self._restart([fault])
-            case Pause():
-                self._processes.pause(process)
-                self._health[node] = "paused"
-                self._log(process.name, fault)
-            case Resume():
-                self._log(process.name, fault)
-                self._health[node] = "up"
-                self._processes.resume(process)
-                self._processes.control([process], "set_network_faults", tuple(self._faults))
+            self.run_until(has_crashed, what=f"{node}'s crash to be noticed")
 
     def _apply_repairs(self, needed: Iterable[Fault]) -> None:
         """Restart the servers together, so that none runs for long without the others."""
@@ -759,69 +498,7 @@ class LiveCluster(BaseCluster):
                 restarts.append(repair)
             else:
                 self.apply(repair)
-        with contextlib.ExitStack() as locks:
-            for node in sorted(fault.node for fault in restarts):
-                locks.enter_context(self._locks[node])
-                self._finish_crash(node)
-            self._restart([fault for fault in restarts if self._is_dead(fault.node)])
-
-    def _restart(self, restarts: list[Restart]) -> None:
-        """Restart crashed servers, whose locks the caller holds. Raise if one of them can't."""
-        stranded = [
-            fault
-            for fault in restarts
-            if self._processes.of(fault.node).machine.gone and fault.disk != "lose"
-        ]
-        if possible := [fault for fault in restarts if fault not in stranded]:
-            self._begin_again(possible, self._replace_processes(possible))
-        if stranded:
-            old = self._processes.of(stranded[0].node)
-            raise ScenarioError(
-                f"{old.name} can't restart because its disk is on {old.machine.name}, and that "
-                f"machine is gone. Continue without it, or use restart({old.name!r}, disk='lose') "
-                "to start it on another machine with an empty disk, which loses everything it "
-                "had saved."
-            )
-
-    def _replace_processes(self, restarts: list[Restart]) -> list[Process]:
-        """Launch new processes, and wait for them. If that fails, the servers remain crashed."""
-        names = [fault.node for fault in restarts]
-        crashed, context = [*map(self._processes.of, names)], self._processes.capture()
-        try:
-            for old, fault in zip(crashed, restarts, strict=True):
-                if fault.disk == "lose" and not old.machine.gone:
-                    old.machine.call(delete_disk, old.disk)
-                self._create(old.name, context)
-            with Wait(self, f"{', '.join(names)} to start") as wait:
-                self._processes.wait_until_ready(names, wait.poll)
-        except BaseException:  # such as an interrupt
-            for old in crashed:
-                self._processes.revert_to(old)
-            raise
-        return [*map(self._processes.of, names)]
-
-    def _begin_again(self, restarts: list[Restart], processes: list[Process]) -> None:
-        starts = {}
-        for fault, process in zip(restarts, processes, strict=True):
-            node = fault.node
-            self._collector.open(node, process.incarnation, process.journal, self.now_ms)
-            self._log(node, fault)
-            self._health[node] = "up"
-            clock = self._clocks.get(node, ACCURATE_CLOCK)
-            starts[node] = [NodeStart(self._initial_nodes[node], clock, again=True)]
-        try:  # the others must know a new process before its first message makes them reply
-            self._processes.introduce(*processes)
-        finally:
-            self._processes.begin(starts)
-        with self._control_lock:  # a network fault may have been injected in the meantime
-            self._processes.control(processes, "set_network_faults", tuple(self._faults))
-
-
-def _as_error(crash: Crash) -> ClusterlabError:
-    kind = getattr(errors, crash.kind, ClusterlabError)
-    error: ClusterlabError = kind(crash.message)
-    error.add_note(f"In the process of {crash.node}:\n{crash.details}")
-    return error
+        self._injector.restart_together(restarts)
 
 
 def _collect(cluster_ref: weakref.ref[LiveCluster]) -> None:

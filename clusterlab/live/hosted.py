@@ -18,6 +18,7 @@ from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.trace import status_reader
 from clusterlab.core.values.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv
+from clusterlab.live.records import MessageName
 
 HostName = str
 Address: TypeAlias = str | tuple[str, int]
@@ -99,6 +100,35 @@ class Channel:
         """If the link has no faults in `switch`, its delay as given by `Switch.healthy_delays`."""
 
 
+class Entry(NamedTuple):
+    """A message or timer in the `EventQueue`."""
+
+    due_ms: float
+    number: int
+    """Identifies the entry, and breaks ties between equal due times."""
+    node: NodeId
+    """The node that will handle the payload."""
+    src: NodeId | None
+    """The sender, or None for a timer."""
+    payload: Any
+    """The message or timer."""
+    name: MessageName | None
+    """The message's name in the journals, or None for a timer or a submitted operation."""
+
+
+@dataclass(slots=True)
+class TimerDeadline:
+    """A pending timer, as it was last set.
+
+    Its `Entry` may be left from an earlier setting. The entry is then due sooner, and holds a timer
+    that is equal but not identical, such as one with the same dict in another order.
+    """
+
+    timer: Timer
+    due_ms: float
+    entry_number: int
+
+
 class HostedNode:
     """A node inside its process, with its clock, timers, queued messages and waiting callers."""
 
@@ -107,9 +137,9 @@ class HostedNode:
         "channels",
         "crash_after",
         "env",
-        "held",
         "id",
         "last_status",
+        "missed",
         "node",
         "paused",
         "random",
@@ -128,14 +158,10 @@ class HostedNode:
         self.alive = True
         self.paused = False
         self.crash_after: int | None = None
-        self.timers: dict[Timer, list[Any]] = {}
-        """For each pending timer, the number of its heap entry, its due time and the timer itself.
-
-        The time in the heap entry is never later than the due time. The key and the heap entry may
-        hold an earlier, equal timer, such as one with the same dict in another order.
-        """
+        """If set, the node crashes in its next step, after this many effects."""
+        self.timers: dict[Timer, TimerDeadline] = {}
         self.channels: dict[NodeId, Channel] = {}
-        self.held: list[tuple[Any, ...]] = []
+        self.missed: list[Entry] = []  # the entries that came due while the node was paused
         self.waiting: list[WaitingCall] = []
         self.read_status = status_reader(type(node), record=record)
         self.last_status: Mapping[str, Any] | None = None

@@ -57,7 +57,9 @@ class Forwarder:
         is_handled = False
         current: logging.Logger | None = logger
         while current is not None:
-            for handler in filter(self._local.__contains__, current.handlers):
+            for handler in current.handlers:
+                if handler not in self._local:
+                    continue
                 is_handled = True
                 if record.levelno >= max(handler.level, logger.getEffectiveLevel()):
                     handler.handle(record)

@@ -88,7 +88,7 @@ def is_alive(pid: int) -> bool:
         if psutil.Process(pid).status() != psutil.STATUS_ZOMBIE:
             return True
         # The main thread has exited, but another thread may still be finishing a system call. Until
-        # Wait up to `limit_s` seconds for `condition()` to be true
+        # it does, the process keeps its files and locks.
         return len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
     except (psutil.Error, OSError):
         return False

@@ -228,7 +228,8 @@ class Merger:
         if kind == r.STEP:
             self._step(self._incarnations[name], *record[1:])
         elif kind == r.DROPPED:
-            self._drop(record[3], record[1], record[4])
+            _, at_ms, _, message, reason = record
+            self._drop(message, at_ms, reason)
         elif kind == r.FAULT:
             _, at_ms, node, event_kind, data = record
             seq = self._add(at_ms, node, event_kind, data, None)
@@ -236,9 +237,11 @@ class Merger:
                 self._restarts[node] = seq
                 self._statuses.pop(node, None)
         elif kind == r.INCARNATION:
-            self._incarnations[name] = record[2]
+            _, _, incarnation = record
+            self._incarnations[name] = incarnation
         elif kind == r.DUPLICATED:
-            self._add_duplicate(record[1], *record[3:])
+            _, at_ms, _, message, copy, delay_ms = record
+            self._add_duplicate(at_ms, message, copy, delay_ms)
         else:
             self._end(*record[1:])
 
@@ -346,12 +349,14 @@ class Merger:
 
     def _resolve_late_send(self, name: r.MessageName, record: r.Record) -> None:
         """Add the delivery or drop of a message whose send was recorded late."""
-        if record[0] == r.DROPPED:
-            self._drop(name, record[1], record[4])
+        kind, at_ms, *details = record
+        if kind == r.DROPPED:
+            _, _, reason = details
+            self._drop(name, at_ms, reason)
             return
         flight = self._in_flight.pop(name)
         data: DeliverData = {"src": flight.src, "msg": flight.msg}
-        self._add_unless_full(record[1], flight.dst, "deliver", data, flight.seq)
+        self._add_unless_full(at_ms, flight.dst, "deliver", data, flight.seq)
 
     def _add_rare_output(
         self,

@@ -1,10 +1,11 @@
 """Collects the effects of a turn, so that they can be performed together when it ends.
 
 The outbox decides whether each message is delayed, dropped or duplicated (`Switch.transmit`), and
-prepares a journal record for each effect. The outbox doesn't perform any effects itself.
+prepares a journal record for each effect. Timers go straight into the event queue, but nothing
+leaves the process before `Host.perform_effects`.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from clusterlab.core.delays import Delay, draw_ms
@@ -26,26 +27,20 @@ from clusterlab.core.node import (
 from clusterlab.core.values import Splice
 from clusterlab.live import records as r
 from clusterlab.live.disk import EncodedSave, encode_save
+from clusterlab.live.event_queue import Envelope, EventQueue
 from clusterlab.live.hosted import Channel, HostedNode, HostName, ProcessConfig
 from clusterlab.live.transport import Transport
 from clusterlab.live.wire import Wire
 
-Batch = tuple[list[tuple[Any, ...]], list[Message], int]
-"""A batch of messages.
-
-It consists of the envelopes (due_ms, src, dst, name), the messages and the receiver's incarnation.
-"""
+Batch = tuple[list[Envelope], list[Message], int]
+"""The messages for one process: (envelopes, messages, the receiver's incarnation)."""
 
 
 class Outbox:
     """Collects the effects of all steps in a turn, in order."""
 
     def __init__(
-        self,
-        config: ProcessConfig,
-        wire: Wire,
-        transport: Transport,
-        wake: Callable[[HostedNode, Timer, float], None],
+        self, config: ProcessConfig, wire: Wire, transport: Transport, queue: EventQueue
     ) -> None:
         self._wire = wire
         self._name = config.name
@@ -53,7 +48,7 @@ class Outbox:
         self._network: Network = config.network
         self._record = config.record
         self._transport = transport
-        self._schedule_timer = wake
+        self._queue = queue
         self._bare_timers: dict[type, Timer] = {}
         self._count = 0  # a message's name is the incarnation plus this counter
         self.switch = Switch(config.network)
@@ -66,7 +61,7 @@ class Outbox:
         self._log_end: tuple[NodeId, str, int] | None = None  # where the last save ended a tuple
         self._appended: list[Any] = []  # the items that later steps have added there
         self.batches: dict[HostName, Batch] = {}
-        self.local: list[tuple[Any, ...]] = []
+        self.local: list[tuple[Envelope, Message]] = []  # messages to nodes in this process
         self.notifications: list[tuple[HostedNode, Invoked | Returned]] = []
 
     def __bool__(self) -> bool:
@@ -78,26 +73,26 @@ class Outbox:
         for fault in faults:
             self.switch.apply(fault)
 
-    def begin(self) -> list[tuple[Any, ...]]:
-        """Begin a step, and return the list that will collect its records."""
-        self.outputs = []
-        return self.outputs
-
-    def collect(self, host: HostedNode, effects: Iterable[RawEffect], at_ms: float) -> None:
+    def collect(self, hosted: HostedNode, effects: Iterable[RawEffect], at_ms: float) -> None:
         """Sort the effects of a step by kind, to be performed at the end of the turn."""
-        record, outputs = self._record, self.outputs
         for effect in effects:
             kind = effect[0]
             if kind is Send:
-                self._send(host, effect[1], effect[2], at_ms)
+                _, dst, msg = effect
+                self._send(hosted, dst, msg, at_ms)
             elif kind is SetTimer:
-                self._set_timer(host, effect[1], effect[2], at_ms)
+                _, timer, delay = effect
+                self._set_timer(hosted, timer, delay, at_ms)
             elif kind is Save:
-                self._save(host.id, effect[1])
+                _, values = effect
+                self._save(hosted.id, values)
             elif kind is Note:
-                outputs.append((r.NOTE, effect[1], effect[2]))
-            elif host.timers.pop(effect[1], None) is not None and record:
-                outputs.append((r.CANCEL_TIMER, effect[1]))
+                _, name, data = effect
+                self.outputs.append((r.NOTE, name, data))
+            else:  # a CancelTimer
+                _, timer = effect
+                if hosted.timers.pop(timer, None) is not None and self._record:
+                    self.outputs.append((r.CANCEL_TIMER, timer))
 
     def _save(self, node: NodeId, values: Mapping[str, Any]) -> None:
         """Add a save. A leader appends to its log in many steps of a turn, so those are joined."""
@@ -130,47 +125,47 @@ class Outbox:
         saves, self.saves, self._log_end = self.saves, [], None
         return saves
 
-    def _set_timer(self, host: HostedNode, timer: Timer, after_ms: Delay, at_ms: float) -> None:
+    def _set_timer(self, hosted: HostedNode, timer: Timer, after_ms: Delay, at_ms: float) -> None:
         if not timer._field_names:  # one object per class is faster to look up and to pickle
             timer = self._bare_timers.setdefault(type(timer), timer)
         after: Any = after_ms
         if type(after) is not int:
-            after = draw_ms(after, host.random.random)
-        self._schedule_timer(host, timer, at_ms + after / host.env.clock.rate)
+            after = draw_ms(after, hosted.random.random)
+        self._queue.set_timer(hosted, timer, at_ms + after / hosted.env.clock.rate)
         if self._record:
             self.outputs.append(
                 (r.SET_TIMER, timer, after if type(after) is int else round(after, 3))
             )
 
-    def _send(self, host: HostedNode, dst: NodeId, msg: Message, at_ms: float) -> None:
-        channel = host.channels.get(dst)
+    def _send(self, hosted: HostedNode, dst: NodeId, msg: Message, at_ms: float) -> None:
+        channel = hosted.channels.get(dst)
         if channel is None or channel.switch is not self.switch:
             if dst not in self.where:
-                self._to_world(host, dst, msg)
+                self._to_world(hosted, dst, msg)
                 return
-            channel = self._channel_to(host, dst)
+            channel = self._channel_to(hosted, dst)
         if channel.delay_range is not None:
             delay, spread_ms = channel.delay_range
             if spread_ms:
-                delay += host.random.random() * spread_ms
-            self._add_copy(r.SEND, host.id, channel, dst, msg, at_ms, delay, False)
+                delay += hosted.random.random() * spread_ms
+            self._add_copy(r.SEND, hosted.id, channel, dst, msg, at_ms, delay, False)
             return
-        copies = self.switch.transmit(host.id, dst, host.random.random)
+        copies = self.switch.transmit(hosted.id, dst, hosted.random.random)
         if isinstance(copies, str):
             if self._record:
                 self.outputs.append((r.LOST, dst, msg, copies))
             return
         kind = r.SEND
         for delay, reordered in copies:
-            self._add_copy(kind, host.id, channel, dst, msg, at_ms, delay, reordered)
+            self._add_copy(kind, hosted.id, channel, dst, msg, at_ms, delay, reordered)
             kind = r.DUPLICATE
 
-    def _channel_to(self, host: HostedNode, dst: NodeId) -> Channel:
+    def _channel_to(self, hosted: HostedNode, dst: NodeId) -> Channel:
         """Return the link to `dst`, updated to the current state of the network."""
-        channel = host.channels.setdefault(dst, Channel(self.where[dst]))
+        channel = hosted.channels.setdefault(dst, Channel(self.where[dst]))
         channel.switch = self.switch
-        self.switch.link(host.id, dst)
-        channel.delay_range = self.switch.healthy_delays.get((host.id, dst))
+        self.switch.link(hosted.id, dst)
+        channel.delay_range = self.switch.healthy_delays.get((hosted.id, dst))
         return channel
 
     def _add_copy(
@@ -193,15 +188,15 @@ class Outbox:
         self._count = number = self._count + 1
         target, name = channel.target, (self._incarnation, number)
         if target == self._name:
-            self.local.append((due, src, dst, name, msg))
+            self.local.append(((due, src, dst, name), msg))
             incarnation = self._incarnation
         else:
-            batches = self.batches.get(target)
-            if batches is None:
-                batches = self.batches[target] = ([], [], self._transport.incarnation(target))
-            batches[0].append((due, src, dst, name))
-            batches[1].append(msg)
-            incarnation = batches[2]
+            batch = self.batches.get(target)
+            if batch is None:
+                batch = self.batches[target] = ([], [], self._transport.incarnation(target))
+            envelopes, messages, incarnation = batch
+            envelopes.append((due, src, dst, name))
+            messages.append(msg)
         if self._record:
             self.outputs.append((kind, number, dst, msg, due - at_ms, reordered, incarnation))
 
@@ -210,10 +205,10 @@ class Outbox:
         self._count += 1
         return self._incarnation, self._count
 
-    def _to_world(self, host: HostedNode, dst: NodeId, msg: Message) -> None:
+    def _to_world(self, hosted: HostedNode, dst: NodeId, msg: Message) -> None:
         if dst != WORLD:
             raise NodeError(
-                f"{host.node} sends {msg!r} to {dst!r}, but there is no such node. Send to one "
+                f"{hosted.node} sends {msg!r} to {dst!r}, but there is no such node. Send to one "
                 f"of {', '.join(self.where)}."
             )
         if isinstance(msg, Invoked):
@@ -222,5 +217,5 @@ class Outbox:
             self.outputs.append((r.RETURNED, event_data(msg)))
         elif self._record:
             self.outputs.append((r.TO_WORLD, msg))
-        if host.waiting and isinstance(msg, (Invoked, Returned)):
-            self.notifications.append((host, msg))
+        if hosted.waiting and isinstance(msg, (Invoked, Returned)):
+            self.notifications.append((hosted, msg))

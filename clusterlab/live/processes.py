@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import as_completed
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, TypeVarTuple
 
 from clusterlab._runtime.context import Context
 from clusterlab._runtime.process_details import describe_process
@@ -23,6 +23,7 @@ from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.history import Returned
 from clusterlab.core.node import Message, NodeId
 from clusterlab.live.clocks import ClusterClock
+from clusterlab.live.host import Host
 from clusterlab.live.hosted import (
     Address,
     HostName,
@@ -38,6 +39,9 @@ from clusterlab.live.remote import Machine, Machines
 from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
 from clusterlab.live.session import OPTIONAL_LIMIT_S, is_optional, session
 from clusterlab.live.wire import Wire
+
+T = TypeVar("T")
+Args = TypeVarTuple("Args")
 
 CLIENTS: HostName = "clients"
 READY_LIMIT_S, PER_PROCESS_LIMIT_S = 60.0, 4.0
@@ -57,6 +61,7 @@ class Process:
     name: HostName
     incarnation: int
     handle: Any
+    """Ray's handle for the `NodeProcess` actor."""
     began_s: float
     """When the OS process was created. The process may have been reused from an earlier cluster."""
     ready: Reply
@@ -134,7 +139,6 @@ class Processes:
         from clusterlab.live.actor import actor_class  # noqa: PLC0415 - it imports Ray
 
         self._actor = actor_class()
-        self._on = self._ray.util.scheduling_strategies.NodeAffinitySchedulingStrategy
         self._machines = machines
         self.key = secrets.token_bytes(32)
         """The key for this run. See `ProcessConfig`."""
@@ -203,7 +207,7 @@ class Processes:
             for process in self.all():
                 if process.has_started and process.alive:
                     sent = pickle.dumps(self._context_for(process.machine, context))
-                    self.control([process], "load_modules", sent)
+                    self.control([process], Host.load_modules, sent)
 
     def _context_for(self, machine: Machine, context: Context) -> Context:
         return context if machine is self._machines.local else context.for_other_machines()
@@ -211,29 +215,33 @@ class Processes:
     def make(
         self, config: ProcessConfig, nodes: tuple[NodeId, ...], machine: Machine, context: Context
     ) -> Process:
-        """Launch a process or reuse an idle process, without waiting for it to be ready."""
-        spare = session.spares.take()
-        if spare is None:
-            where = self._on(machine.node_id, soft=False)
-            spare = Spare(self._actor.options(scheduling_strategy=where).remote(), 0, time.time())
-        known, named = dumps_by_value(self._wire.classes), (config.name, config.incarnation)
+        """Create an actor or reuse an idle one, and set it up without waiting for it."""
+        actor = session.spares.take() or self._create_actor(machine)
+        classes = dumps_by_value(self._wire.classes)
+        set_up = actor.handle.set_up.remote(self._context_for(machine, context), config, classes)
+        name, incarnation = config.name, config.incarnation
         process = Process(
-            config.name,
-            config.incarnation,
-            spare.handle,
-            spare.began_s,
-            reply_to(
-                spare.handle.set_up.remote(self._context_for(machine, context), config, known)
-            ),
-            nodes,
-            machine,
-            journal_path(self._directory, *named),
-            disk_path(machine.folder, config.name),
-            config.socket,
+            name=name,
+            incarnation=incarnation,
+            handle=actor.handle,
+            began_s=actor.began_s,
+            ready=reply_to(set_up),
+            nodes=nodes,
+            machine=machine,
+            journal=journal_path(self._directory, name, incarnation),
+            disk=disk_path(machine.folder, name),
+            socket=config.socket,
         )
-        machine.watch(journal_path(machine.folder, *named), process.journal)
+        machine.watch(journal_path(machine.folder, name, incarnation), process.journal)
         self._by_name[config.name] = process
         return process
+
+    def _create_actor(self, machine: Machine) -> Spare:
+        """Ask Ray for a new `NodeProcess` on the given machine."""
+        strategies = self._ray.util.scheduling_strategies
+        on_machine = strategies.NodeAffinitySchedulingStrategy(machine.node_id, soft=False)
+        handle = self._actor.options(scheduling_strategy=on_machine).remote()
+        return Spare(handle, pid=0, began_s=time.time())
 
     def prepare_replacements(self, modules: list[str]) -> None:
         """If most servers have crashed, launch idle processes that import `modules` for them.
@@ -331,21 +339,19 @@ class Processes:
         ) from error
 
     # --- control calls ---
+    # A control call runs `function(host, *args)` inside a process, between turns of its event loop.
 
     def introduce(self, *processes: Process) -> None:
         """Tell everyone the addresses and incarnations of these processes, or that they crashed."""
-        self.control_all("update_peers", {process.name: process.peer for process in processes})
+        self.control_all(Host.update_peers, {process.name: process.peer for process in processes})
 
-    def control_all(self, method: str, *args: Any) -> None:
+    def control_all(self, function: Callable[[Host, *Args], object], *args: *Args) -> None:
         """Make a control call to all processes."""
-        self.control(
-            [process for process in self.all() if process.has_started and process.alive],
-            method,
-            *args,
-        )
+        running = [process for process in self.all() if process.has_started and process.alive]
+        self.control(running, function, *args)
 
     def control(
-        self, processes: Iterable[Process], method: str, *args: Any
+        self, processes: Iterable[Process], function: Callable[[Host, *Args], object], *args: *Args
     ) -> dict[HostName, bytes]:
         """Make a control call to the given processes, and return the pickled results that arrive.
 
@@ -353,7 +359,7 @@ class Processes:
         """
         if not self.connection.is_open:
             return {}
-        request = self._wire.ship((method, args))
+        request = self._wire.ship((function, args))
         calls = {reply_to(process.handle.control.remote(request)): process for process in processes}
         awaited = [
             ref
@@ -367,18 +373,21 @@ class Processes:
                     results[calls[reply].name] = reply.result()
         return results
 
-    def query(self, process: Process, method: str, *args: Any) -> Any:
+    def query(
+        self, process: Process, function: Callable[[Host, *Args], T], *args: *Args
+    ) -> T | None:
         """Make a control call and return its result.
 
         Return None if the process crashes or times out.
         """
         if not self.connection.is_open:
             return None
-        ref = process.handle.control.remote(self._wire.ship((method, args)))
+        ref = process.handle.control.remote(self._wire.ship((function, args)))
         try:
-            return self._wire.loads(result_of(ref, CONTROL_LIMIT_S))
+            result: T = self._wire.loads(result_of(ref, CONTROL_LIMIT_S))
         except (self._ray.exceptions.RayActorError, NoReplyError):
             return None
+        return result
 
     def invoke(
         self, process: Process, node: NodeId, operation: Message, limit_s: float
@@ -437,12 +446,12 @@ class Processes:
     def stop(self) -> dict[NodeId, bytes | None]:
         """Stop all processes, keeping some of them idle for the next cluster to reuse.
 
-        Return the last states of the nodes whose processes replied; see `Host._control_stop`.
+        Return the last states of the nodes whose processes replied; see `Host.stop`.
         """
         healthy = [p for p in self.all() if p.has_started and p.alive and not p.paused]
         states: dict[NodeId, bytes | None] = {}
         with contextlib.suppress(Exception):
-            replies = self.control([p for p in healthy if p.machine.is_responsive], "stop")
+            replies = self.control([p for p in healthy if p.machine.is_responsive], Host.stop)
             for name, reply in replies.items():
                 states |= self._wire.loads(reply)
                 process = self._by_name[name]

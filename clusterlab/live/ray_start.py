@@ -285,16 +285,16 @@ def _loopback_only(ray: Any) -> Iterator[None]:
     function applies the same setting that Ray uses on macOS and Windows.
     """
     name, constants = "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER", ray._private.ray_constants
-    before = os.environ.get(name), constants.ENABLE_RAY_CLUSTER
+    old_variable, old_constant = os.environ.get(name), constants.ENABLE_RAY_CLUSTER
     os.environ[name], constants.ENABLE_RAY_CLUSTER = "0", False
     try:
         yield
     finally:
-        constants.ENABLE_RAY_CLUSTER = before[1]
-        if before[0] is None:
+        constants.ENABLE_RAY_CLUSTER = old_constant
+        if old_variable is None:
             del os.environ[name]
         else:
-            os.environ[name] = before[0]
+            os.environ[name] = old_variable
 
 
 @contextlib.contextmanager
@@ -308,7 +308,10 @@ def _without_monitoring(ray: Any) -> Iterator[None]:
     parameter, services = ray._private.parameter, ray._private.services
     before = parameter.RayParams, services.start_api_server
     parameter.RayParams = functools.partial(
-        before[0], no_monitor=True, include_log_monitor=False, runtime_env_agent_port=reserve_port()
+        parameter.RayParams,
+        no_monitor=True,
+        include_log_monitor=False,
+        runtime_env_agent_port=reserve_port(),
     )
     services.start_api_server = lambda *_, **__: ("", None)  # no address, no process
     try:

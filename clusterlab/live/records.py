@@ -31,6 +31,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import Fault
 from clusterlab.live.wire import Wire
 
 STEP, DROPPED, FAULT, INCARNATION, END, DUPLICATED = range(6)
@@ -99,6 +100,11 @@ def _request_file(journal: Path) -> Path:
     return journal.with_suffix(".bell")
 
 
+def fault_record(fault: Fault, at_ms: float) -> Record:
+    """Return the FAULT record for a fault that was injected at `at_ms`."""
+    return (FAULT, at_ms, fault.affected_node, fault.kind, fault.data())
+
+
 def failure_record(process: str, error: BaseException) -> tuple[Any, ...]:
     """Return a FAILED record for an error outside a step.
 
@@ -127,7 +133,8 @@ class FrameReader:
     def __init__(self, wire: Wire) -> None:
         self._wire = wire
         self._bytes = bytearray()
-        self._unmarked: tuple[int, bytes] | None = None
+        self._unmarked: bytes | None = None  # the latest frame, until its commit mark is read
+        self._unmarked_number = 0
 
     def feed(self, data: bytes) -> list[Record]:
         """Add bytes, and return the records of every frame that is now complete."""
@@ -140,9 +147,10 @@ class FrameReader:
             if len(self._bytes) < end:
                 break
             if kind == _FRAME:
-                self._unmarked = (number, bytes(self._bytes[at + _HEAD.size : end]))
+                self._unmarked = bytes(self._bytes[at + _HEAD.size : end])
+                self._unmarked_number = number
             elif self._unmarked is not None:
-                records += self._wire.loads(self._unmarked[1])
+                records += self._wire.loads(self._unmarked)
                 self._unmarked = None
             at = end
         del self._bytes[:at]
@@ -150,8 +158,8 @@ class FrameReader:
 
     def last(self, saved: int) -> list[Record]:
         """Return a crashed process's unmarked last frame if the frame number is at most `saved`."""
-        if self._unmarked is None or self._unmarked[0] > saved:
+        if self._unmarked is None or self._unmarked_number > saved:
             return []
-        records: list[Record] = self._wire.loads(self._unmarked[1])
+        records: list[Record] = self._wire.loads(self._unmarked)
         self._unmarked = None
         return records

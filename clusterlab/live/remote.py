@@ -341,8 +341,9 @@ class Machines(NamedTuple):
             nodes = [node for node in nodes if node["NodeID"] == own]
         # A head node is often configured with zero CPUs to reserve it for Ray's own work.
         nodes = [node for node in nodes if node["Resources"].get("CPU")] or nodes
-        found = [(node["NodeManagerAddress"], node["NodeID"]) for node in nodes]
-        found = sorted(found, key=lambda entry: (entry[1] != own, entry))[:wanted]
+        nodes.sort(key=lambda node: (node["NodeManagerAddress"], node["NodeID"]))
+        nodes.sort(key=lambda node: node["NodeID"] != own)  # this machine comes first
+        found = [(node["NodeManagerAddress"], node["NodeID"]) for node in nodes[:wanted]]
         alone = [node_id for _, node_id in found] == [own]
         local = Machine(ray.util.get_node_ip_address(), own, folder, sockets if alone else None)
         others = {node_id: _start_agent(ray, node_id) for _, node_id in found if node_id != own}

@@ -80,8 +80,8 @@ class _ManualSimulation(MonitoredSimulation):
     def choices(self, *, timers: bool) -> list[tuple[Pending, Entry]]:
         """Return the pending timers or messages, oldest first, with their heap entries."""
         numbers = self._numbers[timers]
-        pending = []
-        for entry in sorted(self._pending_entries(), key=lambda entry: entry[1]):
+        pending: list[tuple[Pending, Entry]] = []
+        for entry in sorted(self._queue.pending(), key=lambda entry: entry.number):
             _, key, host, line, payload, _, _ = entry
             if (line is None) == timers:
                 number = numbers.setdefault(key, len(numbers) + 1)
@@ -105,7 +105,7 @@ class _ManualSimulation(MonitoredSimulation):
             self._now = max(self._now, due_ms)  # a timer may fire late, but never early
             self._fire(host, payload, cause)
         elif action == "deliver":
-            self._removed.add(key)
+            self._queue.removed.add(key)
             self._arrive(host, line, payload, cause)
         else:
             assert cause is not None

@@ -72,10 +72,9 @@ class _TurnSimulation(MonitoredSimulation):
     def settle(self, timers_until_ms: float = -1) -> None:
         """Deliver all messages, and fire the timers that are due by the given time."""
         for _ in range(EVENTS_MAX):
-            self._heap[:] = self._pending_entries()
-            self._removed.clear()
-            messages = (entry for entry in self._heap if entry[3] is not None)
-            timers = (entry for entry in self._heap if entry[0] <= timers_until_ms)
+            pending = self._queue.compact()
+            messages = (entry for entry in pending if entry.channel is not None)
+            timers = (entry for entry in pending if entry.due_ms <= timers_until_ms)
             entry = next(messages, None) or next(timers, None)
             if entry is None:
                 break
@@ -88,7 +87,7 @@ class _TurnSimulation(MonitoredSimulation):
         if line is None:
             self._fire(host, payload, cause)
         else:
-            self._removed.add(key)
+            self._queue.removed.add(key)
             self._arrive(host, line, payload, cause)
 
     def _run_step(

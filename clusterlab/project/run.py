@@ -303,7 +303,7 @@ class Run:
 
     def heal(self) -> None:
         """End all partitions, and release any delayed messages."""
-        if self.sim._switch.faults or self.sim._held_messages:
+        if self.sim._links.switch.faults or self.sim._queue.held:
             self.inject(Heal(), "the network heals")
 
     # --- Measurements ---

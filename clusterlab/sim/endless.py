@@ -52,7 +52,7 @@ class EndlessSimulation(Simulation):
     @property
     def scheduled_events(self) -> int:
         """How many messages and timers there have been, whether or not they were recorded."""
-        return self._count
+        return self._queue.count
 
     def take_events(self) -> list[AnyEvent]:
         """Return the events since the last call, and forget them."""
@@ -78,11 +78,11 @@ class EndlessSimulation(Simulation):
 
     def is_blocked(self, src: NodeId, dst: NodeId) -> bool:
         """Whether a fault keeps all messages from crossing a link."""
-        return self._switch.block_reason(src, dst) is not None
+        return self._links.switch.block_reason(src, dst) is not None
 
     def replace_network(self, network: Network) -> None:
         """Change the conditions of the links. This also ends all network faults."""
-        self.network, self._switch = network, Switch(network)
+        self.network, self._links.switch = network, Switch(network)
         self.apply(Heal())
 
     def retune(self, node: Node) -> None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, Final, TypeAlias, TypeVar
 
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, jump_ms, local_time
 from clusterlab.core.faults import Range, corrupt_field
 from clusterlab.core.history import Call
-from clusterlab.core.node import Env, Node, NodeId, Timer
+from clusterlab.core.node import Env, Node, NodeId, Timer, restart
 from clusterlab.core.trace import status_reader
 from clusterlab.core.trace_events import StateData
 from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
@@ -72,9 +72,9 @@ class Host:
         "disk",
         "env",
         "flushed",
-        "held",
         "id",
         "last_status",
+        "missed",
         "node",
         "paused",
         "read_status",
@@ -102,7 +102,7 @@ class Host:
         self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
         self.calls: list[Call] = []  # submitted operations that are awaiting a result
         self.timers: dict[Timer, int] = {}  # the heap entry number of each pending timer
-        self.held: list[tuple[Any, ...]] = []  # entries that came due while the node was paused
+        self.missed: list[Entry] = []  # entries that came due while the node was paused
         self.crash_after: int | None = None
         self.read_status = status_reader(type(node), record=record)
         self.last_status: StateData | None = None
@@ -110,6 +110,29 @@ class Host:
     def _set_clock(self, clock: Clock) -> None:
         self._jumped_ms += jump_ms(self.clock, clock)
         self.clock = clock
+
+    def crash(self, queued_calls: int) -> None:
+        """Lose the timers, the unflushed writes and the operations in progress.
+
+        The last `queued_calls` operations haven't arrived yet. They are kept, because the node may
+        restart before they do.
+        """
+        self.alive = self.paused = False
+        self.timers.clear()
+        self.lose_cache()
+        if queued_calls:
+            unstarted = [call for call in self.calls if not call.has_started]
+            self.calls[:] = unstarted[-queued_calls:]
+        else:
+            self.calls.clear()
+
+    def restart(self, *, keep_disk: bool) -> None:
+        """Replace the node with a new one that has only the saved fields. It isn't started yet."""
+        self.node = restart(self.node, self.read_disk() if keep_disk else {})
+        self.disk = self.node.saved()
+        self.tracker = Tracker(self.node)
+        self.alive = True
+        self.crash_after = self.last_status = None
 
     def cache_writes(self, enabled: bool) -> bool:
         """See `FaultyDisk`."""
@@ -149,14 +172,15 @@ class Host:
             rewritten = ((name, v) for name, v in values.items() if type(v) is not Patch)
             kept = {name: v.keep if type(v) is Splice else 0 for name, v in rewritten}
             self.corrupted = tuple(
-                item for item in self.corrupted if item[1] < kept.get(item[0], math.inf)
+                (field, item) for field, item in self.corrupted if item < kept.get(field, math.inf)
             )
 
 
 Entry: TypeAlias = tuple[float, int, Host, Channel | None, Any, int | None, float]
-"""A scheduled message or timer: (due_ms, number, host, line, m, cause, after_ms).
+"""A pending message or timer: (due_ms, number, host, channel, payload, cause, after_ms).
 
-For a message, `m` arrives at `host` over `channel`. For a timer, `channel` is None and `after_ms`
-is the timer's original delay. `number` identifies the entry and breaks ties. `cause` is the
-sequence number of the event that sent or set `m`.
+`event_queue.Scheduled` describes the fields. Every event creates an entry, so the event loop uses
+plain tuples, which are faster to create and to unpack.
 """
+DUE_MS: Final = 0
+"""The position of `due_ms` in an `Entry`."""

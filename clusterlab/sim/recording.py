@@ -32,6 +32,8 @@ timer, and for other kinds, it is the event's data.
 
 STEPS: Final = ("start", "deliver", "fire")
 _ENTRY_LENGTH: Final = 7
+_KIND: Final = -3
+"""The position of `kind` in the records that aren't heap entries, which all end alike."""
 _ENTRY_KINDS: Final = frozenset(("send", "deliver", "set_timer", "fire"))
 """The kinds of events that may be recorded as heap entries."""
 
@@ -98,7 +100,7 @@ class Recording(Trace):
         events = []
         record: Any
         for seq, record in enumerate(self.records[begin:], begin):
-            if len(record) != _ENTRY_LENGTH and record[-3] in kinds:
+            if len(record) != _ENTRY_LENGTH and record[_KIND] in kinds:
                 at_ms, node, kind, data, cause = record[-5:]
                 data = event_data(data) if isinstance(data, (Invoked, Returned)) else data
                 events.append(_new_tuple(TraceEvent, (seq, at_ms, node, kind, data, cause)))
@@ -114,11 +116,13 @@ class Recording(Trace):
         record: Any
         for seq, record in enumerate(self.records):
             if len(record) != _ENTRY_LENGTH:
-                if record[-3] == "deliver":
+                if record[_KIND] == "deliver":
                     node, _, data, cause = record[-4:]
                     deliveries.append((seq, data["src"], node, data["msg"], cause))
-            elif record[5] != seq and record[3] is not None:
-                deliveries.append((seq, record[3].src, record[2].id, record[4], record[5]))
+                continue
+            _, _, host, channel, m, cause, _ = record
+            if cause != seq and channel is not None:
+                deliveries.append((seq, channel.src, host.id, m, cause))
         return deliveries
 
     def update_events(self) -> None:

@@ -26,7 +26,7 @@ def resume_simulation(
     sim.trace.nodes = tuple(snapshot.initial_nodes)
     sim._now = snapshot.now_ms
     for fault in snapshot.faults:
-        sim._change_links(fault)
+        sim._links.apply(fault)
     for event in snapshot.events:  # a program's monotonic clock leaves out the earlier jumps
         if event.kind == "skew" and event.node in sim._hosts:
             sim._hosts[event.node]._set_clock(fault_of(event, Skew).clock(event.at_ms))
@@ -40,11 +40,11 @@ def resume_simulation(
             host.last_status = sim._statuses[name] = snapshot.statuses[name]
     for pending in snapshot.timers:
         host = sim._hosts[pending.node]
-        number = sim._push(pending.due_ms, host, None, pending.timer, pending.cause)
+        number = sim._queue.push(pending.due_ms, host, None, pending.timer, pending.cause)
         host.timers[pending.timer] = number
     for flight in sorted(snapshot.in_flight, key=lambda message: message.seq or 0):
-        channel = sim._channel(flight.src, flight.dst)
-        sim._push(flight.due_ms, channel.target, channel, flight.msg, flight.seq)
+        channel = sim._links.channel(flight.src, flight.dst)
+        sim._queue.push(flight.due_ms, channel.target, channel, flight.msg, flight.seq)
         if flight.in_order:
             channel.last_due_ms = max(flight.due_ms, channel.last_due_ms)
     return sim

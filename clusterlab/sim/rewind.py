@@ -17,7 +17,8 @@ from typing import Any, Concatenate, NamedTuple, ParamSpec, Protocol, TypeVar
 
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.trace_events import AnyEvent
-from clusterlab.sim.host import Entry
+from clusterlab.sim.event_queue import EventQueue
+from clusterlab.sim.host import DUE_MS
 from clusterlab.sim.recording import RawRecord, Recording
 
 P = ParamSpec("P")
@@ -46,11 +47,10 @@ class Engine(Protocol):
     """The parts of `Simulation` that are needed to record and repeat its inputs."""
 
     trace: Recording
-    _count: int
-    _heap: list[Entry]
     _journal: list[Input]
     _lock: RLock
     _now: float
+    _queue: EventQueue
     _records: list[RawRecord]
 
     def _advance(self, end_ms: float, *, once: bool = False) -> None: ...
@@ -62,7 +62,7 @@ def position_of(sim: Engine) -> int:
 
     The time and the trace can't tell how far a run has got, because some entries leave no event.
     """
-    return sim._count - len(sim._heap)
+    return sim._queue.count - len(sim._queue.heap)
 
 
 def journaled(
@@ -94,14 +94,14 @@ def rerun(original: Engine, copy: Engine, count: int, at_ms: float) -> None:
     for given in original._journal:
         if not given.precedes(count, at_ms):
             break
-        while copy._heap and position_of(copy) < given.position:
+        while copy._queue.heap and position_of(copy) < given.position:
             _take_entry(copy)
         copy._now = given.at_ms
         with suppress(NodeError, ScenarioError):  # the original call raised the same error
             given.method(copy, *given.arguments, **given.options)
         copy._journal.append(given)
-    while copy._heap:
-        due_ms = max(copy._heap[0][0], copy._now)
+    while copy._queue.heap:
+        due_ms = max(copy._queue.heap[0][DUE_MS], copy._now)
         if due_ms > at_ms or (due_ms == at_ms and len(copy.trace) >= count):
             break
         _take_entry(copy)
@@ -111,7 +111,7 @@ def rerun(original: Engine, copy: Engine, count: int, at_ms: float) -> None:
 
 def _take_entry(sim: Engine) -> None:
     with suppress(NodeError):  # the node crashes, as it did the first time
-        sim._advance(sim._heap[0][0], once=True)
+        sim._advance(sim._queue.heap[0][DUE_MS], once=True)
 
 
 def _check_same(first: Sequence[AnyEvent], second: Sequence[AnyEvent]) -> None:

@@ -5,6 +5,18 @@ counter, and nothing depends on hash order, real clocks or threads.
 
 Nothing changes between events, so you can inspect the cluster at any point or step through it. You
 can also control it manually with `deliver`, `drop` and `fire`, or go back in time with `rewind`.
+
+Start reading at `_advance`, the event loop. It pops the next message or timer, and `_run_step` runs
+the node's handler and performs the effects. The state that they work on is in other modules:
+
+| module | state |
+|---|---|
+| `event_queue.py` | the messages in flight and the pending timers |
+| `host.py` | one node with its disk and clock, and what it loses in a crash |
+| `links.py` | the network and its faults |
+| `recording.py` | the trace |
+| `rewind.py` | the inputs from which a run can be repeated |
+| `pace.py` | playback in real time |
 """
 
 import gc
@@ -14,7 +26,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from heapq import heappop, heappush
-from operator import attrgetter, itemgetter
+from operator import attrgetter
 from random import Random
 from threading import RLock
 from typing import Any, ClassVar, Literal, NoReturn, cast
@@ -25,12 +37,11 @@ from clusterlab.core import faults
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Health
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import NodeError, ScenarioError
-from clusterlab.core.faults import Fault
 from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
-from clusterlab.core.naming.aliases import aliases, class_names
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.core.network import MessageCopy, Network, Switch
+from clusterlab.core.network import MessageCopy, Network
 from clusterlab.core.node import (
     WORLD,
     Message,
@@ -43,7 +54,6 @@ from clusterlab.core.node import (
     SetTimer,
     Timer,
     handle_event,
-    restart,
 )
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import no_garbage_collection
@@ -51,8 +61,9 @@ from clusterlab.core.trace_events import AnyEvent, EventKind, NoteData, SendData
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
-from clusterlab.core.values.tracking import Tracker
-from clusterlab.sim.host import Channel, Entry, Host, HostEnv
+from clusterlab.sim.event_queue import EventQueue
+from clusterlab.sim.host import DUE_MS, Channel, Host, HostEnv
+from clusterlab.sim.links import Links, apply_message_fault
 from clusterlab.sim.pace import Pacer, SlowMotion
 from clusterlab.sim.progress import with_progress
 from clusterlab.sim.recording import RecordData, Recording
@@ -138,13 +149,9 @@ class Simulation(BaseCluster):
         self._records = self.trace.records
         self._random = Random(seed)
         self._draw = self._random.random
-        self._switch = Switch(self.network)
         self._now = 0.0
-        self._heap: list[Entry] = []
-        self._count = 0
+        self._queue = EventQueue()
         self._record = record
-        self._removed: set[int] = set()  # the numbers of manually removed heap entries
-        self._held_messages: dict[int, Entry] = {}  # held messages, by the seq of their send event
         self._can_rewind = start
         self._journal: list[Input] = []
         self._awaited: list[Message] = []  # the operations for which `invoke` is waiting
@@ -152,8 +159,10 @@ class Simulation(BaseCluster):
         self._stopped = False
         # Copy the nodes, so that the caller can reuse the same list for other clusters.
         self._hosts = {node.id: self._create_host(node) for node in nodes}
-        for host in self._hosts.values() if start else ():
-            self._start(host, None)
+        self._links = Links(self.network, self._hosts)
+        if start:
+            for host in self._hosts.values():
+                self._start(host, None)
 
     @property
     def now_ms(self) -> float:
@@ -177,7 +186,9 @@ class Simulation(BaseCluster):
     def health(self, node: NodeId) -> Health:
         """Return "up", "paused" or "dead" (crashed) for a node."""
         host = self._host(node)
-        return "dead" if not host.alive else "paused" if host.paused else "up"
+        if not host.alive:
+            return "dead"
+        return "paused" if host.paused else "up"
 
     def _create_host(self, node: Node) -> Host:
         return Host(self._cluster_time, node.copy(), self._random, record=self._record)
@@ -245,9 +256,7 @@ class Simulation(BaseCluster):
         is_true = bind(condition, self)
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
             if not self._run_until_true(is_true, limit_ms, wait):
-                detail = (
-                    "" if self._pending_entries() else ", and no messages or timers are pending"
-                )
+                detail = "" if self._queue.pending() else ", and no messages or timers are pending"
                 raise wait.timeout_error(limit_ms, detail)
 
     def _run_until_true(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
@@ -265,9 +274,10 @@ class Simulation(BaseCluster):
             return is_met
         self._check_running()
         is_over = is_done()
-        for stop in self._slow_motion.stops(self._now, end) if self._slow_motion else (end,):
+        stops = self._slow_motion.stops(self._now, end) if self._slow_motion else (end,)
+        for stop in stops:
             with self._lock, no_garbage_collection():
-                while not is_over and self._heap and self._heap[0][0] <= stop:
+                while not is_over and self._queue.heap and self._queue.heap[0][DUE_MS] <= stop:
                     self._advance(end, once=True)
                     is_over = is_done()
                 if is_met:
@@ -275,6 +285,8 @@ class Simulation(BaseCluster):
                 self._now = max(self._now, stop)
         with self._lock:
             return condition()  # the condition may depend on the time
+
+    # --- rewinding and snapshots ---
 
     def rewind(self, to_ms: float) -> None:
         """Go back to an earlier time, and discard everything after it. See `BaseCluster.rewind`."""
@@ -320,7 +332,7 @@ class Simulation(BaseCluster):
             if any(host.crash_after is not None for host in hosts.values()):
                 return None
             timers, copies = [], []
-            for due_ms, _, host, channel, m, cause, _ in self._pending_entries():
+            for due_ms, _, host, channel, m, cause, _ in self._queue.pending():
                 if channel is None:
                     timers.append(PendingTimer(host.id, m, due_ms, cause or 0))
                 elif channel.src != WORLD:
@@ -335,10 +347,12 @@ class Simulation(BaseCluster):
                 in_flight=copies,
                 timers=timers,
                 clocks={name: host.clock for name, host in hosts.items()},
-                faults=tuple(self._switch.faults),
+                faults=tuple(self._links.switch.faults),
                 statuses=cast("dict[NodeId, StateData]", dict(self._statuses)),
                 events=list(self.trace.events),
             )
+
+    # --- playback ---
 
     def play(self, speed: float | None = None) -> None:
         """Advance virtual time in the background until `halt` is called.
@@ -374,8 +388,8 @@ class Simulation(BaseCluster):
     @property
     def _is_idle(self) -> bool:
         """Whether playback is paused until somebody uses the cluster again."""
-        inputs = [given.events_after for given in self._journal[-1:]]
-        unused = len(self._records) - max([self._used_at_count, *inputs])
+        last_input = self._journal[-1].events_after if self._journal else 0
+        unused = len(self._records) - max(self._used_at_count, last_input)
         return self._pacer is not None and unused >= self._idle_events_max
 
     def halt(self) -> None:
@@ -423,7 +437,7 @@ class Simulation(BaseCluster):
         with self._lock:
             self._check_running()
             before = len(self.trace.events)
-            while self._heap:
+            while self._queue.heap:
                 self._advance(math.inf, once=True)
                 if len(self.trace.events) > before or not self._record:
                     return self.trace.events[-1]
@@ -437,23 +451,18 @@ class Simulation(BaseCluster):
         """
         messages, timers = [], []
         with self._lock:
-            for entry in self._pending_entries():
-                due_ms, _, host, channel, m, seq, _ = entry
-                due_ms = max(due_ms, self._now)
-                if channel is None:
-                    timers.append(PendingTimer(host.id, m, due_ms))
+            for entry in self._queue.pending():
+                node, due_ms = entry.host.id, max(entry.due_ms, self._now)
+                if entry.channel is None:
+                    timers.append(PendingTimer(node, entry.payload, due_ms))
                 else:
-                    messages.append(InFlight(channel.src, host.id, m, due_ms, seq))
+                    src = entry.channel.src
+                    messages.append(InFlight(src, node, entry.payload, due_ms, entry.cause))
         return messages, timers
 
     def _in_flight(self) -> list[InFlight]:
         """Return the same as `pending()[0]`, without the cost of listing the timers."""
-        entries = sorted((e for e in self._heap if e[3] is not None), key=itemgetter(0, 1))
-        return [
-            InFlight(channel.src, host.id, m, max(due_ms, self._now), seq)
-            for due_ms, number, host, channel, m, seq, _ in entries
-            if channel is not None and number not in self._removed
-        ]
+        return self._queue.in_flight(self._now)
 
     @journaled
     def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
@@ -523,28 +532,8 @@ class Simulation(BaseCluster):
             ScenarioError: No such timer is pending, or the node is paused.
         """
         host = self._unpaused_host(node)
-        pending = [
-            (m, cause)
-            for _, _, owner, channel, m, cause, _ in self._pending_entries()
-            if owner is host and channel is None
-        ]
-        for candidate, cause in pending:
-            if timer in (None, *class_names(type(candidate))):
-                self._fire(host, candidate, cause)
-                return
-        names = ", ".join(type(item).__name__ for item, _ in pending) or "none"
-        raise ScenarioError(
-            f"{node} has no {timer or 'timer'} pending. Its pending timers are: {names}."
-        )
-
-    def _pending_entries(self) -> list[Entry]:
-        """Return the heap entries that are still valid, sorted by due time."""
-        return [
-            entry
-            for entry in sorted(self._heap, key=itemgetter(0, 1))
-            if entry[1] not in self._removed
-            and (entry[3] is not None or entry[2].timers.get(entry[4]) == entry[1])
-        ]
+        entry = self._queue.next_timer(host, timer)
+        self._fire(host, entry.payload, entry.cause)
 
     def _unpaused_host(self, node: NodeId) -> Host:
         host = self._host(node)
@@ -556,31 +545,10 @@ class Simulation(BaseCluster):
         self, src: NodeId, dst: NodeId, message: str | Message | None
     ) -> tuple[Channel, Message, int | None]:
         """Remove the oldest matching message from the heap. Return its link, message and cause."""
-        self._host(dst)
+        host = self._host(dst)
         if src != WORLD:
             self._host(src)
-        in_flight = [
-            (number, channel, msg, cause)
-            for _, number, _, channel, msg, cause, _ in self._pending_entries()
-            if channel is not None
-        ]
-        matching = [
-            item
-            for item in in_flight
-            if (item[1].src, item[1].target.id) == (src, dst)
-            and message in (None, *class_names(type(item[2])), item[2])
-        ]
-        if not matching:
-            names = ", ".join(
-                f"{e[1].src}->{e[1].target.id} {type(e[2]).__name__}" for e in in_flight
-            )
-            raise ScenarioError(
-                f"No {message or 'message'} is in flight from {src} to {dst}. The messages in "
-                f"flight are: {names or 'none'}."
-            )
-        number, channel, msg, cause = min(matching, key=lambda item: item[0])
-        self._removed.add(number)
-        return channel, msg, cause
+        return self._queue.remove_oldest(src, host, message)
 
     # --- clients ---
 
@@ -606,7 +574,7 @@ class Simulation(BaseCluster):
     def _enqueue(self, node: NodeId, invoke: Invoke) -> Call:
         call, host = Call(invoke.operation), self._hosts[node]
         host.calls.append(call)
-        self._push(self._now, host, Channel(WORLD, host), invoke, None)
+        self._queue.push(self._now, host, Channel(WORLD, host), invoke, None)
         return call
 
     # --- faults ---
@@ -614,7 +582,7 @@ class Simulation(BaseCluster):
     @journaled
     def _apply(self, fault: faults.Fault) -> bool:
         if isinstance(fault, faults.MessageFault):
-            return self._apply_message_fault(fault)
+            return apply_message_fault(fault, self._queue, self.trace, self._now)
         host = self._hosts.get(fault.affected_node or "")
         if host is not None:
             if not faults.has_effect(fault, self.health(host.id)):
@@ -625,12 +593,12 @@ class Simulation(BaseCluster):
                 host.crash_after = fault.effects  # recorded when the node crashes
                 return True
         seq = self.trace.append(self._now, fault.affected_node, fault.kind, fault.data())
-        self._change_links(fault)
+        self._links.apply(fault)
         if host is not None:
             self._apply_to_host(host, fault, seq)
         elif isinstance(fault, faults.Heal):
-            for held in list(self._held_messages):
-                self._release(held)
+            for held in list(self._queue.held):
+                self._queue.release(held, self._now)
         return True
 
     @journaled
@@ -643,108 +611,40 @@ class Simulation(BaseCluster):
             case faults.Kill():
                 self._crash(host)
             case faults.Restart(disk=disk):
-                host.node = restart(host.node, host.read_disk() if disk == "keep" else {})
-                host.disk, host.tracker = host.node.saved(), Tracker(host.node)
-                host.alive, host.crash_after, host.last_status = True, None, None
+                host.restart(keep_disk=disk == "keep")
                 self._start(host, seq)
                 host.corrupted = ()  # kept until now, since monitors may read them at the start
             case faults.Pause():
                 host.paused = True
             case faults.Resume():
                 host.paused = False
-                for entry in host.held:  # keep the original due times to preserve the order
-                    heappush(self._heap, entry)
-                host.held.clear()
+                self._queue.put_back(host.missed)
+                host.missed.clear()
             case faults.Skew():
-                self._rescale_timers(host, host.clock.rate / fault.rate)
+                self._queue.rescale_timers(host, host.clock.rate / fault.rate, self._now)
                 host._set_clock(fault.clock(self._now))
 
-    def _rescale_timers(self, host: Host, factor: float) -> None:
-        """Scale the remaining time of a node's timers by `factor` after a clock rate change."""
-        own = (entry for entry in self._heap if entry[2] is host and entry[3] is None)
-        for due, number, _, _, timer, cause, _ in sorted(own, key=itemgetter(0, 1)):
-            if host.timers.get(timer) == number and number not in self._removed:
-                due_ms = self._now + (due - self._now) * factor
-                host.timers[timer] = self._push(due_ms, host, None, timer, cause)
-
-    def _apply_message_fault(self, fault: faults.MessageFault) -> bool:
-        """Apply a fault to a single message, if it is still in flight."""
-        seq = fault.message
-        is_held = seq in self._held_messages
-        entry = self._held_messages.get(seq) or self._find_in_flight(seq)
-        redundant = faults.HoldMessage if is_held else faults.ReleaseMessage
-        if entry is None or isinstance(fault, redundant):
-            return False
-        self.trace.append(self._now, None, fault.kind, fault.data())
-        due, number, host, channel, msg, *_ = entry
-        assert channel is not None
-        if not is_held and not isinstance(fault, faults.DuplicateMessage):
-            self._removed.add(number)
-        match fault:
-            case faults.HoldMessage():
-                self._held_messages[seq] = entry
-            case faults.ReleaseMessage():
-                self._release(seq)
-            case faults.DropMessage():
-                self._held_messages.pop(seq, None)
-                self._log_drop(host.id, channel.src, msg, "lost", seq)
-            case faults.DuplicateMessage():
-                due = max(due, self._now)
-                data: SendData = {"dst": host.id, "msg": msg, "delay_ms": due - self._now}
-                copy = self._log(channel.src, "duplicate", data, seq)
-                self._push(due, host, channel, msg, copy)
-        return True
-
-    def _find_in_flight(self, seq: int) -> Entry | None:
-        """If the message that event `seq` sent is still in flight, return its heap entry."""
-        for entry in self._heap:
-            if entry[3] is not None and entry[5] == seq and entry[1] not in self._removed:
-                return entry
-        return None
-
-    def _release(self, seq: int) -> None:
-        due, _, host, channel, msg, *_ = self._held_messages.pop(seq)
-        self._push(max(due, self._now), host, channel, msg, seq)
+    def _crash(self, host: Host) -> None:
+        host.crash(self._queue.count_submitted(host) if host.calls else 0)
+        for _, _, _, channel, msg, cause, _ in host.missed:
+            # Messages queued at a paused node are lost if the node crashes.
+            if channel is not None and channel.src != WORLD:
+                self._log_drop(host.id, channel.src, msg, "dead", cause)
+        host.missed.clear()
 
     # --- the event loop ---
     # This is the hot path. To keep it fast, trace events are built only when they are read (see
     # `recording.py`), and fault-free links bypass the full network model.
 
-    def _push(
-        self, due_ms: float, host: Host, channel: Channel | None, m: Message, cause: int | None
-    ) -> int:
-        """Schedule a message or timer without recording an event. Return its entry number."""
-        self._count = number = self._count + 1
-        # A heap of distinct times with a dict of events was slower (560 vs. 470 ns per event).
-        heappush(self._heap, (due_ms, number, host, channel, m, cause, 0.0))
-        return number
-
-    def _schedule(
-        self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0
-    ) -> int:
-        """Schedule and record a message or timer that is due in `ms`. Return its entry number."""
-        due_ms = self._now + ms
-        if channel is not None:
-            # Links are FIFO, so a message never arrives before an earlier one.
-            if due_ms < channel.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
-                due_ms = channel.last_due_ms
-            channel.last_due_ms = due_ms
-        self._count = number = self._count + 1
-        seq = len(self._records) if self._record else None
-        entry = (due_ms, number, host, channel, m, seq, after_ms)
-        heappush(self._heap, entry)
-        if seq is not None:
-            self._records.append(entry)
-        return number
-
     def _advance(self, end_ms: float, *, once: bool = False) -> None:
         """Process all events that are due by `end_ms`. If `once` is true, process only one."""
-        heap, taken, record, records = self._heap, self._removed, self._record, self._records
-        while heap and heap[0][0] <= end_ms:
+        heap, removed = self._queue.heap, self._queue.removed
+        record, records = self._record, self._records
+        while heap and heap[0][DUE_MS] <= end_ms:
             entry = heappop(heap)
             due_ms, number, host, channel, m, cause, _ = entry
-            if taken and number in taken:
-                taken.discard(number)
+            if removed and number in removed:
+                removed.discard(number)
                 continue
             if channel is None and host.timers.get(m) != number:
                 continue  # the timer was canceled or reset, or the node crashed
@@ -752,7 +652,7 @@ class Simulation(BaseCluster):
             if due_ms > self._now:  # noqa: PLR1730
                 self._now = due_ms
             if host.paused:
-                host.held.append(entry)
+                host.missed.append(entry)
             elif channel is not None and (channel.delay_range is None or not host.alive):
                 self._arrive(host, channel, m, cause)
             else:
@@ -778,7 +678,7 @@ class Simulation(BaseCluster):
 
     def _arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
         if not host.alive or channel.delay_range is None:
-            reason = self._drop_reason(host, channel)
+            reason = self._links.drop_reason(host, channel)
             if reason is not None:
                 if channel.src == WORLD:
                     host.calls.clear()
@@ -789,16 +689,6 @@ class Simulation(BaseCluster):
         if self._record:
             seq = self._log(host.id, "deliver", {"src": channel.src, "msg": msg}, cause)
         self._run_step(host, channel.src, msg, seq)
-
-    def _drop_reason(self, host: Host, channel: Channel) -> str | None:
-        """Return why a message on `channel` would be dropped now, or None if it would arrive."""
-        if not host.alive:
-            return "dead"
-        if channel.src == WORLD:
-            return None
-        reason = self._switch.block_reason(channel.src, host.id)
-        channel.delay_range = self._switch.healthy_delays.get((channel.src, host.id))
-        return reason
 
     def _start(self, host: Host, cause: int | None) -> None:
         self._run_step(host, None, None, self._log(host.id, "start", {}, cause))
@@ -814,21 +704,6 @@ class Simulation(BaseCluster):
         self, dst: NodeId, src: NodeId, msg: Message, reason: str, cause: int | None
     ) -> None:
         self._log(dst, "drop", {"src": src, "msg": msg, "why": reason}, cause)
-
-    def _crash(self, host: Host) -> None:
-        host.alive = host.paused = False
-        host.timers.clear()
-        host.lose_cache()
-        if host.calls:  # keep the calls that haven't arrived yet, since the node may restart first
-            channels = (entry[3] for entry in self._heap if entry[2] is host)
-            queued = sum(channel is not None and channel.src == WORLD for channel in channels)
-            unstarted = [call for call in host.calls if not call.has_started]
-            host.calls[:] = unstarted[-queued:] if queued else []
-        for _, _, _, channel, msg, cause, _ in host.held:
-            # Messages queued at a paused node are lost if the node crashes.
-            if channel is not None and channel.src != WORLD:
-                self._log_drop(host.id, channel.src, msg, "dead", cause)
-        host.held.clear()
 
     # --- a step and its effects ---
 
@@ -878,6 +753,25 @@ class Simulation(BaseCluster):
                 host.last_status = self._statuses[host.id] = status
                 self._log(host.id, "state", status, cause)
 
+    def _schedule(
+        self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0
+    ) -> int:
+        """Schedule and record a message or timer that is due in `ms`. Return its entry number."""
+        due_ms = self._now + ms
+        if channel is not None:
+            # Links are FIFO, so a message never arrives before an earlier one.
+            if due_ms < channel.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
+                due_ms = channel.last_due_ms
+            channel.last_due_ms = due_ms
+        queue = self._queue
+        queue.count = number = queue.count + 1
+        seq = len(self._records) if self._record else None
+        entry = (due_ms, number, host, channel, m, seq, after_ms)
+        heappush(queue.heap, entry)
+        if seq is not None:
+            self._records.append(entry)
+        return number
+
     def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
         """Record a node's error, crash the node, and raise the error."""
         self._log(host.id, "error", {"error": str(error)}, cause)
@@ -888,14 +782,18 @@ class Simulation(BaseCluster):
         """Perform one of the rarer effects: Save, Note or CancelTimer."""
         kind = effect[0]
         if kind is Save:
-            host.save(effect[1])
+            _, values = effect
+            host.save(values)
             if self._record:
-                self._log(host.id, "save", {"values": effect[1]}, cause)
+                self._log(host.id, "save", {"values": values}, cause)
         elif kind is Note:
-            data: NoteData = {"name": effect[1], "data": effect[2]}
+            _, name, details = effect
+            data: NoteData = {"name": name, "data": details}
             self._last_note_seq = self._log(host.id, "note", data, cause)
-        elif host.timers.pop(effect[1], None) is not None and self._record:  # a CancelTimer
-            self._log(host.id, "cancel_timer", {"timer": effect[1]}, cause)
+        else:
+            _, timer = effect
+            if host.timers.pop(timer, None) is not None and self._record:
+                self._log(host.id, "cancel_timer", {"timer": timer}, cause)
 
     def _send(self, host: Host, dst: NodeId, msg: Message, cause: int | None) -> None:
         """Send over a link that has faults or hasn't been used since the last fault."""
@@ -903,14 +801,13 @@ class Simulation(BaseCluster):
             names = ", ".join(self._hosts)
             problem = f"{host.node} sends {msg!r} to {dst!r}, but there is no such node"
             self._fail(host, NodeError(f"{problem}. Send to one of {names}."), cause)
-        channel = self._channel(host.id, dst)
-        channel.delay_range = delay_range = self._switch.healthy_delays.get((host.id, dst))
+        channel = self._links.channel(host.id, dst)
+        channel.delay_range = delay_range = self._links.switch.healthy_delays.get((host.id, dst))
         if delay_range is not None:
-            self._schedule(
-                channel.target, channel, msg, delay_range[0] + self._draw() * delay_range[1]
-            )
+            low_ms, spread_ms = delay_range
+            self._schedule(channel.target, channel, msg, low_ms + self._draw() * spread_ms)
             return
-        copies = self._switch.transmit(host.id, dst, self._draw)
+        copies = self._links.switch.transmit(host.id, dst, self._draw)
         if isinstance(copies, str):
             data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
             seq = self._log(host.id, "send", data, cause) if self._record else None
@@ -942,27 +839,8 @@ class Simulation(BaseCluster):
             data["reordered"] = True
         recorded = self._record or kind == "duplicate"
         seq = self._log(channel.src, kind, data, cause) if recorded else None
-        self._push(due_ms, channel.target, channel, msg, seq)
+        self._queue.push(due_ms, channel.target, channel, msg, seq)
         return seq
-
-    def _channel(self, src: NodeId, dst: NodeId) -> Channel:
-        """Return the link from `src` to `dst`, creating it on first use."""
-        channels = self._hosts[src].channels
-        if dst not in channels:
-            channels[dst] = Channel(src, self._hosts[dst])
-        return channels[dst]
-
-    def _change_links(self, fault: Fault) -> None:
-        """Apply a fault to the network, and clear the affected links' cached delay ranges."""
-        self._switch.apply(fault)
-        if isinstance(fault, faults.Link):
-            host = self._hosts.get(fault.src)
-            if host is not None and fault.dst in host.channels:
-                host.channels[fault.dst].delay_range = None
-        elif isinstance(fault, faults.LinkFault | faults.Heal):
-            for host in self._hosts.values():
-                for channel in host.channels.values():
-                    channel.delay_range = None
 
     def _send_to_world(self, host: Host, msg: Message, cause: int | None) -> None:
         """Record the start or result of an operation, and notify the operation's caller."""

@@ -184,7 +184,7 @@ def test_a_live_run_forks_too(tmp_path: Path) -> None:
     world.turn()
     trace, _ = world.trace()
     for one in world.hosts.values():
-        one._control_stop()
+        one.stop()
     copy = next(e for e in trace.of("deliver", node="b") if e.data["src"] == "a")
     nodes = [Keeper("a", friend="b"), Keeper("b", friend="a")]
     other = fork(trace, nodes, copy, "lose")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -150,11 +151,11 @@ class HostHarness:
             record,
         )
         host = Host(config, Wire(self.wire.classes), Stop(self), lambda: self.dead.append(name))
-        host._clock = self.clock(self.begun_s)
+        host.clock = self.clock(self.begun_s)
         self.hosts[name] = host
         self.where.update((node.id, name) for node in nodes)
-        host._outbox.where = self.where
-        host._control_start_nodes([NodeStart(node) for node in nodes])
+        host.outbox.where = self.where
+        host.start_nodes([NodeStart(node) for node in nodes])
         return host
 
     def turn(self, *hosts: Host, at_ms: float = 0.0) -> None:
@@ -198,5 +199,5 @@ class HostHarness:
 
 def add(host: Host, number: int) -> WaitingCall:
     waiting = WaitingCall(Add(number))
-    host._inbox.put(("invoke", host.config.name, waiting))
+    host._put(partial(host._submit_call, host.config.name, waiting))
     return waiting

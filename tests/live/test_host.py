@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from concurrent.futures import Future
 from decimal import Decimal
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -17,9 +17,11 @@ from clusterlab.core import faults
 from clusterlab.core.history import Returned
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, SetTimer, Timer, durable, volatile
+from clusterlab.live import host_faults
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import read_disk
+from clusterlab.live.host import Host
 from clusterlab.live.hosted import NodeStart, WaitingCall, disk_path
 from clusterlab.live.wire import are_interchangeable
 from clusterlab.replay.replay import replay
@@ -32,7 +34,7 @@ def world(tmp_path: Path) -> Iterator[HostHarness]:
     made = HostHarness(tmp_path)
     yield made
     for host in made.hosts.values():
-        host._control_stop()
+        host.stop()
 
 
 def test_an_operation_completes_and_all_its_events_are_traced(world: HostHarness) -> None:
@@ -71,8 +73,8 @@ def test_messages_are_sent_only_after_the_save_and_the_journal_record(
 def test_one_turn_saves_once_and_sends_one_batch_to_each_process(world: HostHarness) -> None:
     a, _ = world.pair()
     commits: list[int] = []
-    commit = a._disk.commit
-    a._disk.commit = lambda saves, *rest: (commits.append(len(saves)), commit(saves, *rest))  # type: ignore[method-assign,assignment,func-returns-value]
+    commit = a.disk.commit
+    a.disk.commit = lambda saves, *rest: (commits.append(len(saves)), commit(saves, *rest))  # type: ignore[method-assign,assignment,func-returns-value]
     for n in range(20):
         add(a, n)
     a._receive(0.0)
@@ -92,7 +94,7 @@ def test_a_partition_drops_messages_in_flight(world: HostHarness) -> None:
     add(a, 5)
     world.turn()
     for host in (a, b):
-        host._control_set_network_faults([faults.Partition((("a",), ("b",)))])
+        host_faults.set_network_faults(host, [faults.Partition((("a",), ("b",)))])
     world.turn(at_ms=30)
     add(a, 6)
     world.turn(at_ms=30)
@@ -105,7 +107,7 @@ def test_a_partition_drops_messages_in_flight(world: HostHarness) -> None:
 def test_the_switch_decides_loss_duplication_and_delay(world: HostHarness) -> None:
     a, b = world.pair()
     for host in (a, b):
-        host._control_set_network_faults([faults.Link("a", "b", duplicate=1.0)])
+        host_faults.set_network_faults(host, [faults.Link("a", "b", duplicate=1.0)])
     add(a, 1)
     world.turn()
     trace, _ = world.trace()
@@ -113,7 +115,7 @@ def test_the_switch_decides_loss_duplication_and_delay(world: HostHarness) -> No
         "send", "duplicate",
     ]  # fmt: skip
     assert len(trace.of("deliver", node="b")) == 2
-    a._control_set_network_faults([faults.Heal(), faults.Link("a", "b", loss=1.0)])
+    host_faults.set_network_faults(a, [faults.Heal(), faults.Link("a", "b", loss=1.0)])
     add(a, 1)
     world.turn()
     assert [e.data["why"] for e in world.trace()[0].of("drop")] == ["lost"]
@@ -130,21 +132,23 @@ def test_a_message_queued_at_its_receiver_can_be_held_by_its_id(world: HostHarne
     sent = [event.seq for event in trace.of("send", node="a")]
     (first, dst), (second, _), (third, _) = (merger.flight(seq) or ((0, 0), "") for seq in sent)
     assert dst == "b"
-    assert b._control_apply_message_fault(faults.HoldMessage(sent[0]), first)
-    assert b._control_apply_message_fault(faults.DuplicateMessage(sent[1]), second)
-    assert b._control_apply_message_fault(faults.DropMessage(sent[2]), third)
-    assert not b._control_apply_message_fault(faults.ReleaseMessage(sent[1]), second), (
+    assert host_faults.apply_message_fault(b, faults.HoldMessage(sent[0]), first)
+    assert host_faults.apply_message_fault(b, faults.DuplicateMessage(sent[1]), second)
+    assert host_faults.apply_message_fault(b, faults.DropMessage(sent[2]), third)
+    assert not host_faults.apply_message_fault(b, faults.ReleaseMessage(sent[1]), second), (
         "nobody holds it"
     )
     world.turn(at_ms=30)
-    assert b._control_apply_message_fault(faults.ReleaseMessage(sent[0]), first)
+    assert host_faults.apply_message_fault(b, faults.ReleaseMessage(sent[0]), first)
     world.turn(at_ms=30)
     trace = world.trace()[0]
     (copy,) = trace.of("duplicate")
     assert (copy.cause, copy.node) == (sent[1], "a")
     assert [(e.cause, e.data["why"]) for e in trace.of("drop")] == [(sent[2], "lost")]
     assert [e.cause for e in trace.of("deliver", node="b")] == [sent[1], copy.seq, sent[0]]
-    assert not b._control_apply_message_fault(faults.DropMessage(sent[0]), first), "it has arrived"
+    assert not host_faults.apply_message_fault(b, faults.DropMessage(sent[0]), first), (
+        "it has arrived"
+    )
 
 
 @pytest.mark.parametrize(
@@ -160,7 +164,7 @@ def test_a_kill_within_a_step_performs_its_first_effects(
     world: HostHarness, effects: int, total: int, recorded: list[str], batches: int
 ) -> None:
     a, _ = world.pair()
-    a._control_apply_fault(faults.Kill("a", effects))
+    host_faults.apply_node_fault(a, faults.Kill("a", effects))
     waiting = add(a, 5)
     a._receive(0.0)
     a._turn()
@@ -178,10 +182,10 @@ def test_steps_before_a_crash_are_complete(world: HostHarness) -> None:
     a, _ = world.pair()
     add(a, 1)
     a._receive(0.0)
-    a._control_apply_fault(faults.Kill("a", 0))
-    a._nodes["a"].crash_after = None
+    host_faults.apply_node_fault(a, faults.Kill("a", 0))
+    a.nodes["a"].crash_after = None
     a._turn()
-    a._control_apply_fault(faults.Kill("a", 0))
+    host_faults.apply_node_fault(a, faults.Kill("a", 0))
     add(a, 10)
     a._receive(0.0)
     a._turn()
@@ -201,12 +205,12 @@ def test_a_failing_node_reports_its_error_and_crashes(
     world: HostHarness, how: str, kind: str, words: str, recorded: list[str]
 ) -> None:
     a, b = world.pair()
-    b._outbox.batches["a"] = ([(0.0, "b", "a", (2, 99))], [Bad(how)], 1)
-    b._outbox.outputs = []
-    b._outbox.records.append(
+    b.outbox.batches["a"] = ([(0.0, "b", "a", (2, 99))], [Bad(how)], 1)
+    b.outbox.outputs = []
+    b.outbox.records.append(
         (r.STEP, 0.0, "b", (r.SILENT,), [(r.SEND, 99, "a", Bad(how), 0.0, False, 1)])
     )
-    b._perform()
+    b.perform_effects()
     world.turn(a)
     trace, crashes = world.trace()
     assert world.dead == ["a"]
@@ -227,25 +231,25 @@ def test_an_unserializable_value_gives_a_clear_error() -> None:
 def test_clients_share_a_process_and_faults_affect_them_individually(world: HostHarness) -> None:
     both = world.host("clients", *world.nodes)
     world.turn()
-    both._control_apply_fault(faults.Pause("b"))
+    host_faults.apply_node_fault(both, faults.Pause("b"))
     waiting = WaitingCall(Add(5))
-    both._inbox.put(("invoke", "a", waiting))
+    both._put(partial(both._submit_call, "a", waiting))
     world.turn()
     assert not waiting.done.is_set()  # the other node is paused, so its mail waits
-    both._control_apply_fault(faults.Resume("b"))
+    host_faults.apply_node_fault(both, faults.Resume("b"))
     world.turn()
     assert waiting.result == Returned("ok", 5)
-    both._control_apply_fault(faults.Kill("b"))
+    host_faults.apply_node_fault(both, faults.Kill("b"))
     assert world.dead == []
-    both._inbox.put(("invoke", "a", WaitingCall(Add(1))))
+    both._put(partial(both._submit_call, "a", WaitingCall(Add(1))))
     world.turn()
     assert world.trace()[0].of("drop")[-1].data["why"] == "dead"
-    both._control_apply_fault(faults.Restart("b"))
-    assert both._control_state("b")[0]["total"] == 5
-    both._control_apply_fault(faults.Kill("b"))
-    both._control_apply_fault(faults.Restart("b", disk="lose"))
-    assert both._control_state("b")[0]["total"] == 0
-    both._perform()
+    host_faults.apply_node_fault(both, faults.Restart("b"))
+    assert both.state("b")[0]["total"] == 5
+    host_faults.apply_node_fault(both, faults.Kill("b"))
+    host_faults.apply_node_fault(both, faults.Restart("b", disk="lose"))
+    assert both.state("b")[0]["total"] == 0
+    both.perform_effects()
     kinds = [e.kind for e in world.trace()[0] if e.node == "b"]
     assert [k for k in kinds if k in ("pause", "resume", "kill", "restart", "start")] == [
         "start", "pause", "resume", "kill", "restart", "start", "kill", "restart", "start",
@@ -255,25 +259,26 @@ def test_clients_share_a_process_and_faults_affect_them_individually(world: Host
 def test_a_skewed_clock_changes_readings_and_timer_rates(world: HostHarness) -> None:
     a, _ = world.pair()
     world.turn()
-    host = a._nodes["a"]
-    a._schedule_timer(host, Soon(), 100_050.0)
+    host = a.nodes["a"]
+    a.queue.set_timer(host, Soon(), 100_050.0)
     for rate, due_ms in ((0.5, 200_050), (2.0, 50_050)):  # pending timers go on at the new rate
-        a._control_apply_fault(faults.Skew("a", offset_ms=1_000_000, rate=rate), at_ms=50.0)
-        assert host.timers[Soon()][1] == due_ms
+        host_faults.apply_node_fault(
+            a, faults.Skew("a", offset_ms=1_000_000, rate=rate), at_ms=50.0
+        )
+        assert host.timers[Soon()].due_ms == due_ms
     host.env.at_ms = 60.0
     assert host.env.now_ms == 1_000_000 + 70
-    a._outbox.begin()
-    at = a._clock.now_ms()
-    a._outbox.collect(host, [(SetTimer, Soon(), 600_000)], at)
-    assert host.timers[Soon()][1] == at + 300_000
+    at = a.clock.now_ms()
+    a.outbox.collect(host, [(SetTimer, Soon(), 600_000)], at)
+    assert host.timers[Soon()].due_ms == at + 300_000
 
 
 def test_a_reset_timer_fires_once_at_its_latest_deadline(world: HostHarness) -> None:
     world.clock = ManualClock
     a, _ = world.pair()
-    host = a._nodes["a"]
+    host = a.nodes["a"]
     for due_ms in (10.0, 30.0, 20.0):
-        a._schedule_timer(host, Soon(), due_ms)
+        a.queue.set_timer(host, Soon(), due_ms)
     fired = []
     for at_ms in (10.0, 19.0, 20.0, 30.0):
         world.turn(at_ms=at_ms)
@@ -285,9 +290,9 @@ def test_a_stopping_host_releases_everything_even_if_its_last_effects_fail(
     world: HostHarness,
 ) -> None:
     a, _ = world.pair()
-    a._outbox.saves.append(("a", [("total", 0, None, object())]))  # type: ignore[list-item]
+    a.outbox.saves.append(("a", [("total", 0, None, object())]))  # type: ignore[list-item]
     with pytest.raises(TypeError, match="bytes"):
-        a._control_stop()
+        a.stop()
     files = [file.path for file in psutil.Process().open_files()]
     assert [path for path in files if Path(path).name.startswith("a.")] == []
 
@@ -317,7 +322,7 @@ def test_the_clock_is_constant_within_a_step_so_a_replay_agrees(world: HostHarne
     world.clock = Hurrying
     host = world.host("i", node)
     world.turn()
-    host._control_apply_fault(faults.Skew("i", offset_ms=500, rate=1.7))
+    host_faults.apply_node_fault(host, faults.Skew("i", offset_ms=500, rate=1.7))
     world.turn()
     trace, _ = world.trace()
     last_status = [note.data["data"] for note in trace.notes("clock")]
@@ -367,10 +372,10 @@ def test_appends_in_one_turn_share_a_row_but_remain_separate_events(tmp_path: Pa
     for keep in (0, 1, 2, 1, 2):
         add(host, keep)
     world.turn()
-    assert host._disk.read("a", world.wire)["log"] == (0, 3, 2)
+    assert host.disk.read("a", world.wire)["log"] == (0, 3, 2)
     saves = [event.data["values"]["log"] for event in world.trace()[0].of("save")]
     assert saves == [(0, (0,)), (1, (1,)), (2, (2,)), (1, (3,)), (2, (2,))]
-    host._control_stop()
+    host.stop()
 
 
 class Holds(Message):
@@ -423,7 +428,7 @@ def test_equal_messages_and_timers_stay_distinct_as_in_the_simulator(world, valu
     for node in nodes:
         world.host(node.id, node.copy())
     world.turn(at_ms=100)
-    live = {name: host._control_state(name)[0] for name, host in world.hosts.items()}
+    live = {name: host.state(name)[0] for name, host in world.hosts.items()}
     assert live == {name: simulation.state(name) for name in "abc"}
     assert live["b"] != live["c"]
 
@@ -437,20 +442,20 @@ def test_slices_of_one_log_share_a_pickle():
 
 def test_a_stopping_host_reports_each_state_that_can_be_pickled(world: HostHarness) -> None:
     host = world.host("clients", Sender("b"), Sender("c"))
-    host._nodes["b"].node.got.append("last")
-    host._nodes["c"].node.got.append(threading.Lock())
-    states = host._control_stop()
+    host.nodes["b"].node.got.append("last")
+    host.nodes["c"].node.got.append(threading.Lock())
+    states = host.stop()
     assert (world.wire.loads(states["b"]), states["c"]) == (({"got": ["last"]}, []), None)
 
 
 def test_a_message_that_arrives_before_its_receiver_has_started_is_kept(world, monkeypatch):
     _, b = world.pair()
-    b._nodes.clear()
+    b.nodes.clear()
     b._transport.arrived.append(
         world.wire.dumps((0.0, [(0.0, "a", "b", (1, 1))], world.wire.dumps([Copy(7)])))
     )
-    b._put(("control", b._control_start_nodes, ([NodeStart(world.nodes[1])],), Future()))
+    b._request(Host.start_nodes, [NodeStart(world.nodes[1])])
     turns = iter([0.0])  # the loop ends with an error in its second turn
     monkeypatch.setattr(b, "_next_timeout_s", turns.__next__)
     b._main()
-    assert b._control_state("b")[0]["total"] == 7
+    assert b.state("b")[0]["total"] == 7

@@ -32,7 +32,9 @@ def sim() -> Iterator[Simulation]:
 
 def network(sim: Simulation) -> dict[tuple[str, str], Any]:
     """The state of every link."""
-    return {(src, dst): sim._switch.link(src, dst) for src in NAMES for dst in NAMES if src != dst}
+    return {
+        (src, dst): sim._links.switch.link(src, dst) for src in NAMES for dst in NAMES if src != dst
+    }
 
 
 @pytest.mark.parametrize(

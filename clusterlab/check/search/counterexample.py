@@ -111,7 +111,7 @@ class ScriptedSimulation(Simulation):
                 reason = "partition" if is_partitioned else "lost" if host.alive else "dead"
                 self._log_drop(host.id, move.src, msg, reason, cause)
             else:
-                self._arrive(host, self._channel(move.src, host.id), msg, cause)
+                self._arrive(host, self._links.channel(move.src, host.id), msg, cause)
 
     def _send_event(self, envelope: Envelope, move: Move) -> int | None:
         """Return the event that sent this message, or a new `duplicate` event for a redelivery."""

@@ -302,7 +302,7 @@ class StepReplayer(MonitoredSimulation):
         assert move.msg is not None
         if not move.is_duplicate:
             self.discard(step.message_id)
-        self._arrive(host, self._channel(move.src, host.id), move.msg, None)
+        self._arrive(host, self._links.channel(move.src, host.id), move.msg, None)
 
     def _find_message(self, step: ReplayStep) -> MessageId | None:
         """Return the step's message.
@@ -346,22 +346,22 @@ class StepReplayer(MonitoredSimulation):
             self.env.prepare_step(start.choices.get(host.id, ()), start.clock_ms.get(host.id, 0))
         super()._start(host, cause)
 
-    def _push(self, *_: Any) -> int:
+    def _next_number(self) -> int:
         """Return a fresh event number without scheduling anything, since all steps are scripted."""
-        self._count += 1
-        return self._count
+        self._queue.count += 1
+        return self._queue.count
 
     def _schedule(self, host: Host, channel: Channel | None, msg: Message, *_: Any) -> int:
         """Hold a message until a step delivers it."""
         if channel is None:  # a timer, which its host keeps
-            return self._push()
+            return self._next_number()
         name, dst = type(msg).__name__, host.id
         key = (dst, name)
         message_id = MessageId(self._source, *key, self._sent_counts[key])
         self._sent_counts[key] += 1
         self.undelivered[message_id] = (channel.src, msg)
         self.undelivered_by_link[channel.src, dst, name][message_id] = None
-        return self._push()
+        return self._next_number()
 
 
 def _pending_timer(host: Host, requested: Message | None) -> Timer | None:

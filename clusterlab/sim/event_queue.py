@@ -1,0 +1,172 @@
+"""The simulator's pending messages and timers, in the order in which they are due.
+
+Deleting from the middle of a heap is slow, so an entry that no longer counts stays there until it
+is popped. A message no longer counts if its number is in `removed`, and a timer if its host lists
+another entry for it, or none.
+"""
+
+from collections.abc import Callable, Iterable
+from heapq import heappush
+from typing import Any, NamedTuple
+
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.node import WORLD, Message, NodeId
+from clusterlab.core.snapshot import InFlight
+from clusterlab.sim.host import Channel, Entry, Host
+
+
+class Scheduled(NamedTuple):
+    """A pending message or timer. The heap holds the same fields as a plain tuple, an `Entry`."""
+
+    due_ms: float
+    number: int
+    """Identifies the entry, and breaks ties between equal due times."""
+    host: Host
+    """The node that will handle the payload."""
+    channel: Channel | None
+    """The link over which a message arrives, or None for a timer."""
+    payload: Any
+    """The message or timer."""
+    cause: int | None
+    """The sequence number of the event that sent the message or set the timer."""
+    after_ms: float
+    """A timer's original delay."""
+
+
+_new_tuple: Callable[..., Scheduled] = tuple.__new__  # faster than a NamedTuple's own constructor
+
+
+class EventQueue:
+    """The messages in flight and the pending timers of one simulation.
+
+    For speed, `Simulation._schedule` and `Simulation._advance` use the heap directly.
+    """
+
+    __slots__ = ("count", "heap", "held", "removed")
+
+    def __init__(self) -> None:
+        self.heap: list[Entry] = []
+        self.count = 0
+        """The number of entries so far, which is also the latest entry's number."""
+        self.removed: set[int] = set()
+        """The numbers of the messages that were delivered, dropped or held before they were due."""
+        self.held: dict[int, Scheduled] = {}
+        """The messages that `HoldMessage` has set aside, by their cause."""
+
+    def push(
+        self, due_ms: float, host: Host, channel: Channel | None, m: Message, cause: int | None
+    ) -> int:
+        """Schedule a message or timer without recording an event. Return its entry's number."""
+        self.count = number = self.count + 1
+        # A heap of distinct times with a dict of events was slower (560 vs. 470 ns per event).
+        heappush(self.heap, (due_ms, number, host, channel, m, cause, 0.0))
+        return number
+
+    def put_back(self, entries: Iterable[Entry]) -> None:
+        """Queue the entries that a paused node has missed, with their due times and order."""
+        for entry in entries:
+            heappush(self.heap, entry)
+
+    def pending(self, owner: Host | None = None) -> list[Scheduled]:
+        """Return the entries that still count, or only those of one node, sorted by due time."""
+        found = []
+        for entry in self.heap:
+            _, number, host, channel, m, _, _ = entry
+            if owner is not None and host is not owner:
+                continue
+            counts = host.timers.get(m) == number if channel is None else number not in self.removed
+            if counts:
+                found.append(_new_tuple(Scheduled, entry))
+        return sorted(found)
+
+    def compact(self) -> list[Scheduled]:
+        """Discard the entries that no longer count, and return the others as `pending` does."""
+        self.heap[:] = pending = self.pending()
+        self.removed.clear()
+        return pending
+
+    # --- messages ---
+
+    def in_flight(self, now_ms: float) -> list[InFlight]:
+        """Return the messages in flight, sorted by due time."""
+        messages = [
+            (due_ms, number, InFlight(channel.src, host.id, msg, max(due_ms, now_ms), cause))
+            for due_ms, number, host, channel, msg, cause, _ in self.heap
+            if channel is not None and number not in self.removed
+        ]
+        return [message for _, _, message in sorted(messages)]
+
+    def find(self, seq: int) -> Scheduled | None:
+        """Return the message that event `seq` sent, if it is in flight or held."""
+        if seq in self.held:
+            return self.held[seq]
+        for entry in self.heap:
+            _, number, _, channel, _, cause, _ = entry
+            if cause == seq and channel is not None and number not in self.removed:
+                return _new_tuple(Scheduled, entry)
+        return None
+
+    def release(self, seq: int, now_ms: float) -> None:
+        """Put a held message back in flight."""
+        entry = self.held.pop(seq)
+        self.push(max(entry.due_ms, now_ms), entry.host, entry.channel, entry.payload, seq)
+
+    def remove_oldest(
+        self, src: NodeId, dst: Host, message: str | Message | None
+    ) -> tuple[Channel, Message, int | None]:
+        """Remove the oldest matching message, and return its link, the message and its cause.
+
+        Raises:
+            ScenarioError: No such message is in flight.
+        """
+        for entry in sorted(self.pending(dst), key=lambda entry: entry.number):
+            channel, msg = entry.channel, entry.payload
+            if channel is None or channel.src != src:
+                continue
+            if message in (None, *class_names(type(msg)), msg):
+                self.removed.add(entry.number)
+                return channel, msg, entry.cause
+        names = ", ".join(
+            f"{entry.channel.src}->{entry.host.id} {type(entry.payload).__name__}"
+            for entry in self.pending()
+            if entry.channel is not None
+        )
+        raise ScenarioError(
+            f"No {message or 'message'} is in flight from {src} to {dst.id}. The messages in "
+            f"flight are: {names or 'none'}."
+        )
+
+    def count_submitted(self, target: Host) -> int:
+        """Return how many operations for a node are in the heap."""
+        return sum(
+            host is target and channel is not None and channel.src == WORLD
+            for _, _, host, channel, _, _, _ in self.heap
+        )
+
+    # --- timers ---
+
+    def timers(self, host: Host) -> list[Scheduled]:
+        """Return a node's pending timers, sorted by due time."""
+        return [entry for entry in self.pending(host) if entry.channel is None]
+
+    def next_timer(self, host: Host, name: str | None) -> Scheduled:
+        """Return a node's next timer, or its next timer of the class `name`.
+
+        Raises:
+            ScenarioError: No such timer is pending.
+        """
+        timers = self.timers(host)
+        for entry in timers:
+            if name is None or name in class_names(type(entry.payload)):
+                return entry
+        names = ", ".join(type(entry.payload).__name__ for entry in timers) or "none"
+        raise ScenarioError(
+            f"{host.id} has no {name or 'timer'} pending. Its pending timers are: {names}."
+        )
+
+    def rescale_timers(self, host: Host, factor: float, now_ms: float) -> None:
+        """Scale the remaining time of a node's timers by `factor` after a clock rate change."""
+        for entry in self.timers(host):
+            due_ms = now_ms + (entry.due_ms - now_ms) * factor
+            host.timers[entry.payload] = self.push(due_ms, host, None, entry.payload, entry.cause)
