@@ -97,9 +97,9 @@ class FaultInjector:
             return True
 
     def _log(self, stream: str, fault: Fault, at_ms: float | None = None) -> None:
-        self._collector.add(
-            stream, r.fault_record(fault, self._supervisor.now_ms if at_ms is None else at_ms)
-        )
+        if at_ms is None:
+            at_ms = self._supervisor.now_ms
+        self._collector.add(stream, r.fault_record(fault, at_ms))
 
     # --- kills, pauses and restarts ---
 
@@ -204,9 +204,8 @@ class FaultInjector:
         return True
 
     def _skew(self, process: Process, fault: Skew) -> None:
-        at_ms = (
-            self._supervisor.now_ms
-        )  # shared by this process, its later incarnations and the trace
+        # This process, its later incarnations and the trace must all use the same time.
+        at_ms = self._supervisor.now_ms
         self._supervisor.clocks[fault.node] = fault.clock(at_ms)
         if process.alive:
             self._processes.control([process], host_faults.apply_node_fault, fault, at_ms)

@@ -172,7 +172,8 @@ class Host:
         heap = self.queue.heap
         if not heap:
             return None
-        return max(0.0, self.clock.seconds(heap[0].due_ms - self.clock.now_ms()))
+        left_ms = heap[0].due_ms - self.clock.now_ms()
+        return self.clock.seconds(left_ms) if left_ms > 0 else 0.0
 
     def _receive(self, timeout_s: float | None) -> None:
         for batch in self._transport.receive(timeout_s):
@@ -271,17 +272,16 @@ class Host:
         hosted.env.at_ms = at_ms = self.clock.now_ms()
         try:
             effects = handle_event(hosted.node, src, m, hosted.env, hosted.tracker)
-            crashes = hosted.crash_after is not None
-            self.outbox.collect(
-                hosted, effects[: hosted.crash_after] if crashes else effects, at_ms
-            )
+            if hosted.crash_after is not None:
+                effects = effects[: hosted.crash_after]
+            self.outbox.collect(hosted, effects, at_ms)
         except NodeError as error:
             details = "".join(traceback.format_exception(error))
             outputs.append((r.FAILED, str(error), type(error).__name__, details))
             self.outbox.records.append((r.STEP, at_ms, hosted.id, trigger, outputs))
             self.crash(hosted)
             return
-        if crashes:
+        if hosted.crash_after is not None:
             outputs.append((r.KILLED, hosted.crash_after))
             hosted.crash_after = None
             self.outbox.records.append((r.STEP, at_ms, hosted.id, trigger, outputs))
