@@ -91,11 +91,14 @@ class EventQueue:
     def in_flight(self, now_ms: float) -> list[InFlight]:
         """Return the messages in flight, sorted by due time."""
         messages = [
-            (due_ms, number, InFlight(channel.src, host.id, msg, max(due_ms, now_ms), cause))
+            (due_ms, number, channel.src, host.id, msg, cause)
             for due_ms, number, host, channel, msg, cause, _ in self.heap
             if channel is not None and number not in self.removed
         ]
-        return [message for _, _, message in sorted(messages)]
+        return [
+            InFlight(src, dst, msg, max(due_ms, now_ms), cause)
+            for due_ms, _, src, dst, msg, cause in sorted(messages)
+        ]
 
     def find(self, seq: int) -> Scheduled | None:
         """Return the message that event `seq` sent, if it is in flight or held."""

@@ -62,7 +62,7 @@ from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
 from clusterlab.sim.event_queue import EventQueue
-from clusterlab.sim.host import DUE_MS, Channel, Host, HostEnv
+from clusterlab.sim.host import DUE_MS, Channel, Entry, Host, HostEnv
 from clusterlab.sim.links import Links, apply_message_fault
 from clusterlab.sim.pace import Pacer, SlowMotion
 from clusterlab.sim.progress import with_progress
@@ -765,11 +765,14 @@ class Simulation(BaseCluster):
             channel.last_due_ms = due_ms
         queue = self._queue
         queue.count = number = queue.count + 1
-        seq = len(self._records) if self._record else None
-        entry = (due_ms, number, host, channel, m, seq, after_ms)
+        entry: Entry
+        if self._record:
+            records = self._records
+            entry = (due_ms, number, host, channel, m, len(records), after_ms)
+            records.append(entry)
+        else:
+            entry = (due_ms, number, host, channel, m, None, after_ms)
         heappush(queue.heap, entry)
-        if seq is not None:
-            self._records.append(entry)
         return number
 
     def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
