@@ -18,8 +18,9 @@ Read `actor.py` first, then `host.py`. These steps follow `Cluster(Raft.group(5)
 
 **From a node to an actor**
 
-1. `Raft.group` returns five ordinary objects. `Cluster` chooses an engine and returns a
-   `LiveCluster` (`cluster.py`), which imports and starts Ray if necessary (`session.py`).
+1. `Raft.group` returns five ordinary objects. `Cluster`, in the top-level package, chooses an
+   engine. Where Ray can run, it returns this package's `LiveCluster` (`cluster.py`), which starts
+   Ray if necessary (`session.py`). Elsewhere, it returns the simulator.
 2. `Supervisor.start_servers` (`supervisor.py`) calls `Processes.make` (`processes.py`) for each
    node. That method creates a Ray actor, which is one operating system process, or reuses an idle
    one.
@@ -48,12 +49,14 @@ Read `actor.py` first, then `host.py`. These steps follow `Cluster(Raft.group(5)
 1. `FaultInjector.apply` (`fault_injector.py`) calls `Supervisor.kill`. `Processes.kill` ends the
    actor with `ray.kill`, and sends SIGKILL if the process is still running 50 ms later.
 2. No handler runs. The node's volatile fields, its timers and the messages in its queue are lost.
-   Its disk and journal remain, and the messages that it has already sent still arrive.
+   Its disk and journal remain, and messages that it has written to a socket still arrive.
 3. `Supervisor._on_crash` tells the other hosts to discard messages to that process, and adds the
    rest of its journal and the kill to the trace. The other *nodes* aren't notified. They only
    notice that messages stop coming. `Supervisor.detect_exits` handles a `kill -9` in the same way.
 4. Ray doesn't restart the actor. If you call `restart`, `Supervisor.restart` starts the original
    node in another actor, with the durable fields from the old disk.
+
+With `effects=n`, the process instead kills itself in its next step, after that many effects.
 
 Clients are nodes too, but they all share one more actor, so that 64 clients don't need 64
 processes. Killing a client therefore leaves that process running (`host_faults.py`).

@@ -248,6 +248,7 @@ class Host:
             if hosted.alive:
                 self._run_step(hosted, src, msg, (r.SUBMITTED, msg) if self._record else _SILENT)
             return
+        # A link without faults has an entry in `healthy_delays`, so it needs no further check.
         if not hosted.alive or (src, hosted.id) not in self.outbox.switch.healthy_delays:
             reason = self.outbox.switch.block_reason(src, hosted.id) if hosted.alive else "dead"
             if reason is not None:
@@ -308,7 +309,7 @@ class Host:
         local, notifications = outbox.local, outbox.notifications
         outbox.records, outbox.batches, outbox.local, outbox.notifications = [], {}, [], []
         if records:
-            self._journal.write(records, marked=not saves)
+            self._journal.write(records, marked=not saves)  # else it is marked after the commit
         if saves:
             self.disk.commit(saves, self._incarnation, self._journal.frame)
             if records:
@@ -338,7 +339,8 @@ class Host:
     def crash(self, hosted: HostedNode) -> None:
         """Perform pending effects and mark a node as crashed.
 
-        If the node is a server, its process exits.
+        If the node is a server, its process exits. An ordinary `kill` of a server doesn't get
+        here, because the driver ends the process from outside.
         """
         hosted.alive = hosted.paused = False
         hosted.timers.clear()

@@ -40,7 +40,7 @@ def disk_path(folder: Path, host: HostName) -> Path:
 
 
 def journal_path(folder: Path, host: HostName, incarnation: int) -> Path:
-    """Return the path of the journal for one incarnation (`incarnation`) of a process."""
+    """Return the path of the journal for one incarnation of a process."""
     return folder / f"{file_stem(host)}.{incarnation}.journal"
 
 
@@ -50,6 +50,7 @@ class ProcessConfig:
 
     name: HostName
     incarnation: int
+    """Tells this process from those that ran the same nodes before a restart."""
     directory: str
     socket: Address
     """The address on which the process listens for messages."""

@@ -2,8 +2,8 @@
 
 Processes use Unix sockets if they are all on one machine, and TCP otherwise. We don't use Ray for
 messages because a one-way Ray call costs about 1 ms of CPU time (three quarters of the cost of a
-commit) and blocks the sender for half of that time. Ray still starts, monitors and stops the
-processes, and carries all other traffic.
+commit) and blocks the sender for half of that time. Ray still starts and stops the processes, and
+carries all other traffic.
 
 Each incarnation of a process listens on its own address and opens one connection to each process
 that it sends to, so every connection is one-way. A batch is sent as a 4-byte length followed by the

@@ -19,7 +19,7 @@ from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Buy
 from clusterlab.core.values import is_immutable, sort_key
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
+from clusterlab.core.values.long_tuple import as_plain
 
 FigureJson: TypeAlias = dict[str, Any]
 """A figure as JSON. `SCHEMAS` lists the fields of each kind."""
@@ -45,7 +45,8 @@ def one_line(value: object, length: int = TEXT_MAX) -> str:
     """Return a value as one short line of text."""
     if isinstance(value, set | frozenset):
         value = sorted(value, key=sort_key)
-    if isinstance(value, list) or type(value) in TUPLE_TYPES:
+    value = as_plain(value)
+    if isinstance(value, list) or type(value) is tuple:
         value = ", ".join(one_line(element) for element in value[:length]) or "empty"
     return truncate(_CONTROL.sub(" ", str(value)[: length + 1]), length)
 
