@@ -44,6 +44,7 @@ def overview(standing: Mapping[str, Standing]) -> str:
 
     challenges = "".join(
         f'<div class="pr-tile pr-challenge"><h3>{escape(each.text["title"])}</h3>'
+        f"<small>{'Needs some Python' if each.is_audited else 'No code needed'}</small>"
         f"<p>“{escape(each.text['interview']['opening'])}”</p>{meter(f'design/{name}')}"
         + ui.actions(
             _start(f"design/{name}", "Build it", about=each.text["title"]),
@@ -73,7 +74,8 @@ out, and each has a worked solution.</p>{meter("problem")}
 design that really runs, and defend it.</p>{meter("design")}
 {_start("design-interview", "Start a design interview", "Continue your design", style="pl-primary")}
 </section></div>
-<section data-shade="design"><div class="pr-heading"><h2>Design challenges</h2>
+<section data-shade="design"><div class="pr-heading">
+<h2 id="challenges" tabindex="-1">Design challenges</h2>
 <p>Easiest first. Go straight to the editor, take the whole interview, or
 <a href="#/design/own">draw your own design</a>.</p></div>
 <div class="pr-tiles pr-wide">{challenges}</div></section>

@@ -14,6 +14,7 @@ from clusterlab.design.cache import Cache
 from clusterlab.design.database import Database
 from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.part import Part
+from clusterlab.design.rate_limiter import RateLimiter
 from clusterlab.design.scoring.blueprint import Blueprint, columns_of, ends_of, members
 from clusterlab.design.scoring.meters import BOTTLENECK_UTILIZATION, PartLoad, Readings, busiest
 from clusterlab.design.scoring.replays import origins_in
@@ -99,7 +100,7 @@ def caption_of(design: Blueprint, part: Part) -> str:
         return f"in {design.region_of(part.name)}" if len(_regions(design)) > 1 else ""
     if isinstance(part, Database):
         reads = ", replica reads" if part.read_from == "replicas" else ""
-        return REPLICATION[part.replication] + reads if part.replicas > 1 else "no replicas"
+        return REPLICATION[part.replication] + reads if part.replicas > 1 else "1 replica"
     if part.node is not None:
         return part.node.__name__
     if isinstance(part, Cache):
@@ -180,12 +181,12 @@ def _changes_a_link(fault: Fault) -> bool:
 class LivePicture:
     """Follows a running design. Its `tracker` collects the changes for the view."""
 
-    def __init__(self, observer: Observer, smoothing_ms: int = BOARD_MS) -> None:
-        self._observer, self._sim = observer, observer.sim
+    def __init__(self, observer: Observer, smoothing_ms: int, period_ms: int = BOARD_MS) -> None:
+        self._observer, self._sim, self._period_ms = observer, observer.sim, period_ms
         self.tracker = HopTracker(self._sim.part_names)
         self.sorter = MessageSorter(self._sim, self.tracker)
         self._periods: deque[tuple[Readings, Counter[tuple[str, str]]]] = deque(
-            maxlen=smoothing_ms // BOARD_MS
+            maxlen=smoothing_ms // period_ms
         )
 
     def show_faults(self) -> None:
@@ -196,17 +197,18 @@ class LivePicture:
         self.tracker.show(sim.now_ms, "cuts", cuts_of(sim))
 
     def end_period(self) -> None:
-        """Collect the readings of the last `BOARD_MS`."""
+        """Collect the readings of the last period."""
         self._periods.append((self._observer.meters.take(), self.sorter.work))
         self.sorter.work = Counter()
-        self.tracker.adjust_sampling(BOARD_MS)
+        self.tracker.adjust_sampling(self._period_ms)
 
     def measure(self) -> tuple[Board, dict[str, PartLoad]]:
         """Return the board without its scores and its sentence, and each part's load."""
         sim = self._sim
         readings = Readings.total(period for period, _ in self._periods)
         work = sum((counts for _, counts in self._periods), Counter[tuple[str, str]]())
-        loads, period_ms = self._observer.loads(readings), BOARD_MS * max(1, len(self._periods))
+        loads = self._observer.loads(readings)
+        period_ms = self._period_ms * max(1, len(self._periods))
         top = busiest(loads) or ""
         is_saturated = top in loads and loads[top].utilization >= BOTTLENECK_UTILIZATION
         parts = {
@@ -267,6 +269,7 @@ class MessageSorter:
         """Follow a change of the design."""
         design = self._sim.design
         self._links = {*design.links()}
+        self._limiters = {part.name for part in design.parts if isinstance(part, RateLimiter)}
         self._calls = {(part.name, to.name) for part in design.parts for to in design.targets(part)}
 
     def add(self, outline: Sequence[OutlineItem], begin_ms: float, end_ms: float) -> None:
@@ -303,6 +306,8 @@ class MessageSorter:
         if link in self._links:  # the second part fetches its work from the first
             amount = _count(origins_in(message))
             return "job" if amount else "", amount
+        if link[0] == link[1] and link[0] in self._limiters:  # a limiter asks its shared store
+            return "request" if isinstance(message, Work) else "", 0
         if link[0] == link[1] and _count(islice(origins_in(message), 1)):
             return kind or "replication", 0
         return kind, 0

@@ -5,7 +5,7 @@ from collections import defaultdict
 from itertools import groupby
 from typing import Any
 
-from clusterlab.design.picture import BOARD_MS, LivePicture, layout_of
+from clusterlab.design.picture import LivePicture, layout_of
 from clusterlab.design.scoring.blueprint import describe_fault
 from clusterlab.design.scoring.details import details_of, finding_of, forbidden_results
 from clusterlab.design.scoring.outcomes import STEP_MS
@@ -13,6 +13,8 @@ from clusterlab.design.scoring.run import Observer
 from clusterlab.design.scoring.scorecard import Scorecard
 
 SLICE_MS = 20
+PERIOD_MS = 200
+"""How often the numbers change. They cover two periods, so they follow the clock closely."""
 STRETCH_S = 0.04
 """How long one request may compute, because a click in the editor has to wait for it."""
 
@@ -24,7 +26,7 @@ class Playback:
         self._card, self._end_ms = card, card.seconds * 1000
         script = details_of(card).script
         self._observer = Observer(script.design, script.seed, record=True)
-        self._picture = LivePicture(self._observer)
+        self._picture = LivePicture(self._observer, 2 * PERIOD_MS, PERIOD_MS)
         self._faults = [*card.faults]
         self._now_ms = 0.0
 
@@ -82,7 +84,7 @@ class Playback:
         self._observer.read_meters()
         if has_faults:
             picture.show_faults()
-        if end_ms % BOARD_MS == 0:
+        if end_ms % PERIOD_MS == 0:
             picture.end_period()
             picture.tracker.show(end_ms, "board", picture.measure()[0])
         self._now_ms = end_ms

@@ -33,12 +33,13 @@ class RateLimiter(ServerPart):
         algorithm: "token bucket", "fixed window", "sliding window" or "sliding log". With
             "concurrency", `limit` is the number of requests that may be in flight.
         burst: The capacity of a token bucket. The default is `limit`.
-        per: What has its own quota: "key", "users" (each `Users` part) or "total".
+        per: What has its own quota: "users" (each group of users, such as a customer with an API
+            key), "key" (each key of the data) or "total" (all requests together).
         machines: The number of limiters.
         shared: Whether the limiters count together, on one more machine, limiter-store. Otherwise
             each of them allows the whole `limit`.
         fail_open: Whether requests pass while the shared store is unavailable.
-        local_fallback: Whether each limiter counts by itself during that time instead.
+        local_fallback: Whether each limiter counts by itself instead, while the store is down.
     """
 
     limit: float = 100

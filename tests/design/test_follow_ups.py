@@ -120,7 +120,7 @@ def test_a_report_lists_each_cause_once_with_the_worst_first():
 def test_a_review_stops_at_the_same_point_on_a_slow_computer_and_names_the_rest(monkeypatch):
     monkeypatch.setattr(reviewing, "EVENTS_MAX", 4_000)
     text = repr(interview.review(WEB))
-    assert "It survived: healthy, crash lb" in text
+    assert "It survived: an ordinary day, a crash of lb" in text
     assert "load" in text.partition("weren't tried")[2]
     monkeypatch.setattr("time.monotonic", count(step=100).__next__)
     assert repr(interview.review(WEB)) == text

@@ -11,7 +11,7 @@ from clusterlab import Put, ScenarioError, UnknownName, interview, progress, wat
 from clusterlab.cli import main
 from clusterlab.design import AppServers, Cache, Database, Design, Log, Users, Workers
 from clusterlab.design.follow_ups.review import EVENTS_MAX
-from clusterlab.design.scoring.scorecard import _card_of
+from clusterlab.design.scoring.scorecard import _card_of, card_contents
 from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews import terminal
 from clusterlab.interviews.challenges.challenge import RUNS, design_challenges
@@ -19,6 +19,7 @@ from clusterlab.interviews.challenges.rules import HARDWARE, with_conditions
 from clusterlab.interviews.questions import questions
 from clusterlab.interviews.studio import Studio
 from clusterlab.protocols.services.database import SingleDatabase
+from clusterlab.views.scorecard.html import card_html
 from clusterlab.workspace.my_labs import labs_folder
 from clusterlab.workspace.progress import add_record
 from tests.interviews import challenge_designs as designs
@@ -64,6 +65,8 @@ def words_of(verdict) -> str:
 def assert_fails(verdict, mistake):
     assert mistake.unmet in verdict.unmet, verdict
     assert mistake.says in words_of(verdict)
+    assert str(verdict).startswith("Passes the main run, but") == bool(verdict.failed)
+    assert "`" not in card_html(card_contents(verdict)[0], has_buttons=False)
 
 
 # --- Solutions and mistakes ---
@@ -87,7 +90,7 @@ def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
     assert (verdict._script.seed, verdict.wrong_results) == (RUNS - 1, ())
     assert all(text in words_of(verdict) for text in challenge.text["trade_offs"].values())
     assert [other.name for other in CHALLENGES.values() if other.is_solved] == [name]
-    assert "cut app db" in dict(verdict._advice())["Not tried."]
+    assert "a failed link from app to db" in dict(verdict._advice())["Not tried."]
     assert "solved" in repr(interview.challenges())
     assert "1 of 6 solved" in progress()._repr_mimebundle_()["text/html"]
 

@@ -267,7 +267,32 @@ def test_a_weakness_is_predicted_shown_and_fixed():
     assert "Fixed" in reply(session, 0, SMALL.replace("AppServers(1)", "AppServers(2)"))
     session.end()
     assert "predicted 0 of 1 correctly. Weaknesses: you fixed 1 of the 1" in text_of(session)
-    assert "The review ended before these follow-ups: crash db" in text_of(session)
+    assert "The review ended before these follow-ups: a crash of db" in text_of(session)
+
+
+@pytest.mark.parametrize(
+    ("name", "says", "mark"),
+    [
+        ("load", "the limiter does its job", "you accepted 1 trade-off beyond the brief"),
+        ("crash db", ", and timed out after", "you fixed 0 of the 1 that came up"),
+    ],
+)
+def test_only_a_failure_beyond_the_brief_is_accepted_as_a_trade_off(name, says, mark):
+    code = "from clusterlab.design import *\ndesign = Design(Users(timeout_ms=250), "
+    code += "RateLimiter(50, burst=15, per='users'), AppServers(), Database())"
+    bench = Workbench(code, CHALLENGES["noisy-neighbor"])
+    review = bench.review = bench.load(code)
+    review.follow_ups = [each for each in review.follow_ups if each.name in ("healthy", name)]
+    session = ReviewSession(bench, random=Random(0))
+    assert says in reply(session, 0)
+    reply(session, 1)
+    assert session.measured["Weaknesses"] == mark
+
+
+@pytest.mark.parametrize("name", CHALLENGES)
+def test_a_question_about_the_number_of_users_gets_an_answer_about_them(name):
+    (fact,) = DesignInterview(name)._interviewer.match("How many tenants do we have?").answers
+    assert re.search("users|people", fact["question"] + fact["answer"])
 
 
 def test_keeping_the_old_design_discards_a_failed_edit():

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from clusterlab import Kill, ScenarioError
-from clusterlab.design import AppServers, Database, Design, Users
+from clusterlab.design import AppServers, Database, Design, RateLimiter, Spike, Users
 from clusterlab.design.picture import still_picture
 from clusterlab.design.playback import Playback
 from clusterlab.interviews.challenges.challenge import design_challenges
@@ -221,6 +221,24 @@ def test_the_animation_repeats_the_run_of_its_scorecard():
     assert times == {op.returned_ms for op in scored if op.returned_ms <= 1500}
     counts = {each["label"]: len(each["times"]) for each in playback.scene()["damage"]}
     assert counts["Lost writes"] == card.lost_writes > 0
+
+
+def test_the_animation_shows_a_flood_soon_after_it_starts_and_invents_no_replication():
+    users = Users(20, spikes=[Spike(1_000, 2_000, times=20)])
+    playback = Playback(Design(users, RateLimiter(shared=True), AppServers()).run(1.3))
+    changes, now_ms = [], 0
+    while now_ms < 1300:
+        more, now_ms = playback.advance().values()
+        changes += more
+    rates = {at_ms: rest[0]["links"][0][2] for at_ms, kind, *rest in changes if kind == "board"}
+    assert rates[1000] < 100 < rates[max(rates)]
+    assert {change[-1] for change in changes if "limiter-store" in change} == {"request"}
+
+
+def test_adding_workers_mentions_the_log_only_if_that_is_new():
+    edit = {"add": "Workers"}
+    assert "Log" in draw({"code": PLAIN, "edit": edit})["notice"]
+    assert "notice" not in draw({"code": PLAIN.replace("())", "(), Log())"), "edit": edit})
 
 
 def test_a_notebook_continues_with_its_file_but_neither_runs_nor_overwrites_it(tmp_path):

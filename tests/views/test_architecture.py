@@ -13,6 +13,15 @@ from clusterlab.views.traffic.widget import ArchitectureView
 from tests.views.test_accessibility import serious_violations
 from tests.views.test_traffic import open_view
 
+PROGRESS_OF_A_MESSAGE = """() => {
+  const flow = new view.flow.constructor(view.flow.design, 0);
+  flow.add([[1000, "hop", 1, "a", "b", "request"]]);
+  return [999, 1000, 1200, 1400].map((ms) => {
+    flow.moveTo(ms, 400);
+    return [...flow.hops(ms, 400)].map((hop) => hop.progress);
+  });
+}"""
+
 
 def shop(rate=60, apps=2, caches=1, workers=1, policy="round robin", shards=1, slots=4):
     return Design(
@@ -95,12 +104,15 @@ def test_requests_flow_from_left_to_right_on_paths_of_different_lengths(is_short
 @pytest.mark.browser
 @pytest.mark.long
 def test_the_labels_of_links_do_not_cover_each_other(chromium):
+    """The same page also shows that no message is drawn before it is sent."""
     paths = [(Users(5, name=name), AppServers(name=f"{name}-app", to="db")) for name in "ab"]
     run = watch_traffic(Design(*paths[0], *paths[1], Database()))
     page, _, _ = open_view(chromium, run, ArchitectureView)
     with page.context:
         page.wait_for_selector("[data-link][data-cut]")
+        progress = page.evaluate(PROGRESS_OF_A_MESSAGE)
         boxes = [label.bounding_box() for label in page.locator("[data-link]").all()]
+    assert progress == [[], [0], [0.5], []]
     for a, b in combinations(boxes, 2):
         assert abs(a["x"] - b["x"]) >= a["width"] or abs(a["y"] - b["y"]) >= a["height"]
 

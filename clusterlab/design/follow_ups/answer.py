@@ -12,7 +12,12 @@ from clusterlab.design.follow_ups.diagnosis import causes_of
 from clusterlab.design.scoring.details import RunDetails, details_of, failed_rows, finding_of
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.outcomes import STEP_MS
-from clusterlab.design.scoring.remarks import describe_growth, describe_load, saturated_part
+from clusterlab.design.scoring.remarks import (
+    describe_growth,
+    describe_load,
+    saturated_part,
+    timed_out_caller,
+)
 from clusterlab.design.scoring.replays import record
 from clusterlab.design.scoring.rows import MEASURES, Row, format_fraction, format_ms
 from clusterlab.design.scoring.scorecard import Scorecard
@@ -128,6 +133,8 @@ class Answer:
             return None
         kind: Any = "slowest request" if op.outcome == "ok" else "failed request"
         ending = "succeeded" if op.outcome == "ok" else f"failed with “{op.value}”"
+        if op.outcome != "ok" and timed_out_caller(card, op.value):
+            ending = "timed out"
         text = (
             f"{format_call(op.call)} began at {seconds(op.invoked_ms)}, and {ending} after "
             f"{format_ms(op.latency_ms or 0)}."

@@ -1,6 +1,7 @@
 """The follow-up questions that apply to a design, each with its faults or its load."""
 
 import math
+import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias, get_args
@@ -32,6 +33,23 @@ COLD_CACHE_MS = 2_500
 """The extra time in which the misses after the loss of a cache server can swamp a database."""
 HOT_FRACTION = 0.8
 RACE_PER_S = 100
+TITLES = {
+    "healthy": "an ordinary day",
+    r"crash (\S+) shards": r"crashes in the other shards of \1",
+    r"(crash|restart) (\S+)": r"a \1 of \2",
+    "duplicate": "duplicate requests",
+    "race": "concurrent writes",
+    "zone": "a zone outage",
+    r"zone (\S+)": r"an outage of \1",
+    "partition": "an isolated region",
+    r"partition (\S+)": r"the isolation of \1",
+    r"cut (\S+) (\S+)": r"a failed link from \1 to \2",
+    r"cut (\S+)": r"a partition within \1",
+    "hot key": "a hot key",
+    "data": "more data",
+    "load": "more load",
+}
+"""Patterns for the names that don't explain themselves, each with the words to show instead."""
 
 
 class FollowUp(NamedTuple):
@@ -57,6 +75,14 @@ class FollowUp(NamedTuple):
     """What a wrong result means here, if no setting of the design explains it."""
     variant_of: str = ""
     """The follow-up that this one repeats for another zone, region, shard or cache server."""
+
+    @property
+    def title(self) -> str:
+        """A few words for a list, such as "a crash of db"."""
+        for pattern, title in TITLES.items():
+            if match := re.fullmatch(pattern, self.name):
+                return match.expand(title)
+        return self.name
 
     @property
     def situation(self) -> str:

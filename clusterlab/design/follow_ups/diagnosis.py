@@ -175,7 +175,10 @@ class _Run:
                 )
             elif limiter.per == "key":
                 is_explained = True
-                yield "A quota for each key doesn't limit requests that are spread over many keys."
+                yield (
+                    'With per="key", the quota is for each key in the database, not for each API '
+                    "key. It doesn't limit requests that are spread over many keys."
+                )
             elif is_abuse and not self.down and limiter.algorithm != "concurrency":
                 is_explained = True
                 yield (
@@ -237,6 +240,11 @@ class _Run:
             is_shared = any(limiter.per == "total" for limiter in self.parts(RateLimiter))
             if is_shared and len(self.card.groups) > 1:
                 yield "All users share one quota, so one group can use it up for the others."
+            elif self.kind in ("load", "hot key") and any(u.spikes for u in self.parts(Users)):
+                yield (
+                    "The users now exceed their quota, so the limiter does its job and rejects the "
+                    "excess. If this load should be served, raise `limit`."
+                )
             else:
                 yield "The quota is too small for these users. Raise `limit` or `burst`."
         elif self.card.faults and error.endswith((TIMED_OUT, NO_LEADER)):

@@ -139,8 +139,8 @@ class Review:
         return self._answers[follow_up.name]
 
     def untried(self) -> list[str]:
-        """Return the names of the follow-ups that have no answer."""
-        return [each.name for each in self.follow_ups if not self._answers.get(each.name)]
+        """Return the titles of the follow-ups that have no answer."""
+        return [each.title for each in self.follow_ups if not self._answers.get(each.name)]
 
     def searching(self, count: float = math.inf) -> Steps[None]:
         """Run follow-ups until this many weaknesses are known, or none is left to run."""
@@ -191,13 +191,13 @@ class Review:
             )
         if self._needs_full_size:
             yield "Your latency limits therefore apply only to “full size”, in which nothing fails."
-        if late := [name for name, answer in self._answers.items() if answer is None]:
+        if late := [f.title for f in self.follow_ups if self.has_run(f) and not self.answer(f)]:
             yield (
                 f"These follow-ups weren't tried, because a review is limited to {EVENTS_MAX:,} "
                 f"simulated events: {', '.join(late)}. Try a smaller design, or less work for each "
                 "request."
             )
-        if untried := [each.name for each in self.follow_ups if not self.has_run(each)]:
+        if untried := [each.title for each in self.follow_ups if not self.has_run(each)]:
             yield f"The review ended before these follow-ups: {', '.join(untried)}."
         if baseline := self._answers.get("healthy"):
             yield from describe_gaps(baseline.card)

@@ -104,12 +104,17 @@ def common_error(card: Measurements) -> str:
     """Name the most common error, if there was any."""
     for error, count in card._errors.most_common(1):
         text = f"The most common error was “{error}”, for {pluralize(count, 'request')}."
-        design = card._script.design
-        for part in design.parts:
-            if error == f"{part.name} {TIMED_OUT}" and design.targets(part):
-                text += f" The cause may be {part.name} itself, or a part that it waits for."
+        if name := timed_out_caller(card, error):
+            text += f" The cause may be {name} itself, or a part that it waits for."
         return text
     return ""
+
+
+def timed_out_caller(card: Measurements, error: object) -> str | None:
+    """Return the part that a timeout names, if it may only have been waiting for another."""
+    design = card._script.design
+    callers = (part.name for part in design.parts if design.targets(part))
+    return next((name for name in callers if error == f"{name} {TIMED_OUT}"), None)
 
 
 def _worst_second(card: Measurements) -> str:

@@ -90,10 +90,10 @@ class DesignChallenge:
         for follow_up in filter(self.is_required, review.follow_ups):
             if failed and follow_up.variant_of:
                 continue  # it can't change the verdict, so don't keep the candidate waiting
-            yield f"Trying the follow-up “{follow_up.name}”"
+            yield f"Trying a follow-up: {follow_up.title}"
             if (answer := review.answer(follow_up)) is None:
                 raise ScenarioError(
-                    f"The follow-up “{follow_up.name}” takes too long to simulate. Look for a "
+                    f"The follow-up “{follow_up.title}” takes too long to simulate. Look for a "
                     "request or a job that makes hundreds of calls."
                 )
             if review.breaks_brief(answer):

@@ -8,7 +8,13 @@ from clusterlab.core.display.words import pluralize
 from clusterlab.design import Requirements, Scorecard
 from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.diagnosis import causes_of
-from clusterlab.design.follow_ups.review import Review, Steps, is_news, with_progress_line
+from clusterlab.design.follow_ups.review import (
+    AVAILABILITY,
+    Review,
+    Steps,
+    is_news,
+    with_progress_line,
+)
 from clusterlab.design.scoring.details import forbidden_results
 from clusterlab.design.scoring.rows import Row
 from clusterlab.interviews.challenges.brief import ChallengeText
@@ -78,7 +84,7 @@ class Verdict(Scorecard):
 
     def _headline(self) -> str:
         if self.failed:
-            return super()._headline().replace("Fails on", "Fails a follow-up on")
+            return "Passes the main run, but fails a follow-up"
         return "Challenge solved" if self.ok and not self.is_draft else super()._headline()
 
     def _conditions(self) -> str:
@@ -88,7 +94,8 @@ class Verdict(Scorecard):
         if self.failed:
             return (
                 f"{self.failed[0].follow_up.situation} Latency and availability count from "
-                f"{self._warm_up_seconds:g} s to {self.seconds:.3g} s."
+                f"{self._warm_up_seconds:g} s to {self.seconds:.3g} s. In so short a time, "
+                f"{AVAILABILITY:.0%} availability is enough."
             )
         if self.ok and not self.is_draft:
             count = pluralize(
@@ -136,9 +143,9 @@ class Verdict(Scorecard):
         with_progress_line(self.search_beyond())
         review = self.review
         texts = [_describe(answer) for answer in review.weaknesses()[:BEYOND_MAX]]
-        optional = [each.name for each in review.follow_ups[1:] if not review.is_required(each)]
+        optional = [each.title for each in review.follow_ups[1:] if not review.is_required(each)]
         untried = review.untried()
-        if not texts and (tried := [name for name in optional if name not in untried]):
+        if not texts and (tried := [title for title in optional if title not in untried]):
             texts = [f"It also survived these follow-ups: {', '.join(tried)}."]
         rest = [("Not tried.", f"These follow-ups were left out: {', '.join(untried)}.")]
         return [("Beyond the brief.", text) for text in texts] + (rest if untried else [])

@@ -57,5 +57,5 @@ class ChallengePage(DesignPage):
 
     def _banner(self) -> str:
         solved = escape(f"You solved “{self._session.title}”.")
-        onward = ui.link("#/", "Choose another challenge")
+        onward = ui.link("#/design", "Choose another challenge")
         return f'<div class="pr-verdict pr-solved" data-tone="good"><b>{solved}</b>{onward}</div>'

@@ -32,7 +32,9 @@ def draw(request: Mapping[str, Any]) -> dict[str, Any]:
     code, edit = request["code"], request.get("edit")
     try:
         source = Source(_edited(Source(code), edit) if edit else code)
-        return _drawing(source, request.get("challenge"))
+        drawing = _drawing(source, request.get("challenge"))
+        if edit == {"add": "Workers"} and Log not in map(type, _parts(Source(code))):
+            drawing["notice"] = "Workers take their jobs from a log, so a Log was added too."
     except (ClusterlabError, RecursionError, ValueError) as error:
         if edit:
             reason = re.sub(r"^Line \d+: ", "", str(error))
@@ -41,6 +43,7 @@ def draw(request: Mapping[str, Any]) -> dict[str, Any]:
         if isinstance(error, NeedsRunError):
             problems[:0] = forgotten_yields.in_program(parse(code))
         return {"code": code, "problems": problems}
+    return drawing
 
 
 def _drawing(source: Source, name: str | None) -> dict[str, Any]:

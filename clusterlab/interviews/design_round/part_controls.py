@@ -20,7 +20,13 @@ FRACTIONS = ("jitter", "budget", "writes", "hot_key_fraction", "poison_fraction"
 STEPS = (1, 2, 3, 5, *(step * 10**power for power in range(5) for step in (10, 15, 20, 30, 50)))
 FRACTION_STEPS = (0, 0.01, 0.05, 0.1, 0.2, 0.3, 0.5, 0.8, 1)
 CHOICES = {"policy": (*POLICIES,), "algorithm": (*ALGORITHMS, CONCURRENCY)}
-LABELS = {"ttl_ms": "TTL (ms)", "local_ttl_ms": "Local TTL (ms)", "budget": "Retry budget"}
+LABELS = {
+    "ttl_ms": "TTL (ms)",
+    "local_ttl_ms": "Local TTL (ms)",
+    "budget": "Retry budget",
+    "per": "Quota per",
+}
+OPTION_LABELS: dict[str | None, str] = {"key": "data key", "users": "user group"}
 
 
 def controls_of(
@@ -68,7 +74,9 @@ def _control(source: Source, call: ast.Call, name: str, zones: Sequence[str]) ->
     if name == "region":
         options = [*dict.fromkeys((None, *map(region_of, zones), value))]
     if options or get_origin(field.type) is Literal:
-        return {"type": "choice", "value": value, "options": options or get_args(field.type)}
+        options = options or get_args(field.type)
+        labels = [OPTION_LABELS.get(option, option) for option in options]
+        return {"type": "choice", "value": value, "options": options, "labels": labels}
     if field.type is bool:
         return {"type": "switch", "value": value}
     if not isinstance(value, int | float | None) or (name in FUNCTIONS and value is None):

@@ -38,7 +38,7 @@ class Pushback:
         self._harmless_turn = (random or Random()).randint(2, 4)
         self._answers: list[Answer] = []
         self._asked: set[str] = set()
-        self._correct = self._broken = self._fixed = 0
+        self._correct = self._broken = self._fixed = self._accepted = 0
 
     @property
     def _review(self) -> Review:
@@ -136,13 +136,13 @@ class Pushback:
             actions = (CHANGE, "Accept this, and go on") if can_fix else ("Go on",)
             shown = Screen(blocks, Choice(actions), title, is_timed=can_fix, subject=answer)
             if (yield shown) or not can_fix:
-                return
+                break
             screen = partial(_editing, answer)
             retry = partial(_again, answer.follow_up)
             if (
                 result := (yield from self._bench.edit(screen, "Keep the old design", retry))
             ) is None:
-                return
+                break
             if isinstance(result, str):
                 self._fixed += result == GONE
                 self._note()
@@ -152,6 +152,14 @@ class Pushback:
             verdict = f"{'Still broken' if answer.outcomes else 'Fixed'}. {answer.headline}"
             self._fixed += not answer.outcomes
             self._note()
+        self._accepted += self._is_trade_off(answer)
+        self._note()
+
+    def _is_trade_off(self, answer: Answer) -> bool:
+        """Whether the design broke in a way that its challenge allows."""
+        if self._review.terms is None or answer.follow_up.kind == "healthy":
+            return False
+        return bool(answer.outcomes) and not self._review.breaks_brief(answer)
 
     def _evidence(self, answer: Answer) -> Iterator[Block]:
         yield answer.measurements()
@@ -161,13 +169,10 @@ class Pushback:
             yield f"Likely cause: {' '.join(answer.causes)}"
         if excess := self._excess_machines(answer):
             yield Speech(excess)
-        if answer.outcomes and self._review.terms and answer.follow_up.kind != "healthy":
-            is_needed = self._review.breaks_brief(answer)
-            yield Aside(
-                "Your design must survive this to solve the challenge."
-                if is_needed
-                else "This goes beyond the brief, so you may accept it as a trade-off."
-            )
+        if self._review.breaks_brief(answer):
+            yield Aside("Your design must survive this to solve the challenge.")
+        elif self._is_trade_off(answer):
+            yield Aside("This goes beyond the brief, so you may accept it as a trade-off.")
         if example := answer.example():
             yield example
 
@@ -180,8 +185,13 @@ class Pushback:
     def _note(self) -> None:
         asked, measured = len(self._answers), self._session.measured
         measured["Follow-ups"] = f"you predicted {self._correct} of {asked} correctly"
-        if self._broken and self._bench.code is not None:
-            measured["Weaknesses"] = f"you fixed {self._fixed} of the {self._broken} that came up"
+        marks = []
+        if weaknesses := self._broken - self._accepted:
+            marks.append(f"fixed {self._fixed} of the {weaknesses} that came up")
+        if self._accepted:
+            marks.append(f"accepted {pluralize(self._accepted, 'trade-off')} beyond the brief")
+        if marks and self._bench.code is not None:
+            measured["Weaknesses"] = f"you {', and '.join(marks)}"
 
 
 GONE = "Your new design no longer has the part that this question was about."
@@ -230,7 +240,7 @@ def findings(review: Review) -> Iterator[Block]:
         "The same problems appear in": [a for a in answers if a.outcomes and a not in weaknesses],
         "It survived": [answer for answer in answers if not answer.outcomes],
     }
-    names = {title: ", ".join(a.follow_up.name for a in listed) for title, listed in lists.items()}
+    names = {title: ", ".join(a.follow_up.title for a in listed) for title, listed in lists.items()}
     if rest := tuple(f"{title}: {text}." for title, text in names.items() if text):
         yield from (Speech("The other follow-ups"), rest)
     yield from map(Aside, review.caveats())

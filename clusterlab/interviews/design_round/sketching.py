@@ -10,6 +10,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Design, Scorecard
 from clusterlab.design.follow_ups.review import Review
 from clusterlab.design.source import Source
+from clusterlab.interviews.challenges.brief import RECOVERY
 from clusterlab.interviews.challenges.challenge import DesignChallenge, find_challenge
 from clusterlab.interviews.design_round.drawing import challenge_of
 from clusterlab.interviews.design_round.files import ProgramFile, file_stem, read_program
@@ -63,6 +64,9 @@ def brief_html(challenge: DesignChallenge | None, *, is_interview: bool, more: s
     task = as_html(challenge.text["brief"]) + limits + facts.pop("Rules")
     if is_interview:
         task = as_html(Speech("Now build a small, simplified version.")) + task
+    else:
+        task += f"<p><b>Follow-ups to survive:</b> {prose_html(challenge.text['follow_ups'])}</p>"
+        facts["Follow-ups"] = f"<p><b>Follow-ups:</b> {RECOVERY}</p>"
     return task + folded("Load, faults and other details", "".join(facts.values()) + more)
 
 

@@ -27,7 +27,7 @@ function notice(content) {
 function screenFor(fragment) {
   const [path, query = ""] = fragment.toLowerCase().replace(/^#\/?/, "").replace(/\.$/, "").split("?");
   const route = path.replace(/\/$/, "");
-  if (["", "design"].includes(route)) return overviewScreen(site);
+  if (["", "design"].includes(route)) return overviewScreen(site, route === "design");
   const [, kind, name] = route.match(/^([^/]*)\/?(.*)$/);
   if (!Object.hasOwn(settings.pages, kind)) return notice(settings.notice);
   const page = settings.pages[kind];

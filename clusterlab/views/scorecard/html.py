@@ -2,6 +2,7 @@
 
 from html import escape
 
+from clusterlab.core.display.document import prose_html
 from clusterlab.views.scorecard.card import GROUP_TITLES, Card, Cell, Line, Load
 
 MARKS = {
@@ -22,7 +23,9 @@ def card_html(card: Card, *, has_buttons: bool) -> str:
             sentence = f"<span><b>{escape(title)}.</b> {escape(text)}</span>"
             items.append(f"<li{' data-first' if is_first else ' hidden'}>{buttons}{sentence}</li>")
     body += f'<ul class="cl-examples">{"".join(items)}</ul>' if items else ""
-    advice = "".join(f"<p><b>{escape(lead)}</b> {escape(text)}</p>" for lead, text in card.advice)
+    advice = "".join(
+        f"<p><b>{escape(lead)}</b> {prose_html(text)}</p>" for lead, text in card.advice
+    )
     return body + (f'<div class="cl-advice">{advice}</div>' if advice else "")
 
 
@@ -59,7 +62,7 @@ def _single(card: Card) -> str:
     bars = "".join(
         f"<b>{escape(part)}</b>{_bar(load)}" for part, (load,) in card.loads.items() if load
     )
-    remarks = "".join(f"<p>{escape(remark)}</p>" for remark in card.remarks[0])
+    remarks = "".join(f"<p>{prose_html(remark)}</p>" for remark in card.remarks[0])
     title = "Utilization of the busiest machine: the mean, and the worst second"
     loads = f'<div class="cl-loads"><small>{title}</small>{bars}</div>' if bars else ""
     footer = f'<div class="cl-cardloads">{loads}<div>{remarks}</div></div>'

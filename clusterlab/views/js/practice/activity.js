@@ -180,8 +180,10 @@ export class ActivityScreen {
 
   // Move the focus and the window to what is new.
   guide(frame, isNewPage, changed) {
-    const { head, form, result } = this.regions;
+    const { head, text, form, result } = this.regions;
     const [title, field] = [head.querySelector("h1"), form.querySelector("[data-focus]")];
+    // An open brief or hint would push the result out of sight.
+    if (this.editor && frame.result) for (const section of text.children) section.removeAttribute("open");
     result.parentNode.scrollTop = 0;
     this.spoken.textContent = frame.announcement || (isNewPage && field ? title.textContent : "");
     if (isNewPage) {

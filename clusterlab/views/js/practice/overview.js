@@ -62,7 +62,7 @@ async function importProgress({ store }, file) {
   return `Imported ${count} record${count === 1 ? "" : "s"}.`;
 }
 
-export function overviewScreen(site) {
+export function overviewScreen(site, startsAtChallenges) {
   const element = html("main", { class: "pr-overview" });
   element.innerHTML = site.settings.overview;
   const [picker, status] = ["[type=file]", "[role=status]"].map((selector) => element.querySelector(selector));
@@ -83,5 +83,12 @@ export function overviewScreen(site) {
     updateStanding(element, site);
   };
   updateLinks(element, site);
-  return { element, open: () => updateStanding(element, site) };
+  const open = () => {
+    updateStanding(element, site);
+    if (!startsAtChallenges) return;
+    const heading = element.querySelector("#challenges");
+    heading.scrollIntoView();
+    heading.focus();
+  };
+  return { element, open };
 }

@@ -202,6 +202,11 @@ export class Architecture {
   positionOf(id, src, dst, progress) {
     const [from, to] = [this.machines.get(src), this.machines.get(dst)];
     if (!from || !to) return null;
+    // Within a part, a message travels beside or below the machines, so that it doesn't cover their names.
+    if (from.part === to.part && from.area.y !== to.area.y) {
+      const { x, width } = this.parts.get(from.part).area;
+      return [x + width - 6, from.area.y + from.area.height / 2 + progress * (to.area.y - from.area.y)];
+    }
     if (from.part === to.part) {
       const [[x0, y0], [x1, y1]] = [from.area, to.area].map(({ x, y, width, height }) => [x + width / 2, y + height]);
       return pointOn([x0, y0, x0, y0 + 7, x1, y1 + 7, x1, y1], progress);

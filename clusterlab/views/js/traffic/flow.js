@@ -102,26 +102,24 @@ export class Flow {
 }
 
 // The state of a design (see views/traffic/architecture.py). It has too many requests to follow each one, so the
-// kernel sends a sample of the messages, and twice a second a board with all the numbers.
+// kernel sends a sample of the messages, and at intervals a board with all the numbers.
 export class DesignFlow extends Flow {
   constructor(design, keepMs) {
     super([], keepMs);
     Object.assign(this, { design, board: null, cuts: { active: [], wires: [] }, health: new Map(), changedAt: 0 });
   }
 
-  // The messages that arrive within `travelMs`, with the fraction of the way that they have covered.
+  // The messages that were sent in the last `travelMs`, with the fraction of the way that they have covered.
   *hops(nowMs, travelMs) {
-    for (const [atMs, change, id, src, dst, kind] of this.future) {
-      if (atMs > nowMs + travelMs) return;
-      if (change === "hop") yield { id, src, dst, kind, progress: 1 - (atMs - nowMs) / travelMs };
-    }
+    for (const hop of this.finished) yield { ...hop, progress: (nowMs - hop.atMs) / travelMs };
   }
 
   healthOf(name) {
     return this.health.get(name) ?? "up";
   }
 
-  hop(_, _id, _src, _dst, kind) {
+  hop(atMs, id, src, dst, kind) {
+    this.finished.push({ atMs, id, src, dst, kind });
     this.seen.add(kind === "lost" ? "error" : kind);
   }
 

@@ -8,7 +8,7 @@ import { Inspector } from "./inspector.js";
 import { Player } from "./player.js";
 
 const TYPING_MS = 250; // the pause after which typed text is drawn
-const HOW = "Click a box to change it, or add a part. Then press Run.";
+const HOW = "Click a box to change it, or add a part. Then press Run (Ctrl+Enter).";
 const COMPUTED = ["Read-only", "Your code computes this design, so change it in the code."];
 const CHANGED = "Press Run to test your changes. Until then, the result is that of your last run.";
 
@@ -248,6 +248,7 @@ export class Whiteboard {
     }
     this.code.replace(response.code);
     this.accept(response);
+    if (response.notice) this.say(response.notice);
     if (edit && this.part) this.code.goTo(this.part.line);
   }
 

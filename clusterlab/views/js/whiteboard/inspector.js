@@ -2,7 +2,19 @@
 
 import { html, pushButton, put, putText } from "../dom.js";
 
+const CHARACTERS_PER_COLUMN = 15; // of the labels on a row of buttons, which may take two columns
 const plain = (text) => text.replaceAll("`", "");
+
+function buttonRow({ label, options, labels = options }, onPress) {
+  const buttons = options.map((option, at) =>
+    pushButton({ text: labels[at] ?? "default", onclick: () => onPress(option) }),
+  );
+  const row = html("span", { class: "cl-several", role: "group", "aria-label": label }, ...buttons);
+  row.toggleAttribute("data-wide", labels.join("").length > CHARACTERS_PER_COLUMN);
+  const show = ({ value }) =>
+    buttons.forEach((button, at) => put(button, "aria-pressed", [value].flat().includes(options[at])));
+  return [row, show];
+}
 
 // Each kind returns its element, and a function that shows a new state. `set` takes a function from the control's
 // state to the new value, because earlier clicks may still be on their way.
@@ -41,12 +53,14 @@ const KINDS = {
     return [html("span", { class: "cl-stepper" }, less, input, more), show];
   },
 
-  choice({ label, options }, set) {
+  choice({ label, options, labels = options }, set) {
+    if (options.length <= 4 && labels.join("").length <= 2 * CHARACTERS_PER_COLUMN)
+      return buttonRow({ label, options, labels }, (option) => set(() => option));
     const onchange = ({ target: { selectedIndex } }) => set(() => options[selectedIndex]);
     const select = html(
       "select",
       { "aria-label": label, onchange },
-      ...options.map((text) => html("option", { text: text ?? "default" })),
+      ...labels.map((text) => html("option", { text: text ?? "default" })),
     );
     return [select, ({ value }) => (select.selectedIndex = options.indexOf(value))];
   },
@@ -56,15 +70,10 @@ const KINDS = {
     return [box, ({ value }) => (box.checked = value)];
   },
 
-  several({ label, options }, set) {
+  several(control, set) {
     const toggled = (chosen, name) =>
       chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name];
-    const buttons = options.map((text) =>
-      pushButton({ text, onclick: () => set(({ value }) => toggled(value, text)) }),
-    );
-    const show = ({ value }) =>
-      buttons.forEach((button, at) => put(button, "aria-pressed", value.includes(options[at])));
-    return [html("span", { class: "cl-several", role: "group", "aria-label": label }, ...buttons), show];
+    return buttonRow(control, (option) => set(({ value }) => toggled(value, option)));
   },
 
   code() {
@@ -83,7 +92,13 @@ export class Inspector {
     this.root = html(
       "fieldset",
       { class: "cl-inspector", "aria-label": "Settings" },
-      html("div", { class: "cl-panehead" }, this.title, this.remove),
+      html(
+        "div",
+        { class: "cl-panehead" },
+        this.title,
+        html("small", { text: "Esc returns to the diagram." }),
+        this.remove,
+      ),
       this.rows,
       this.help,
     );

@@ -5,6 +5,7 @@ import { designLegend } from "../traffic/controls.js";
 
 const SPEED = 0.7;
 const TRAVEL_MS = 450; // in simulated time
+const WHAT_IF = "What if…?";
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 
 export class Player {
@@ -19,7 +20,7 @@ export class Player {
       oninput: () => this.seek(),
     });
     this.time = html("span", { class: "cl-runtime" });
-    this.choice = html("select", { "aria-label": "What if…?", onchange: () => this.start() });
+    this.choice = html("select", { "aria-label": WHAT_IF, onchange: () => this.start() });
     this.damage = html("span", { class: "cl-harms" });
     this.legend = designLegend();
     this.root = html(
@@ -36,7 +37,7 @@ export class Player {
 
   offer(followUps = []) {
     this.choice.replaceChildren(
-      ...[["", "What if…?"], ...followUps].map(([value, text]) => html("option", { value, text })),
+      ...[["", WHAT_IF], ...followUps].map(([value, text]) => html("option", { value, text })),
     );
     this.choice.hidden = !followUps.length;
   }
@@ -71,7 +72,8 @@ export class Player {
     if (!scene.layout || this.root.hidden || !this.root.isConnected) return;
     if (choice.value !== name || board.state !== state) return this.start();
     const title = name ? choice.selectedOptions[0].text : state.question;
-    this.run = { ...scene, title, changes: [], knownMs: 0 };
+    choice.options[0].text = name ? "Back to the scorecard's run" : WHAT_IF;
+    this.run = { ...scene, title, isSeparate: title !== state.question, changes: [], knownMs: 0 };
     Object.assign(this.slider, { max: 50 * Math.ceil(scene.end_ms / 50), disabled: false });
     this.rewind();
     this.setPlaying(true);
@@ -126,8 +128,7 @@ export class Player {
 
   tick(passedMs) {
     const { knownMs, end_ms: endMs } = this.run;
-    const limitMs = knownMs < endMs ? knownMs - TRAVEL_MS : endMs;
-    this.moveTo(Math.max(this.nowMs, Math.min(this.nowMs + SPEED * passedMs, limitMs)));
+    this.moveTo(Math.max(this.nowMs, Math.min(this.nowMs + SPEED * passedMs, knownMs)));
     this.setPlaying(this.nowMs < endMs);
   }
 
@@ -137,8 +138,9 @@ export class Player {
     this.slider.value = nowMs < run.end_ms ? nowMs : this.slider.max;
     put(this.slider, "aria-valuetext", seconds(nowMs));
     putText(this.time, seconds(nowMs));
-    board.diagram.flow.moveTo(nowMs, 0);
-    board.diagram.paint(nowMs, this.reducedMotion.matches ? 0 : TRAVEL_MS);
+    const travelMs = this.reducedMotion.matches || nowMs >= run.end_ms ? 0 : TRAVEL_MS;
+    board.diagram.flow.moveTo(nowMs, travelMs);
+    board.diagram.paint(nowMs, travelMs);
     this.legend.update(board.diagram.flow.seen);
     const failed = run.failures.reduce((sum, [atMs, count]) => sum + (atMs <= nowMs ? count : 0), 0);
     const soFar = (times) => times.findLastIndex((atMs) => atMs <= nowMs) + 1;
@@ -159,6 +161,12 @@ export class Player {
     const fault = run.faults.findLast(([atMs]) => atMs <= nowMs);
     const harm = run.damage.findLast((each) => each.is_forbidden && each.times[0] <= nowMs);
     const lead = run.title || (fault ? `At ${seconds(fault[0])}, ${fault[1]}.` : "All machines are up.");
-    return [lead, `${nowMs < run.end_ms ? "" : run.outcome} ${harm?.example ?? ""}`.trim()];
+    const details = [
+      run.isSeparate && "This is a separate run from the scorecard's.",
+      run.title && !fault && run.faults.length && `The fault comes at ${seconds(run.faults[0][0])}.`,
+      nowMs >= run.end_ms && run.outcome,
+      harm?.example,
+    ];
+    return [lead, details.filter(Boolean).join(" ")];
   }
 }
