@@ -114,7 +114,7 @@ def test_a_report_lists_each_cause_once_with_the_worst_first():
     review = interview.review(WEB.replace("db", replication="async").replace("lb", machines=1))
     assert [*review.weaknesses] == ["crash db", "crash lb"]
     assert review.weaknesses["crash db"].lost_writes > 0
-    assert "The same problems appear in: zone" in " ".join(repr(review).split())
+    assert "The same problems appear in: a zone outage" in " ".join(repr(review).split())
 
 
 def test_a_review_stops_at_the_same_point_on_a_slow_computer_and_names_the_rest(monkeypatch):
