@@ -34,6 +34,20 @@
     if (button.dataset.opens?.split(" ").length === 1) problems.push(`${nameOf(button)} opens a menu with one entry`);
   }
 
+  // A card begins below the top of its node, where the figure stands.
+  for (const path of document.querySelectorAll(".pl-arrow path:not([transform])")) {
+    const ends = path.parentNode.dataset.ends.split(" ");
+    const matrix = path.getScreenCTM();
+    const pairs = path.getAttribute("d").slice(1).split("L");
+    const points = pairs.map((pair) => new DOMPoint(...pair.split(",")).matrixTransform(matrix));
+    for (const node of shown(".pl-node").filter((one) => !ends.includes(one.dataset.node))) {
+      const { left, right, top, bottom } = node.getBoundingClientRect();
+      const cardTop = top + matrix.d * (Number.parseFloat(getComputedStyle(node, "::before").top) || 0);
+      if (points.some(({ x, y }) => x > left && x < right && y > cardTop && y < bottom))
+        problems.push(`the arrow from ${ends.join(" to ")} passes behind ${node.dataset.node}`);
+    }
+  }
+
   const boxOf = (element) => Object.values(element.getBoundingClientRect().toJSON()).slice(0, 4).map(Math.round);
   const { size, menus } = document.querySelector(".pl-table").dataset;
   const nodes = Object.fromEntries(shown(".pl-node").map((node) => [node.dataset.node, boxOf(node)]));

@@ -3,6 +3,7 @@
 import { put, svg } from "../dom.js";
 import { voronoi } from "../topology/layout.js";
 import { pointOn } from "../topology/routes.js";
+import { detour } from "./detours.js";
 import { between, centerOf, isTwoTier } from "./layout.js";
 import { laneOf } from "./plan.js";
 
@@ -19,8 +20,8 @@ function touches({ slots, figure, isCompact }, id, [x, y]) {
   return (isOnCard && y > at[1] - ARROW_GAP) || Math.hypot(x - at[0], y - at[1]) < radius + ARROW_GAP;
 }
 
-// A curve from the sender through the envelope to the edge of the receiver, and its head.
-function arrow(envelope, messages, plan) {
+// The points of a curve from the sender through the envelope to the receiver, around the other nodes.
+function curveOf(envelope, messages, plan) {
   const { line } = laneOf(
     envelope.message,
     messages,
@@ -30,12 +31,19 @@ function arrow(envelope, messages, plan) {
   const [[x1, y1], [x2, y2]] = line;
   const [x, y] = envelope.box ? centerOf(envelope.box) : between(...line, 0.5);
   const route = { x1, y1, x2, y2, cx: 2 * x - (x1 + x2) / 2, cy: 2 * y - (y1 + y2) / 2 };
-  const points = [];
-  for (let i = 0; i <= ARROW_POINTS; i++) {
-    const point = pointOn(route, i / ARROW_POINTS);
-    if (i > ARROW_POINTS / 2 && touches(plan, envelope.message.dst, point)) break;
-    points.push(point);
-  }
+  const curve = Array.from({ length: ARROW_POINTS + 1 }, (_, i) => pointOn(route, i / ARROW_POINTS));
+  const others = [...plan.slots.keys()].filter((id) => id !== envelope.message.src && id !== envelope.message.dst);
+  if (!others.some((id) => curve.some((point) => touches(plan, id, point)))) return curve;
+  const stops = envelope.box ? [line[0], [x, y], line[1]] : line;
+  const boxes = others.map((id) => plan.slots.get(id));
+  return detour(stops, boxes, plan) ?? curve;
+}
+
+// A message's line, which ends at the edge of the receiver, and its head.
+function arrow(envelope, messages, plan) {
+  const curve = curveOf(envelope, messages, plan);
+  const end = curve.findIndex((point, i) => i > curve.length / 2 && touches(plan, envelope.message.dst, point));
+  const points = end < 0 ? curve : curve.slice(0, end);
   const [[ax, ay], [bx, by]] = points.slice(-2);
   const turn = (Math.atan2(by - ay, bx - ax) * 180) / Math.PI;
   const group = (path) =>
@@ -44,6 +52,7 @@ function arrow(envelope, messages, plan) {
       {
         class: "pl-arrow",
         style: `--type: ${envelope.color}`,
+        "data-ends": `${envelope.message.src} ${envelope.message.dst}`,
         "data-blocked": String(envelope.message.blocked),
         "data-draft": String(Boolean(envelope.message.isDraft)),
       },
