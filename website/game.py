@@ -4,7 +4,6 @@ The page contains the responses for the first level. The responses for the next 
 Pyodide with only the modules that the game imports, load in the background from `play/`.
 """
 
-import gzip
 import json
 import shutil
 import subprocess
@@ -17,7 +16,7 @@ from clusterlab.game.level import ORIGINAL
 from clusterlab.game.precompute import precompute, request_key
 from website import practice
 from website.front_page import write_front_page
-from website.packages import copy_runtime, install_pyodide, precompile
+from website.packages import compress, copy_runtime, install_pyodide, precompile
 from website.paths import COURSE, HERE, ROOT
 from website.paths import PLAY as FOLDER
 
@@ -66,7 +65,7 @@ def build_python(site: Path, work: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
     pyodide = install_pyodide(work)
     copy_runtime(pyodide, target)
-    _pack(target / "pyodide.asm.wasm")
+    compress(target / "pyodide.asm.wasm")
     with zipfile.ZipFile(scratch / "game.whl", "w") as archive:
         for file in (*imported_files(), GAME.answers_path):
             archive.write(file, file.relative_to(ROOT))
@@ -78,15 +77,6 @@ def build_python(site: Path, work: Path) -> None:
     worker = (HERE / "python" / "game.mjs").read_text(encoding="utf-8")
     worker = worker.replace('"FILE_SIZES"', json.dumps(json.dumps(sizes)))
     (target / "game.mjs").write_text(worker, encoding="utf-8")
-
-
-def _pack(file: Path) -> None:
-    """Compress a file for the worker, because not every web server compresses WebAssembly.
-
-    The name doesn't end in .gz, which would make some servers tell the browser to decompress it.
-    """
-    file.with_name(f"{file.name}.packed").write_bytes(gzip.compress(file.read_bytes(), 6, mtime=0))
-    file.unlink()
 
 
 def imported_files() -> list[Path]:

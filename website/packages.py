@@ -1,16 +1,16 @@
 """Assemble Python for the browser: Pyodide from npm, and the labs' packages from PyPI.
 
-The packages are compiled, stripped of unused files (`python/precompile.py`) and packed into one
-archive. A snapshot of Python's memory saves visitors the time of the first imports
+The packages are compiled, stripped of unused files (`python/precompile.py`) and packed into
+archives (`archives.py`). A snapshot of Python's memory saves visitors the time of the first imports
 (`python/snapshot.mjs`).
 """
 
+import gzip
 import json
 import re
 import shutil
 import subprocess
 import sys
-import tarfile
 import zipfile
 from collections.abc import Collection, Iterable
 from pathlib import Path
@@ -19,6 +19,7 @@ from urllib.request import urlopen
 
 from tests.browser import browser, find_browser
 from tests.website.server import served
+from website.archives import ARCHIVE, packed, write_archives
 from website.paths import HERE, ROOT
 
 # Three ways to start JupyterLab sooner didn't help. Prerendering it with speculation rules leaves
@@ -33,7 +34,7 @@ NOT_NEEDED = ("jupyterlab_widgets", "widgetsnbextension")
 """Packages that ipywidgets requires, but that only a notebook server uses."""
 SNAPSHOT = """"Suspending" in WebAssembly && new Promise((done, fail) => {
   const worker = new Worker("snapshot.mjs", { type: "module" });
-  worker.onmessage = ({ data }) => data.memory && done(data.memory);
+  worker.onmessage = ({ data }) => data.memory && done(data);
   worker.onerror = ({ message }) => fail(new Error(message));
 })"""
 """JavaScript that takes the snapshot, or is false if the browser lacks Promise Integration."""
@@ -44,17 +45,19 @@ def put_python(target: Path, work: Path, kernel: Path) -> None:
 
     Downloads are cached in `work`. `kernel` is the folder of JupyterLite's Python kernel.
     """
-    others = shutil.ignore_patterns("pre*", "game.mjs", "__pycache__")
+    others = shutil.ignore_patterns("pre*", "*.py", "game.mjs", "__pycache__")
     shutil.copytree(HERE / "python", target, ignore=others)
     pyodide = install_pyodide(work)
     copy_runtime(pyodide, target)
     # With a snapshot, the original is just as quick, and it has the source code for tracebacks.
     shutil.copyfile(pyodide / QUICK_STDLIB.name, target / QUICK_STDLIB.name)
-    _pack(
-        [*pinned_wheels(work / "packages", pyodide), *_own(work / "own", kernel, pyodide)],
-        target / "packages.bin",
-    )
-    _snapshot(target)
+    wheels = [*pinned_wheels(work / "packages", pyodide), *_own(work / "own", kernel, pyodide)]
+    files = _files_in(wheels)
+    (target / ARCHIVE).write_bytes(packed(files, level=0))  # the snapshot needs all of them
+    imported = _snapshot(target)
+    write_archives(files, imported, target)
+    for name in RUNTIME:
+        compress(target / name)
     (worker,) = kernel.glob("static/comlink.worker.*.js")
     script = (target / "worker.mjs").read_text(encoding="utf-8")
     address = f"../../extensions/{kernel.parent.name}/{kernel.name}/static/{worker.name}"
@@ -89,19 +92,32 @@ def copy_runtime(pyodide: Path, target: Path) -> None:
     (target / "pyodide-lock.json").write_text(json.dumps({**lock, "packages": {}}), "utf-8")
 
 
-def _snapshot(folder: Path) -> None:
-    """Write `memory.bin`, if a suitable browser is installed. The site also works without it."""
-    data_url = None
+def compress(file: Path) -> None:
+    """Compress a file for the worker, because not every web server does.
+
+    The name doesn't end in .gz, which would make some servers tell the browser to decompress it.
+    """
+    file.with_name(f"{file.name}.packed").write_bytes(gzip.compress(file.read_bytes(), 6, mtime=0))
+    file.unlink()
+
+
+def _snapshot(folder: Path) -> set[str]:
+    """Write `memory.bin` and return its modules' names, if a suitable browser is installed.
+
+    The site also works without it.
+    """
+    snapshot = None
     if find_browser():
         with served(folder) as address, browser() as chromium:
             page = chromium.new_page()
             page.goto(f"{address}/pyodide-lock.json")
-            data_url = page.evaluate(SNAPSHOT)
-    if data_url:
-        with urlopen(data_url) as memory:
-            (folder / "memory.bin").write_bytes(memory.read())
-    else:
+            snapshot = page.evaluate(SNAPSHOT)
+    if not snapshot:
         sys.stdout.write("Install Chromium 137 or newer to make Python start faster on the site.\n")
+        return set()
+    with urlopen(snapshot["memory"]) as memory:
+        (folder / "memory.bin").write_bytes(memory.read())
+    return set(snapshot["modules"].split())
 
 
 def pinned_wheels(folder: Path, pyodide: Path, names: Collection[str] = ()) -> list[Path]:
@@ -122,13 +138,13 @@ def pinned_wheels(folder: Path, pyodide: Path, names: Collection[str] = ()) -> l
 
 
 def _own(folder: Path, kernel: Path, pyodide: Path) -> list[Path]:
-    """Return the wheels of clusterlab, the kernel and the stubs in `stand_ins/`."""
+    """Return the wheels of clusterlab, the kernel, its import hook and `stand_ins/`."""
     shutil.rmtree(folder, ignore_errors=True)
     _pip("wheel", "--no-deps", "--no-build-isolation", "-w", folder, ROOT)
     for kernel_wheel in kernel.glob("static/pypi/*.whl"):
         if not kernel_wheel.name.startswith("widgetsnbextension"):
             shutil.copy(kernel_wheel, folder)
-    for module in (HERE / "stand_ins").glob("*.py"):
+    for module in (HERE / "python" / "deferred_imports.py", *(HERE / "stand_ins").glob("*.py")):
         with zipfile.ZipFile(folder / f"{module.stem}-0-py3-none-any.whl", "w") as wheel:
             wheel.write(module, module.name)
             wheel.writestr(f"{module.stem}-0.dist-info/METADATA", f"Name: {module.stem}\n")
@@ -150,15 +166,15 @@ def _pip(*arguments: Any) -> None:
     subprocess.run(command, check=True)
 
 
-def _pack(wheels: Iterable[Path], file: Path) -> None:
-    """Pack the contents of all wheels into one archive, so that they take a single download."""
-    with tarfile.open(file, "w:gz", format=tarfile.USTAR_FORMAT) as archive:
-        for wheel in sorted(wheels):
-            if wheel.name.startswith(NOT_NEEDED):
-                continue
-            with zipfile.ZipFile(wheel) as contents:
-                for info in contents.infolist():
-                    entry = tarfile.TarInfo(info.filename)
-                    entry.size = info.file_size
-                    if not info.is_dir():
-                        archive.addfile(entry, contents.open(info))
+def _files_in(wheels: Iterable[Path]) -> dict[str, bytes]:
+    """Return the contents of the wheels' files by path."""
+    files = {}
+    for wheel in sorted(wheels):
+        if wheel.name.startswith(NOT_NEEDED):
+            continue
+        with zipfile.ZipFile(wheel) as contents:
+            for name in contents.namelist():
+                # A wheel's RECORD lists the files that it had before it was compiled.
+                if not name.endswith(("/", ".dist-info/RECORD")):
+                    files[name] = contents.read(name)
+    return files

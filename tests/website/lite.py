@@ -5,7 +5,10 @@ import re
 from playwright.sync_api import Page, expect
 
 from tests.game.player import LAPTOP
+from tests.website.server import Handler
 
+DOWNLOAD_LIMIT_MB = 40
+"""Until the first leader appears, with an empty cache and a server that doesn't compress."""
 LAB_00 = "run/lab/index.html?path=my-labs/00_start_here/00_start_here.ipynb"
 CODE_CELL = ".jp-NotebookPanel:not(.lm-mod-hidden) .jp-CodeCell"
 LEADER = '[data-node][data-role="leader"]'
@@ -45,7 +48,12 @@ Object.defineProperty(navigator, "userAgent", { value: "iPhone Safari" });"""
 
 
 def check_early_run(page: Page, address: str) -> None:
-    """Run two cells before the notebook has a kernel, and see them run in order once it has."""
+    """Run two cells before the notebook has a kernel, and see them run in order once it has.
+
+    The cache is empty, so this also checks the size of a first visit's download.
+    """
+    page.context.new_cdp_session(page).send("Network.clearBrowserCache")
+    sent_before = Handler.sent
     page.set_viewport_size(LAPTOP["viewport"])
     page.add_init_script(HOLD_SESSION)
     page.add_init_script(RECORD_PROGRESS)
@@ -63,6 +71,9 @@ def check_early_run(page: Page, address: str) -> None:
     assert len({value for value in shown if 0 < value < 1}) > 5, f"the progress bar shows {shown}"
 
     page.locator(f".clusterlab-side {LEADER}").first.wait_for()
+    sent_mb = (Handler.sent - sent_before) / 1e6
+    assert sent_mb <= DOWNLOAD_LIMIT_MB, f"{sent_mb:.1f} MB; defer more in website/archives.py"
+    assert sent_mb > 0.75 * DOWNLOAD_LIMIT_MB, f"only {sent_mb:.1f} MB; was the cache empty?"
     expect(page.locator("#filebrowser")).to_be_hidden()
     for cell in page.locator(CODE_CELL).all():
         cell.scroll_into_view_if_needed()

@@ -14,6 +14,14 @@ class Handler(SimpleHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     sent = 0
+    refused = ""
+
+    def do_GET(self) -> None:
+        """Serve a file, or close the connection if `refusing` applies to it."""
+        if self.refused and self.refused in self.path:
+            self.close_connection = True
+        else:
+            super().do_GET()
 
     def handle(self) -> None:
         """Answer a connection's requests, until the browser closes it or leaves the page."""
@@ -27,6 +35,16 @@ class Handler(SimpleHTTPRequestHandler):
         """Send a file, and count its size."""
         Handler.sent += Path(self.translate_path(self.path)).stat().st_size
         super().copyfile(source, outputfile)
+
+
+@contextmanager
+def refusing(part_of_path: str) -> Iterator[None]:
+    """Make the downloads of matching paths fail for the duration of the context."""
+    Handler.refused = part_of_path
+    try:
+        yield
+    finally:
+        Handler.refused = ""
 
 
 @contextmanager

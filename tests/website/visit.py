@@ -24,7 +24,7 @@ from tests.browser import ARGUMENTS, find_browser, one_playwright
 from tests.labs.reader import Reader
 from tests.labs.shop_steps import buy_tickets
 from tests.website import game, lite, navigation, practice
-from tests.website.server import Handler, served
+from tests.website.server import Handler, refusing, served
 from website.lab_pages import NEEDS_PROCESSES
 
 Check = Callable[[Page, str], None]
@@ -230,12 +230,27 @@ def check_exercises(page: Page, address: str) -> None:
     started = report("a correct answer passes", started)
     expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
     started = report("a cell has waited for a cluster", started)
-    cell = run_in_new_cell(page, "import plotly.graph_objects as go\ngo.Figure(go.Bar(y=[1, 2]))")
-    expect(cell.locator(".js-plotly-plot")).to_be_visible(timeout=LIMIT_MS)
+    draw_chart_after_failed_downloads(page)
     report("a Plotly chart is drawn", started)
     # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     report("it is saved", started)
+
+
+def draw_chart_after_failed_downloads(page: Page) -> None:
+    """Draw the first chart, although Plotly's Python and JavaScript each fail to download once."""
+    code = "import plotly.graph_objects as go\ngo.Figure(go.Bar(y=[1, 2]))"
+    with refusing("/deferred/"):
+        cell = run_in_new_cell(page, code)
+        expect(cell).to_contain_text("Could not download Plotly. Check your", timeout=LIMIT_MS)
+    with refusing("/jupyterlab-plotly/static/0."):
+        page.keyboard.press("Control+Enter")
+        retry = cell.get_by_role("button", name="Try again")
+        retry.wait_for(timeout=LIMIT_MS)
+    retry.click()
+    expect(cell.locator(".js-plotly-plot")).to_be_visible(timeout=LIMIT_MS)
+    expect(cell.get_by_role("status")).to_have_count(0)
+    expect(page.locator("#python-status")).to_be_hidden()
 
 
 def check_hints(page: Page, address: str) -> None:

@@ -7,9 +7,15 @@
   let shared;
   let plotly;
 
+  const element = (tag, properties, ...children) => {
+    const node = Object.assign(document.createElement(tag), properties);
+    node.append(...children);
+    return node;
+  };
+
   const load = async () => {
     await new Promise((onload, onerror) => {
-      document.head.append(Object.assign(document.createElement("script"), { src: whole, onload, onerror }));
+      document.head.append(element("script", { src: whole, onload, onerror }));
     });
     const extension = window._JUPYTERLAB[NAME];
     await extension.init(shared);
@@ -25,9 +31,19 @@
         this.options = options;
       }
       async renderModel(model) {
+        this.note?.remove();
+        const note = element("p", { role: "status" }, "Loading the chart (5 MB) … ", element("progress"));
+        this.note = this.node.appendChild(note);
         plotly ??= load();
-        const { createRenderer } = await plotly;
-        if (!this.widgets.length) this.addWidget(createRenderer(this.options));
+        const factory = await plotly.catch(console.warn);
+        if (!factory) {
+          plotly = null;
+          const retry = element("button", { onclick: () => this.renderModel(model) }, "Try again");
+          note.replaceChildren("Could not download Plotly, which draws this chart. Check your connection. ", retry);
+          return;
+        }
+        note.remove();
+        if (!this.widgets.length) this.addWidget(factory.createRenderer(this.options));
         await this.widgets[0].renderModel(model);
       }
     }

@@ -20,7 +20,7 @@ let onRuntime;
 let downloads = new Promise((resolve) => (onRuntime = resolve));
 const download = self.fetch;
 self.fetch = async (url, options) => {
-  const isPacked = String(url).endsWith(".wasm"); // see `_pack` in game.py
+  const isPacked = String(url).endsWith(".wasm"); // see `compress` in packages.py
   const source = isPacked ? `${url}.packed` : url;
   // Always revalidate, so that files from before and after an update of the site are never mixed.
   const response = await download(source, { ...options, cache: "no-cache", priority: "low" }).catch(fail);

@@ -1,4 +1,4 @@
-// The module that JupyterLite's kernel imports in place of Pyodide. It loads all packages from a single archive, and
+// The module that JupyterLite's kernel imports in place of Pyodide. It loads the packages from a single archive, and
 // restores Python from the memory snapshot that `snapshot.mjs` took after the first imports.
 import { waitForDrive } from "./drive.mjs";
 import { loadPyodide as loadRuntime } from "./runtime.mjs";
@@ -44,7 +44,7 @@ const interruptBuffer = {
 };
 
 // Unpacks a tar archive without copying: the files share the archive's memory.
-export function unpack(FS, archive, root) {
+export function unpack(FS, archive, root, { replaces = false } = {}) {
   const text = (from, length) => new TextDecoder().decode(archive.subarray(from, from + length)).replace(/\0.*$/s, "");
   const folders = new Set();
   for (let at = 0; archive[at]; ) {
@@ -55,6 +55,7 @@ export function unpack(FS, archive, root) {
     const folder = path.slice(0, lastSlash);
     if (!folders.has(folder)) FS.mkdirTree(folder);
     folders.add(folder);
+    if (replaces && FS.analyzePath(path).exists) FS.unlink(path);
     FS.createDataFile(folder, path.slice(lastSlash + 1), archive.subarray(start, start + size), true, true, true);
     at = start + Math.ceil(size / 512) * 512;
   }
@@ -81,6 +82,7 @@ function showStep(step, text = `Starting Python: ${STEPS[step]} …`) {
   showStatus(text, DOWNLOAD_SHARE + ((1 - DOWNLOAD_SHARE) * names.indexOf(step)) / names.length);
 }
 
+const nativeFetch = self.fetch;
 const bytes = { received: 0, total: 0 };
 
 // Downloads and decompresses a file, and reports the progress.
@@ -103,34 +105,62 @@ export async function download(name) {
   return new Uint8Array(await new Response(content).arrayBuffer());
 }
 
+// Downloads the interpreter's two files (`compress` in packages.py), and returns the function that creates it.
+async function downloadInterpreter() {
+  const [script, wasm] = ["mjs", "wasm"].map((type) => download(`pyodide.asm.${type}.packed`));
+  // Pyodide has no option for passing its WebAssembly, so answer its request for the file.
+  self.fetch = async (resource, options) =>
+    String(resource) === `${FOLDER}pyodide.asm.wasm`
+      ? new Response(await wasm, { headers: { "Content-Type": "application/wasm" } })
+      : nativeFetch(resource, options);
+  const url = URL.createObjectURL(new Blob([await script], { type: "text/javascript" }));
+  const [{ default: create }] = await Promise.all([import(url), wasm]);
+  URL.revokeObjectURL(url);
+  return create;
+}
+
+// Lets Python download the modules that the archive lacks (`deferred_imports.py`).
+function addDownloader(python) {
+  const root = python.pyimport("site").getsitepackages()[0];
+  const install = (archive) => unpack(python.FS, archive, root, { replaces: true });
+  const downloader = python.pyimport("deferred_imports").Downloader(FOLDER, install, showStatus);
+  python.pyimport("sys").meta_path.insert(0, downloader);
+  return python;
+}
+
 async function load() {
   const packages = download("packages.bin");
+  const interpreter = downloadInterpreter();
+  const createPyodideModule = async (settings) => {
+    // Wait for the packages here. If their download fails inside `fsInit`, Pyodide starts without them.
+    const [create] = await Promise.all([interpreter, packages]);
+    showStep("compile");
+    return create(settings);
+  };
   const fsInit = async (FS, { sitePackages }) => {
     showStep("unpack");
     unpack(FS, await packages, sitePackages);
     showStep("modules");
   };
-  const options = { indexURL: FOLDER, env: ENVIRONMENT, fsInit };
+  const options = { indexURL: FOLDER, env: ENVIRONMENT, fsInit, createPyodideModule };
   try {
-    return await restore(options, download("memory.bin"), packages);
+    return await restore(options, download("memory.bin"));
   } catch (error) {
     console.warn(`Starting Python without the snapshot: ${error.message}`);
+    return await loadRuntime(options);
+  } finally {
+    self.fetch = nativeFetch;
   }
-  await packages; // if the download fails inside `fsInit`, Pyodide starts without the packages
-  showStep("compile");
-  return loadRuntime(options);
 }
 
-async function restore(options, memory, packages) {
+async function restore(options, memory) {
   let api;
   const python = await loadRuntime({
     ...options,
     _loadSnapshot: memory,
     _snapshotDeserializer: (path) => path.reduce((value, name) => value[name], api),
     async createPyodideModule(settings) {
-      const [{ default: create }] = await Promise.all([import("./pyodide.asm.mjs"), packages]);
-      showStep("compile");
-      const module = await create(settings);
+      const module = await options.createPyodideModule(settings);
       keepTrampoline(module);
       module.growMemory((await memory).length);
       api = module.API;
@@ -160,7 +190,7 @@ let loading;
 
 // Returns this worker's Python, which is loaded on the first call.
 export async function startPython() {
-  loading ??= load();
+  loading ??= load().then(addDownloader);
   try {
     const python = await loading;
     showStatus("");

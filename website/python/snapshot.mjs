@@ -1,5 +1,5 @@
 // A worker that runs during the build. It imports the modules that the first lab needs, and then posts a snapshot of
-// Python's memory as a data URL.
+// Python's memory as a data URL, with the names of the modules in it.
 import { download, ENVIRONMENT, unpack } from "./pyodide.mjs";
 import { loadPyodide } from "./runtime.mjs";
 
@@ -17,6 +17,7 @@ const fsInit = async (FS, { sitePackages }) => unpack(FS, packages, sitePackages
 const indexURL = new URL(".", import.meta.url).href;
 const python = await loadPyodide({ indexURL, env: ENVIRONMENT, _makeSnapshot: true, fsInit });
 python.runPython(IMPORTS);
+const modules = python.runPython(`" ".join(__import__("sys").modules)`);
 for (const name of Object.keys(python.loadedPackages)) delete python.loadedPackages[name]; // required for a snapshot
 
 // Returns the path within Pyodide's API to a JavaScript object that Python refers to.
@@ -34,4 +35,4 @@ function path(value) {
 
 const memory = new Blob([python.makeMemorySnapshot({ serializer: path })]);
 const packed = await new Response(memory.stream().pipeThrough(new CompressionStream("gzip"))).blob();
-postMessage({ memory: new FileReaderSync().readAsDataURL(packed) });
+postMessage({ memory: new FileReaderSync().readAsDataURL(packed), modules });
