@@ -34,7 +34,7 @@ FOR_TRACEBACKS = ("pygments.lexers", "pygments.lexers._mapping", "pygments.lexer
 """These modules are never deferred, because they show the error if a download fails."""
 OWN_PARTS = re.compile(
     r"clusterlab\.(_authoring|classroom|cli|game|interviews|live|maelstrom|problems|programs"
-    r"|project|course\.lab_\w+(?=\.))\b"
+    r"|project|design|hunts|real|(course|experiments|protocols)\.\w+(?=\.))\b"
 )
 """Our packages that few labs import. The bytecode of each is a part."""
 IN_SNAPSHOT = "Python's modules"
@@ -72,8 +72,8 @@ def write_archives(files: Mapping[str, bytes], imported: Collection[str], folder
             parts[part][file] = content
             if not _has_source(file):
                 at_start[file] = b""  # so that code completion still lists the module
-        elif file.startswith("jedi/third_party/"):  # type stubs, which only Jedi reads
-            parts[LIBRARIES["jedi"]][file] = content
+        elif file.startswith(("jedi/third_party/", "plotly/")):  # only that library reads its data
+            parts[LIBRARIES[file.partition("/")[0]]][file] = content
         else:
             at_start[file] = content
     (folder / "deferred").mkdir()

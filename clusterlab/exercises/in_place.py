@@ -12,12 +12,15 @@ from typing import Any
 
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.node import Node
-from clusterlab.exercises.evaluation import evaluate
+from clusterlab.exercises.evaluation import SEARCH_AFTER_FAILURE_S, evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
 from clusterlab.exercises.stubs import forget_original, modules_with, replace_with_stubs
 from clusterlab.runner.output import FirstLines
 from clusterlab.runner.timeouts import stop_watchdog
+
+SEARCH_S = 4 * SEARCH_AFTER_FAILURE_S
+"""Python is slower in a browser, and its CPU clock there also counts the time spent waiting."""
 
 
 def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
@@ -35,7 +38,7 @@ def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
             redirect_stderr(printed),
         ):
             replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
-            verdict = evaluate(exercise, answer, say)
+            verdict = evaluate(exercise, answer, say, search_s=SEARCH_S)
     finally:
         stop_watchdog()
         line.clear()
