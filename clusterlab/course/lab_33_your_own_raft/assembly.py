@@ -9,6 +9,7 @@ import re
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import redirect_stdout, suppress
+from functools import cached_property
 from io import StringIO
 from pathlib import Path
 from types import CodeType, FunctionType
@@ -28,7 +29,7 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import check, unwritten
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.protocols.raft import Raft
-from clusterlab.workspace.my_labs import existing_workspace
+from clusterlab.workspace.my_labs import existing_workspace, labs_folder
 
 EXERCISES = (
     "15/step-down",
@@ -37,6 +38,7 @@ EXERCISES = (
     "16/append-entries",
     "16/commit-rule",
 )
+RAFT_LABS = ("15_", "16_", "17_", "33_")
 UNFINISHED = "no finished answer is saved"
 ADVICE = (
     "To replace one of our methods, solve its exercise, save that\n"
@@ -69,8 +71,9 @@ def my_raft() -> type[Raft]:
     exercise whose answer is missing or fails, the class keeps the methods of `Raft`.
     """
     parts: list[Part] = []
+    notebooks = _Notebooks()
     for name in EXERCISES:
-        parts.append(part := _if_compatible(_part(name), parts))
+        parts.append(part := _if_compatible(_part(name, notebooks), parts))
         sys.stdout.write(f"{part}\n")
         sys.stdout.flush()
     sys.stdout.write(f"\n{_summary(parts)}\n")
@@ -81,23 +84,40 @@ def _is_usual_copy(path: Path, lab: str) -> bool:
     return path.stem == path.parent.name and path.stem.startswith(f"{lab}_")
 
 
-def _notebooks_for(name: str) -> Iterator[Path]:
-    """Yield the notebooks that may answer an exercise: the lab's copy, and then the newest first.
+class _Notebooks:
+    """The learner's notebooks. Files are slow in a browser, so as few as possible are read."""
 
-    They are in the lab's folder beside the current one, or anywhere in `my-labs`.
-    """
-    lab = name.partition("/")[0]
-    paths = dict.fromkeys(sorted(Path.cwd().parent.glob(f"{lab}_*/*.ipynb")))
-    if workspace := existing_workspace():
-        for pattern in ("*.ipynb", "[!.]*/*.ipynb", "[!.]*/[!.]*/*.ipynb"):  # no checkpoints
-            paths |= dict.fromkeys(workspace.glob(pattern))
-    yield from (path for path in paths if _is_usual_copy(path, lab))
-    saved_at = {}
-    for path in (path for path in paths if not _is_usual_copy(path, lab)):
-        with suppress(OSError, ValueError):
-            if re.search(rf"""{name}(\\"|')""", read_text(path)):  # as a string in a cell's JSON
-                saved_at[path] = path.stat().st_mtime
-    yield from sorted(saved_at, key=lambda path: saved_at[path], reverse=True)
+    def answering(self, name: str) -> Iterator[Path]:
+        """Yield those that may answer an exercise: the lab's copy, and then the newest first.
+
+        They are in the lab's folder beside the current one, or anywhere in `my-labs`.
+        """
+        lab = name.partition("/")[0]
+        beside = sorted(Path.cwd().parent.glob(f"{lab}_*/*.ipynb"))
+        yield from (path for path in beside if _is_usual_copy(path, lab))
+        elsewhere = [path for path in self._in_workspace if path not in beside]
+        yield from (path for path in elsewhere if _is_usual_copy(path, lab))
+        saved_at = {}
+        for path in (path for path in (*beside, *elsewhere) if not _is_usual_copy(path, lab)):
+            with suppress(OSError, ValueError):
+                if re.search(rf"""{name}(\\"|')""", read_text(path)):  # a string in a cell's JSON
+                    saved_at[path] = path.stat().st_mtime
+        yield from sorted(saved_at, key=lambda path: saved_at[path], reverse=True)
+
+    @cached_property
+    def _in_workspace(self) -> list[Path]:
+        """All notebooks in `my-labs` but checkpoints and the usual copies of unrelated labs."""
+        workspace = existing_workspace()
+        if workspace is None:
+            return []
+        unrelated = {
+            workspace / lab.name / f"{lab.name}.ipynb"
+            for lab in labs_folder().iterdir()
+            if not lab.name.startswith(RAFT_LABS)
+        }
+        patterns = ("*.ipynb", "[!.]*/*.ipynb", "[!.]*/[!.]*/*.ipynb")
+        found = (path for pattern in patterns for path in workspace.glob(pattern))
+        return [path for path in found if path not in unrelated]
 
 
 def _code_cells(path: Path) -> dict[str, str]:
@@ -106,12 +126,12 @@ def _code_cells(path: Path) -> dict[str, str]:
     return {f"<{path.stem}, cell {number}>": text for number, text in enumerate(sources, 1)}
 
 
-def _part(name: str) -> Part:
+def _part(name: str, notebooks: _Notebooks) -> Part:
     """Return the first saved answer that passes, or else the most useful reason."""
     exercise, lab = find_exercise(name), name.partition("/")[0]
     assert isinstance(exercise, Exercise)
     failures = []
-    for path in _notebooks_for(name):
+    for path in notebooks.answering(name):
         part = _part_in(path, exercise)
         if not _is_usual_copy(path, lab) and (part.answer or part.reason != UNFINISHED):
             part = part._replace(notebook=f"{path.parent.name}/{path.name}")
