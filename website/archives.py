@@ -34,7 +34,7 @@ FOR_TRACEBACKS = ("pygments.lexers", "pygments.lexers._mapping", "pygments.lexer
 """These modules are never deferred, because they show the error if a download fails."""
 OWN_PARTS = re.compile(
     r"clusterlab\.(_authoring|classroom|cli|game|interviews|live|maelstrom|problems|programs"
-    r"|project|design|hunts|real|(course|experiments|protocols)\.\w+(?=\.))\b"
+    r"|project|design|hunts|real|(course|experiments|fuzz|protocols)\.\w+(?=\.))\b"
 )
 """Our packages that few labs import. The bytecode of each is a part."""
 IN_SNAPSHOT = "Python's modules"
