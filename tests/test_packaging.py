@@ -85,7 +85,7 @@ DISTRIBUTIONS = {
     "yaml": "pyyaml",
 }
 """The distribution of each module whose name differs from its distribution's."""
-BUILT_IN = {*sys.stdlib_module_names, "annotationlib", "pyodide", "pyodide_kernel"}
+BUILT_IN = {*sys.stdlib_module_names, "annotationlib", "js", "pyodide", "pyodide_kernel"}
 """Modules that come with this Python, with Python 3.14, or with Python in the browser."""
 OURS = {"clusterlab", "tests", "website"}
 IMPORT = re.compile(r"^ *(?:from (\w+)[\w.]* import |import (\w+))", re.MULTILINE)
