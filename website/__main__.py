@@ -50,6 +50,8 @@ def main() -> None:
     if options.visit or options.reloads is not None:
         if not (SITE / "run").exists():
             arguments.error("JupyterLite hasn't been built yet; run `make site` first")
+        if options.visit and not (SITE / f"{lab_pages.labs([SMOKE_LAB])[0].stem}.html").exists():
+            arguments.error("the labs' pages haven't been built yet; run `make site ARGS=--manual`")
         if options.visit:
             visit(SITE, [lab.stem for lab in lab_pages.labs(options.labs)] if options.labs else ())
         else:

@@ -65,7 +65,8 @@ class HedgedRequests(Comparison):
 
     def parts(self) -> Sequence[ServiceRun]:
         count = 5 if self.live else 20
-        tail = Sometimes((5, 10), SLOW_MS, 0.1 if self.live else 0.02)
+        # Well over 5% of the requests must have a slow call, and well under 5% a slow hedge too.
+        tail = Sometimes((5, 10), SLOW_MS, 0.035 if self.live else 0.02)
         busy = Exponential(20)
 
         def run(name: str, hedge_ms: int | None, *, load: bool) -> ServiceRun:
