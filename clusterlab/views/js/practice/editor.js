@@ -28,10 +28,11 @@ export class Editor {
     for (const button of form.querySelectorAll("[data-load]")) button.hidden = !designs[button.dataset.load];
     const { draft, resumesDesign } = session.state;
     const saved = frame.needs_history && !resumesDesign ? draft?.code?.[0] : designs[state.key];
+    const isResuming = resumesDesign && this.code === undefined;
     this.key = state.key;
     this.code ??= saved ?? state.code;
     await this.loading;
-    if (isOpening) return this.board?.restore(state, this.code);
+    if (isOpening || isResuming) return this.board?.restore(state, this.code);
     this.board?.show(state);
     this.screen.saveDraft();
   }
