@@ -28,6 +28,10 @@ LIBRARIES = {
     "prompt_toolkit": "prompt_toolkit",
     "wcwidth": "prompt_toolkit",
     "packaging": "packaging",
+    "IPython.terminal": "IPython's terminal",
+    "IPython.testing": "IPython's development tools",
+    "IPython.sphinxext": "IPython's development tools",
+    "psygnal.containers": "psygnal",
 }
 """Deferred packages, and the names of their parts, which the progress bar shows."""
 FOR_TRACEBACKS = ("pygments.lexers", "pygments.lexers._mapping", "pygments.lexers.python")
@@ -107,8 +111,8 @@ def packed(files: Mapping[str, bytes], level: int = 9) -> bytes:
     """A tar archive of these files, compressed with gzip at this level."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        for name, content in files.items():
+        for name in sorted(files, key=lambda name: Path(name).suffix):  # this compresses better
             entry = tarfile.TarInfo(name)
-            entry.size = len(content)
-            archive.addfile(entry, io.BytesIO(content))
+            entry.size = len(files[name])
+            archive.addfile(entry, io.BytesIO(files[name]))
     return gzip.compress(buffer.getvalue(), level, mtime=0)

@@ -116,7 +116,9 @@ def _snapshot(folder: Path) -> set[str]:
         sys.stdout.write("Install Chromium 137 or newer to make Python start faster on the site.\n")
         return set()
     with urlopen(snapshot["memory"]) as memory:
-        (folder / "memory.bin").write_bytes(memory.read())
+        content = gzip.decompress(memory.read())
+    # A browser offers only the default level of compression.
+    (folder / "memory.bin").write_bytes(gzip.compress(content, 8, mtime=0))
     return set(snapshot["modules"].split())
 
 

@@ -47,7 +47,8 @@ Read `actor.py` first, then `host.py`. These steps follow `Cluster(Raft.group(5)
 **What `kill` does**
 
 1. `FaultInjector.apply` (`fault_injector.py`) calls `Supervisor.kill`. `Processes.kill` ends the
-   actor with `ray.kill`, and sends SIGKILL if the process is still running 50 ms later.
+   actor with `ray.kill`, and sends SIGKILL if the process is still running 50 ms later. A paused
+   process can't react to Ray, so it gets the signal at once.
 2. No handler runs. The node's volatile fields, its timers and the messages in its queue are lost.
    Its disk and journal remain, and messages that it has written to a socket still arrive.
 3. `Supervisor._on_crash` tells the other hosts to discard messages to that process, and adds the
