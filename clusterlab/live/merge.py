@@ -32,6 +32,8 @@ from clusterlab.live.wire import Wire
 
 DRIVER = ""
 """The name of the stream that holds the driver's own actions."""
+_AT_MS = 1
+"""The position of the time in every kind of record."""
 
 _new_tuple: Callable[..., Any] = tuple.__new__  # faster than a NamedTuple's own constructor
 
@@ -89,9 +91,8 @@ class Merger:
         """Incarnations that are currently unresponsive. Merging doesn't wait for their sends."""
         # The delivery or drop record of each message whose send hasn't been recorded yet.
         self._awaiting_send: dict[r.MessageName, r.Record] = {}
-        self._recorded_crashes: set[tuple[int, NodeId]] = (
-            set()
-        )  # nodes whose crash is already in the trace
+        # The nodes whose crash is already in the trace.
+        self._recorded_crashes: set[tuple[int, NodeId]] = set()
         self._timers: dict[tuple[NodeId, Timer], int | None] = {}
         self._restarts: dict[NodeId, int] = {}
 
@@ -102,7 +103,7 @@ class Merger:
         queue = self._streams.setdefault(stream, deque())
         queue.extend(records)
         if queue:
-            self.newest_ms[stream] = queue[-1][1]
+            self.newest_ms[stream] = queue[-1][_AT_MS]
             self._queue(stream)
 
     def waiting(self, stream: str) -> int:
@@ -171,7 +172,7 @@ class Merger:
         if not lost:
             return False
         waiting = [
-            (self._streams[name][0][1], name, cause)
+            (self._streams[name][0][_AT_MS], name, cause)
             for cause, name in self._blocked.items()
             if cause[0] in lost
         ]
@@ -192,7 +193,7 @@ class Merger:
     def _queue(self, name: str) -> None:
         if name not in self._queued:
             self._queued.add(name)
-            heapq.heappush(self._ready, (self._streams[name][0][1], name))
+            heapq.heappush(self._ready, (self._streams[name][0][_AT_MS], name))
 
     # --- records to events ---
 
@@ -283,35 +284,37 @@ class Merger:
         outputs: list[Any],
     ) -> None:
         cause: int | None = None
-        trigger_kind = trigger[0]
-        if trigger_kind == r.DELIVERED:
-            flight = self._in_flight.pop(trigger[1], None)
-            if flight is not None:
-                data: DeliverData = {"src": flight.src, "msg": flight.msg}
-                cause = self._add_unless_full(at_ms, node, "deliver", data, flight.seq)
-        elif trigger_kind == r.SUBMITTED:
-            cause = self._add_unless_full(
-                at_ms, node, "deliver", {"src": WORLD, "msg": trigger[1]}, None
-            )
-        elif trigger_kind == r.FIRED:
-            set_by = self._timers.pop((node, trigger[1]), None)
-            cause = self._add_unless_full(at_ms, node, "fire", {"timer": trigger[1]}, set_by)
-        elif trigger_kind == r.STARTED:
-            cause = self._add(at_ms, node, "start", {}, self._restarts.pop(node, None))
+        match trigger:
+            case r.DELIVERED, message:
+                flight = self._in_flight.pop(message, None)
+                if flight is not None:
+                    data: DeliverData = {"src": flight.src, "msg": flight.msg}
+                    cause = self._add_unless_full(at_ms, node, "deliver", data, flight.seq)
+            case r.FIRED, timer:
+                set_by = self._timers.pop((node, timer), None)
+                cause = self._add_unless_full(at_ms, node, "fire", {"timer": timer}, set_by)
+            case r.SUBMITTED, msg:
+                data = {"src": WORLD, "msg": msg}
+                cause = self._add_unless_full(at_ms, node, "deliver", data, None)
+            case (r.STARTED,):
+                cause = self._add(at_ms, node, "start", {}, self._restarts.pop(node, None))
         sent = cause
         for output in outputs:
             kind = output[0]
             if kind == r.SEND:
                 sent = self._add_send(incarnation, at_ms, node, output, "send", cause)
             elif kind == r.SAVE:
-                values = {name: self._loads(value) for name, _, _, value in output[1]}
+                _, changes = output
+                values = {name: self._loads(value) for name, _, _, value in changes}
                 self._add_unless_full(at_ms, node, "save", {"values": values}, cause)
             elif kind == r.APPEND:
-                self._add_unless_full(at_ms, node, "save", {"values": output[1]}, cause)
+                _, values = output
+                self._add_unless_full(at_ms, node, "save", {"values": values}, cause)
             elif kind == r.SET_TIMER:
-                timer: SetTimerData = {"timer": output[1], "after_ms": output[2]}
-                self._timers[node, output[1]] = self._add_unless_full(
-                    at_ms, node, "set_timer", timer, cause
+                _, timer, after_ms = output
+                setting: SetTimerData = {"timer": timer, "after_ms": after_ms}
+                self._timers[node, timer] = self._add_unless_full(
+                    at_ms, node, "set_timer", setting, cause
                 )
             elif kind == r.DUPLICATE:
                 self._add_send(incarnation, at_ms, node, output, "duplicate", sent)
@@ -342,7 +345,7 @@ class Merger:
             return seq
         blocked = self._blocked.pop(name, None)
         if blocked is not None:
-            heapq.heappush(self._ready, (self._streams[blocked][0][1], blocked))
+            heapq.heappush(self._ready, (self._streams[blocked][0][_AT_MS], blocked))
         elif dst_incarnation in self._ended:
             self._drop(name, at_ms + delay_ms, "dead")
         return seq
@@ -366,47 +369,47 @@ class Merger:
         output: tuple[Any, ...],
         cause: int | None,
     ) -> None:
-        kind = output[0]
-        if kind == r.STATE:
-            self._statuses[node] = output[1]
-            self._add(at_ms, node, "state", output[1], cause)
-        elif kind == r.NOTE:
-            self._add(at_ms, node, "note", {"name": output[1], "data": output[2]}, cause)
-        elif kind == r.PRINTED:
-            printing.show(*output[1:])
-        elif kind == r.INVOKED:
-            self._add(at_ms, node, "invoke", {"operation": output[1]}, cause)
-        elif kind == r.RETURNED:
-            self._add(at_ms, node, "return", output[1], cause)
-        elif kind == r.CANCEL_TIMER:
-            self._timers.pop((node, output[1]), None)
-            self._add_unless_full(at_ms, node, "cancel_timer", {"timer": output[1]}, cause)
-        elif kind == r.KILLED:
-            self._recorded_crashes.add((incarnation, node))
-            self._add(at_ms, node, "kill", Kill(node, output[1]).data(), cause)
-            self._on_crash(Crash(node))
-        elif kind == r.FAILED:
-            self._recorded_crashes.add((incarnation, node))
-            self._add(at_ms, node, "error", {"error": output[1]}, cause)
-            self._on_crash(Crash(node, *output[1:]))
-        elif kind == r.LOST:
-            _, dst, msg, reason = output
-            seq = self._add_unless_full(
-                at_ms, node, "send", {"dst": dst, "msg": msg, "delay_ms": None}, cause
-            )
-            self._add_unless_full(at_ms, dst, "drop", {"src": node, "msg": msg, "why": reason}, seq)
-        else:
-            self._add_unless_full(
-                at_ms, node, "send", {"dst": WORLD, "msg": output[1], "delay_ms": None}, cause
-            )
+        match output:
+            case r.INVOKED, operation:
+                self._add(at_ms, node, "invoke", {"operation": operation}, cause)
+            case r.RETURNED, result:
+                self._add(at_ms, node, "return", result, cause)
+            case r.STATE, status:
+                self._statuses[node] = status
+                self._add(at_ms, node, "state", status, cause)
+            case r.CANCEL_TIMER, timer:
+                self._timers.pop((node, timer), None)
+                self._add_unless_full(at_ms, node, "cancel_timer", {"timer": timer}, cause)
+            case r.NOTE, name, data:
+                self._add(at_ms, node, "note", {"name": name, "data": data}, cause)
+            case r.PRINTED, stream, text:
+                printing.show(stream, text)
+            case r.KILLED, effects:
+                self._recorded_crashes.add((incarnation, node))
+                self._add(at_ms, node, "kill", Kill(node, effects).data(), cause)
+                self._on_crash(Crash(node))
+            case r.FAILED, message, kind, details:
+                self._recorded_crashes.add((incarnation, node))
+                self._add(at_ms, node, "error", {"error": message}, cause)
+                self._on_crash(Crash(node, message, kind, details))
+            case r.LOST, dst, msg, reason:
+                sent: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
+                seq = self._add_unless_full(at_ms, node, "send", sent, cause)
+                dropped: DropData = {"src": node, "msg": msg, "why": reason}
+                self._add_unless_full(at_ms, dst, "drop", dropped, seq)
+            case r.TO_WORLD, msg:
+                sent = {"dst": WORLD, "msg": msg, "delay_ms": None}
+                self._add_unless_full(at_ms, node, "send", sent, cause)
+            case _:
+                raise ValueError(f"A journal contains an unknown output: {output!r}")
 
 
 def _waits_for(record: r.Record) -> r.MessageName | None:
     """Return the message whose send must precede this record in the trace, if any."""
     name: r.MessageName | None = None
-    if record[0] == r.STEP:
-        trigger = record[3]
-        name = trigger[1] if trigger[0] == r.DELIVERED else None
-    elif record[0] in (r.DROPPED, r.DUPLICATED):
-        name = record[3]
+    match record:
+        case r.STEP, _, _, (r.DELIVERED, message), _:
+            name = message
+        case r.DROPPED | r.DUPLICATED, _, _, message, *_:
+            name = message
     return name
