@@ -22,6 +22,8 @@ CALM_STEPS = 64
 """How many steps without a choice a node takes between two checks of its size."""
 UNDO_STEPS_MAX = 1_000
 """The node is copied after this many steps, which limits the work of `undo`."""
+UNDO_SHARE = 0.1
+"""In a long run, the limit is this share of all steps, so that the copies take linear time."""
 
 
 class InPlaceSteps:
@@ -32,7 +34,7 @@ class InPlaceSteps:
         self._origin: Node | None = None
         self._taken: list[tuple[Event, int, int]] = []
         """The steps since `_origin`, each with the node's time and its clock's jumps, in ms."""
-        self._calm_steps = 0
+        self._calm_steps = self._all_steps = 0
 
     def owns(self, node: Node) -> bool:
         """Whether the next step will modify this node."""
@@ -56,9 +58,10 @@ class InPlaceSteps:
             if self._calm_steps % CALM_STEPS or not _is_large(node):
                 return None
             self._tracker, self._origin, self._taken = Tracker(node.copy()), node, []
-        elif len(self._taken) >= UNDO_STEPS_MAX:
+        elif len(self._taken) >= max(UNDO_STEPS_MAX, UNDO_SHARE * self._all_steps):
             self._origin, self._taken = node.copy(), []
         assert self._tracker is not None
+        self._all_steps += 1
         self._taken.append((event, env.now_ms, env._jumped_ms()))
         try:
             result = _run(self._tracker, event, env)

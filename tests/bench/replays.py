@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from clusterlab import Client, Cluster, Put, Raft, Trace
+from clusterlab import Client, Cluster, History, Put, Raft, Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.replay import replay
 from clusterlab.views.values import FieldHistory
@@ -28,6 +28,8 @@ WRITES = 270
 """The length of the shorter log. The trace of the longer one has just under 100,000 events."""
 MANY_WRITES = 5_000
 """The same for a second pair of logs, which would take the latest release too long."""
+MS_PER_WRITE = 39
+"""Just enough simulated time. Polling the history instead would cost as much as the simulation."""
 GROWTH_TARGET = "≤ 12"
 
 Row = tuple[str, str, str]
@@ -116,6 +118,7 @@ def replay_times_s(*lengths: int) -> list[dict[str, float]]:
     for writes in lengths:
         trace, repeats = _log_of(writes), max(lengths) // writes // 2 or 1
         end = len(trace)
+        assert len(History.of(trace).ok()) == writes, "the run ended before the last write"
         works = {
             "simulation": partial(_log_of, writes),
             "replay()": lambda t=trace: replay(t, t.nodes),
@@ -141,6 +144,5 @@ def _log_of(writes: int) -> Trace:
     with Cluster(Raft.group(3), engine="sim") as cluster:
         workload = tuple(Put(f"key{number}", number) for number in range(writes))
         cluster.add_client(Client("c1", servers=cluster.servers, workload=workload))
-        while len(cluster.history.ok()) < writes:
-            cluster.run(writes)
+        cluster.run(writes * MS_PER_WRITE)
         return cluster.trace

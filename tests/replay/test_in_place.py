@@ -2,8 +2,10 @@
 
 import pytest
 
-from clusterlab import Node, Trace
+from clusterlab import Node, Trace, volatile
+from clusterlab.core.node import Start
 from clusterlab.replay import in_place
+from clusterlab.replay.choices import ScriptEnv
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.replay import replay
 from tests.replay.runs import Ledger, Writer, compacting_raft, large_ledger
@@ -79,3 +81,18 @@ def test_a_large_node_is_rarely_copied(work, monkeypatch):
     work(trace)
     large = [node for node in copied if len(getattr(node, "machine", None) or ()) > 40]
     assert len(large) < 20 < len(copied)
+
+
+def test_copies_of_a_large_node_become_rarer_as_the_run_goes_on(monkeypatch):
+    class Large(Node):
+        items: dict = volatile(dict.fromkeys(range(500)))
+
+    copied, copy = [], Node.copy
+    monkeypatch.setattr(in_place, "UNDO_STEPS_MAX", 1)
+    monkeypatch.setattr(in_place, "CALM_STEPS", 1)
+    monkeypatch.setattr(Node, "copy", lambda node: copied.append(node) or copy(node))
+    steps, node, counts = in_place.InPlaceSteps(), Large("n1"), []
+    for _ in range(2_000):
+        node, _ = steps.try_step(node, Start(), ScriptEnv(0, (), 0), {})
+        counts.append(len(copied))
+    assert counts[200] < counts[-1] < 2 * counts[200]
