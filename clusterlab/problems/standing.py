@@ -70,7 +70,7 @@ def _designs() -> Iterator[tuple[str, Standing]]:
     passed = progress.latest_values("passed")
     solved = [name for name, record in DESIGN_CHALLENGES.items() if record in passed]
     total = len(DESIGN_CHALLENGES)
-    text = f"{len(solved)} of {total} solved" if solved else f"{total} systems to design"
+    text = f"{len(solved)} of {total} designs pass" if solved else f"{total} systems to design"
     yield "design", {"share": len(solved) / total, "text": text}
     for name in DESIGN_CHALLENGES:
         is_solved = name in solved

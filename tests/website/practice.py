@@ -1,6 +1,7 @@
 """Checks of the practice page on the built site. `visit.py` runs them with the other checks."""
 
 import json
+import re
 from pathlib import Path
 
 from playwright.sync_api import Locator, Page, expect
@@ -10,6 +11,12 @@ from clusterlab.workspace.progress import parse_records
 
 FORGET = "for (const key of ['practice', 'designs']) delete localStorage[`clusterlab-${key}`]"
 ENDLESS = "design = None\nwhile True:\n    pass"
+OUTDATE_LAST_STEP = """() => {
+  const key = "clusterlab-session:design-interview/tickets";
+  const session = JSON.parse(localStorage[key]);
+  Object.assign(session.steps.at(-1), { frame: 0, action: "removed" });
+  localStorage[key] = JSON.stringify(session);
+}"""
 
 
 def button(page: Page, name: str) -> Locator:
@@ -40,6 +47,7 @@ def check_practice(page: Page, address: str) -> None:
     _solve_a_problem(page)
     _run_a_design(page)
     _move_the_progress(page, address)
+    _repeat_steps_of_an_interview(page)
     page.evaluate(FORGET)  # later checks share this browser, and expect a new visitor
 
 
@@ -113,6 +121,36 @@ def _move_the_progress(page: Page, address: str) -> None:
         button(page, "Export progress").click()
     records = parse_records(Path(exported.value.path()).read_text("utf-8"))
     assert {"answered", "problem"} <= {record["did"] for record in records}
+
+
+def _go_to_the_editor(page: Page) -> None:
+    onward = page.get_by_role("button", name=re.compile("^(No more questions|Skip|Continue)$"))
+    for _ in range(20):
+        page.locator(".pr-activity[data-ready]:not([data-busy])").wait_for()
+        if page.locator("h1").inner_text().endswith(": Design"):
+            return
+        (onward if onward.count() else page.locator(".pr-activity .pl-primary")).first.click()
+    raise AssertionError("the interview never reached the editor")
+
+
+def _repeat_steps_of_an_interview(page: Page) -> None:
+    """A new release may not accept a stored step. The candidate's design must survive that."""
+    overview = page.url
+    page.evaluate("location.hash = '#/design-interview/tickets'")
+    _go_to_the_editor(page)
+    page.locator(".cm-content").press("Control+Home")
+    page.keyboard.insert_text("# my own design\n")
+    page.wait_for_function("localStorage['clusterlab-designs'].includes('my own design')")
+    interview = page.url
+    page.goto(overview)
+    page.reload()
+    page.evaluate(OUTDATE_LAST_STEP)
+    page.goto(interview)
+    page.reload()
+    button(page, "Run").click()
+    expect(page.get_by_text("restored exactly")).to_be_visible()
+    _go_to_the_editor(page)
+    expect(page.locator(".cm-content")).to_contain_text("my own design")
 
 
 CHECKS = (check_practice,)

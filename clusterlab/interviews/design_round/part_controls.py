@@ -18,6 +18,7 @@ TYPED_ONLY = ("name", "to", "log", "read", "write", "spikes", "node", "options")
 COUNTS = ("machines", "shards", "replicas", "partitions", "attempts", "slots")
 FRACTIONS = ("jitter", "budget", "writes", "hot_key_fraction", "poison_fraction", "skew")
 STEPS = (1, 2, 3, 5, *(step * 10**power for power in range(5) for step in (10, 15, 20, 30, 50)))
+TTL_STEPS = (10, 50, *(step for step in STEPS if step >= 100))
 FRACTION_STEPS = (0, 0.01, 0.05, 0.1, 0.2, 0.3, 0.5, 0.8, 1)
 CHOICES = {"policy": (*POLICIES,), "algorithm": (*ALGORITHMS, CONCURRENCY)}
 LABELS = {
@@ -81,7 +82,9 @@ def _control(source: Source, call: ast.Call, name: str, zones: Sequence[str]) ->
         return {"type": "switch", "value": value}
     if not isinstance(value, int | float | None) or (name in FUNCTIONS and value is None):
         return {"type": "code", "value": ast.unparse(written) if written else repr(value)}
-    steps: Sequence[float] = (0, *STEPS) if field.default == 0 else STEPS
+    steps: Sequence[float] = TTL_STEPS if name.endswith("ttl_ms") else STEPS
+    if field.default == 0:
+        steps = (0, *steps)
     if name in COUNTS:
         steps = range(1, int(value or 0) + 2)
     elif name in FRACTIONS:
