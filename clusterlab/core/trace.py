@@ -436,7 +436,8 @@ def no_garbage_collection(*, long_lived: bool = False) -> Iterator[None]:
     long_lived = long_lived and was_enabled and not _has_frozen_objects()  # don't undo that freeze
     if long_lived:
         gc.collect(1)
-    gc.disable()
+    if was_enabled:  # otherwise, another thread's block may end now, and nobody would enable it
+        gc.disable()
     try:
         yield
     finally:
