@@ -32,9 +32,8 @@ def wrong_variants(
     solution = make(source)
     used = {ast.unparse(item) for item in ast.walk(ast.parse(source))}
     names = [name for name in solution._durable if f"self.{name}" in used]
-    yield from _with_volatile_field(
-        solution, names or solution._durable[:1]
-    )  # or an inherited field
+    # Without fields of its own, the class uses an inherited one.
+    yield from _with_volatile_field(solution, names or solution._durable[:1])
     for item in others:
         own = annotated_names(item)
         yield from _with_volatile_field(item, [name for name in item._durable if name in own])

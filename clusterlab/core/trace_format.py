@@ -79,8 +79,7 @@ def new_header(
 ) -> Record:
     """Return the first line of a file. `origins` is None if they are unknown."""
     header = {"clusterlab_trace": FORMAT_VERSION, "meta": meta, "origins": origins}
-    if (
-        origins is None and FORMAT_VERSION == 1
-    ):  # a file of version 0 is saved exactly as it was loaded
+    if origins is None and FORMAT_VERSION == 1:
+        # A file of version 0 is saved exactly as it was loaded.
         del header["origins"]
     return {**header, "drawings": drawings} if drawings else header

@@ -170,9 +170,8 @@ def unwritten(exercise: Exercise, answer: Answer) -> str:
         if is_empty(vars(owner)[name]):
             return f"{name} is still empty. Write your code at the marked place in the cell."
         returns = exercise.return_type(method)
-        if (
-            is_async_or_generator(vars(owner)[name]) and "[" not in returns
-        ):  # a generator can replace a list
+        # A generator can replace a list.
+        if is_async_or_generator(vars(owner)[name]) and "[" not in returns:
             return f"{name} {NEVER_RUNS_ERROR if returns == 'None' else RETURNS_LATE}"
         if not _has_compatible_signature(vars(owner)[name], exercise.base, name):
             return f"{name} has the wrong parameters. Write `def {name}({params}):`."

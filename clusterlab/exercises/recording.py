@@ -101,9 +101,8 @@ class Recorder:
             env = node.__dict__["_env"]
             now_ms = getattr(env, "_now_ms", 0)
             seed = env.seed if isinstance(env, Drawn) else None
-            config = _key(
-                node.configuration()
-            )  # nodes can differ in configuration, such as quorums
+            # Nodes can differ in configuration, such as quorums.
+            config = _key(node.configuration())
             key = (name, config, _fields(node), _key(arguments), now_ms, seed)
             if key in self.calls or len(self.calls) >= CALLS_MAX:
                 return written(node, *arguments)

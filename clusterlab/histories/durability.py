@@ -74,9 +74,10 @@ def newest_leader(cluster: BaseCluster) -> NodeId | None:
     }
     leader = cluster.leader()
     newest = max(epochs, key=lambda node: epochs[node], default=leader)
+    # After the loss of a disk, epochs may start over.
     is_erased = any(
         fault_of(event, Restart).disk == "lose" for event in cluster.trace.of("restart")
-    )  # epochs may then start over
+    )
     if leader is not None and (is_erased or epochs.get(leader) == epochs.get(newest)):
         return leader
     return newest

@@ -78,9 +78,8 @@ class MachineAgent:
 
     def __init__(self) -> None:
         self._folder = temporary.TemporaryFolder(PREFIX)
-        self._requested_s = (
-            math.inf
-        )  # infinite until the first poll, which comes after all nodes start
+        # Infinite until the first poll, which comes after all nodes start.
+        self._requested_s = math.inf
         threading.Thread(target=self._watch, name="clusterlab-watch", daemon=True).start()
 
     def _watch(self) -> None:
@@ -240,9 +239,8 @@ class RemoteMachine(Machine):
             ):
                 self._send_poll()
             return
-        more = (
-            self._receive_poll(self._timeout_s) is not None
-        )  # this may be the reply to an earlier request
+        # This may be the reply to an earlier request.
+        more = self._receive_poll(self._timeout_s) is not None
         while more:
             self._send_poll()
             more = bool(self._receive_poll(self._timeout_s))

@@ -48,9 +48,8 @@ _LENGTH = struct.Struct("!I")
 def _socket(address: Address) -> socket.socket:
     if isinstance(address, str):
         new_socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        if (
-            new_socket.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < BUFFER_BYTES
-        ):  # 8 kB on macOS
+        if new_socket.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < BUFFER_BYTES:
+            # The default is only 8 kB on macOS.
             new_socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, BUFFER_BYTES)
         return new_socket
     new_socket = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)

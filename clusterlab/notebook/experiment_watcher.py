@@ -66,9 +66,8 @@ class ExperimentWatcher:
     def start(self, on_change: Callable[[], None]) -> None:
         """Look now. In a notebook, keep looking while the run can change, and report each look."""
         self.look()
-        if isinstance(
-            self.run, ControlledRun
-        ):  # it reports its changes, so there's no need to poll
+        if isinstance(self.run, ControlledRun):
+            # It reports its changes, so there's no need to poll.
             self._on_traffic = on_change
             self.run.listeners.append(self._look_at_traffic)
         elif self.result is None and self._can_change() and kernel_shell() is not None:

@@ -207,9 +207,8 @@ class MongodbSession(Session):
             try:
                 reply = self._connections[name].ask({"hello": 1}, share_s)
             except Exception:  # noqa: BLE001 - an unresponsive member can't serve as primary
-                self._connections[name] = self._connections.pop(
-                    name
-                )  # try this member last from now on
+                # Try this member last from now on.
+                self._connections[name] = self._connections.pop(name)
                 continue
             if reply.get("isWritablePrimary"):
                 primary = name

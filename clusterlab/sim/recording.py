@@ -51,9 +51,8 @@ class Recording(Trace):
     def events(self) -> list[AnyEvent]:
         """All events so far."""
         if len(self._events) < len(self.records):
-            with (
-                no_garbage_collection()
-            ):  # too costly in `_build_events`, which can run on every step
+            # Not inside `_build_events`, which can run on every step.
+            with no_garbage_collection():
                 self._build_events()
         return self._events
 
@@ -153,9 +152,7 @@ class Recording(Trace):
         return vars(self)
 
 
-_new_tuple: Callable[..., AnyEvent] = (
-    tuple.__new__
-)  # builds a NamedTuple faster than its own constructor does
+_new_tuple: Callable[..., AnyEvent] = tuple.__new__  # faster than a NamedTuple's own constructor
 
 
 def _events(

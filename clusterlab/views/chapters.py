@@ -153,9 +153,8 @@ def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
         if event.kind in ("send", "duplicate", "deliver", "drop"):
             src, dst = endpoints(event)
             words += [*_names_of(event.data["msg"]), f"from:{src}", f"to:{dst}"]
-        elif (
-            event.kind == "fire"
-        ):  # a timer's name matches when the timer fires, not when it is set
+        elif event.kind == "fire":
+            # A timer's name matches when the timer fires, not when it is set.
             words += _names_of(event.data["timer"])
         elif event.kind == "note":
             words += str(event.data["name"]).split()

@@ -203,9 +203,8 @@ class Feed:
                 return  # open views repeat this message as a keepalive
             if first:
                 self._sent = len(self._trace)
-            returning = (
-                view in self._closed_views
-            )  # the view timed out, so it needs the history again
+            # A view that timed out needs the history again.
+            returning = view in self._closed_views
             self._closed_views.discard(view)
             self._send_history(None if returning else view, self._sent, fresh=fresh)
             if self._flow is not None:

@@ -342,9 +342,8 @@ def _matches_class(cls: Any, members: dict[str, Any]) -> bool:
         return members.keys() == {"member"}
     if is_named_tuple_or_enum(cls):
         return members.keys() == set(cast(Any, cls)._fields)
-    if (
-        "_reduced" in members
-    ):  # never call anything but the class, or a function that creates objects
+    # Never call anything but the class, or a function that creates objects.
+    if "_reduced" in members:
         constructor = members["_reduced"][0]
         return (
             constructor is cls

@@ -72,10 +72,8 @@ def read_times(events: Sequence[Event]) -> None:
     """Give each event its time, if its entry has one."""
     for event in events:
         if event.remaining.keys() <= _JEPSEN_FIELDS and type(event.remaining.get("time")) is int:
-            event.clock, event.at = (
-                "time",
-                event.remaining["time"],
-            )  # a shortcut for large histories
+            # This is a shortcut for large histories.
+            event.clock, event.at = ("time", event.remaining["time"])
         else:
             event.clock, event.at = find_time(event.entry, *_TIMES) or ("", None)
     if not any(event.clock for event in events):

@@ -89,9 +89,8 @@ def _start(kernel: Kernel, start: Callable[..., Any], body: Any, *rest: Any, **o
     if not _submitting:
         refuse(kernel, *THREAD, "threading.Thread.start")
     thread = body.__self__
-    thread._started.wait = lambda: (
-        True
-    )  # its first turn comes after `submit` has released its locks
+    # Its first turn comes after `submit` has released its locks.
+    thread._started.wait = lambda: True
     return start(kernel.threads.add(thread, body), *rest, **options)
 
 

@@ -152,9 +152,8 @@ class Replica(Node):
     def on_merge(self, src: NodeId, m: Merge) -> None:
         """Merge another replica's state, which may be stale or a duplicate."""
         own = (getattr(self, name) for name in self.replicated_fields)
-        kinds = (
-            dict if isinstance(field, dict) else type(field) for field in own
-        )  # or a defaultdict
+        # A defaultdict counts as a dict.
+        kinds = (dict if isinstance(field, dict) else type(field) for field in own)
         self.merge(*(kind(value) for kind, value in zip(kinds, m.state, strict=True)))
         for replica, seen in m.seen:
             self.seen[replica] = max(seen, self.seen.get(replica, 0))
