@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import tempfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -103,7 +106,13 @@ def _measure_view(page: Page, folder: Path, events: int, scrub_s: float) -> dict
 
 
 def _measure_log(path: str, writes: int) -> dict[Row, float]:
-    short, long = call(path, replay_times_s, writes, 10 * writes)
+    """Compare ten short runs with one long run.
+
+    A virtual machine's speed can halve from one minute to the next. So both sides run at the same
+    time on the same core, where such a change affects them equally.
+    """
+    with ThreadPoolExecutor(2) as pool:
+        short, long = pool.map(partial(call, path, replay_times_s), (writes, 10 * writes), (10, 1))
     found = {}
     for work in long:
         found[f"{10 * writes:,} writes: {work}", "CPU s", ""] = long[work]
@@ -112,26 +121,25 @@ def _measure_log(path: str, writes: int) -> dict[Row, float]:
     return found
 
 
-def replay_times_s(*lengths: int) -> list[dict[str, float]]:
-    """The CPU time to simulate each of these numbers of writes, and to replay them in each way."""
-    times = []
-    for writes in lengths:
-        trace, repeats = _log_of(writes), max(lengths) // writes // 2 or 1
-        end = len(trace)
+def replay_times_s(writes: int, repeats: int) -> dict[str, float]:
+    """The mean CPU time to simulate this number of writes, and to replay them in each way."""
+    if hasattr(os, "sched_setaffinity"):
+        os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+
+    def mean_s(work: Callable[[], object]) -> float:
+        return sum(timed(work)[1] for _ in range(repeats)) / repeats
+
+    simulation_s = mean_s(partial(_log_of, writes))
+    for _ in range(repeats):  # keeps pace with the other process
+        trace = _log_of(writes)
+        end = len(trace.events)
         assert len(History.of(trace).ok()) == writes, "the run ended before the last write"
-        works = {
-            "simulation": partial(_log_of, writes),
-            "replay()": lambda t=trace: replay(t, t.nodes),
-            "figures": partial(_draw_all, trace),
-            "state table": lambda t=trace, end=end: FieldHistory(t).window(end, end, None),
-        }
-        times.append(
-            {
-                name: sum(timed(work)[1] for _ in range(repeats)) / repeats
-                for name, work in works.items()
-            }
-        )
-    return times
+    return {
+        "simulation": simulation_s,
+        "replay()": mean_s(lambda: replay(trace, trace.nodes)),
+        "figures": mean_s(partial(_draw_all, trace)),
+        "state table": mean_s(lambda: FieldHistory(trace).window(end, end, None)),
+    }
 
 
 def _draw_all(trace: Trace) -> None:
