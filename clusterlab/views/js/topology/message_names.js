@@ -88,8 +88,8 @@ export class MessageNames {
     }
     const { arrows, color } = this.shown.get(name);
     // In a crowd, the oldest messages are about to arrive, so their arrows would be replaced in every frame.
-    const candidates = alike.length > ARROWS_MAX ? alike.toSorted((a, b) => b.t0 - a.t0) : alike;
-    for (const m of candidates) {
+    const ordered = alike.length > ARROWS_MAX ? alike.toSorted((a, b) => b.t0 - a.t0) : alike;
+    for (const m of ordered) {
       const whole = arrows.size < ARROWS_MAX && !arrows.has(linkOf(m)) && this.stage.routeOf(m.src, m.dst);
       if (!whole) continue;
       const route = upTo(whole, isLost(m) ? m.stop : (m.limit ?? 1));
