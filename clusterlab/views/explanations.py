@@ -35,6 +35,8 @@ class Explanations:
     def __init__(self, drawings: Drawings, values: FieldHistory) -> None:
         self.drawings, self._values, self._trace = drawings, values, drawings.trace
         self._followed_at = time.monotonic()
+        self._credit_s = 0.0
+        """The time that may still go into preparing answers. It is negative after an overrun."""
         self._decisions_sent = 0
 
     @cached_property
@@ -75,7 +77,7 @@ class Explanations:
         if message["type"] == "past":
             message, self._decisions_sent = {**message, "why": True}, 0
         elif not self._may_print and not self._values._lock.locked():
-            self._values.prepare(end, budget_s)
+            self._prepare(end, budget_s)
         if not counts_decisions:
             return message
         if not message.get("live"):  # a live history may go to only one of the views
@@ -83,6 +85,14 @@ class Explanations:
         first, self._decisions_sent = self._decisions_sent, len(self._decisions.found)
         own = {"methods": self._decisions.methods, "found": self._decisions.found[first:]}
         return {**message, "own": own}
+
+    def _prepare(self, end: int, budget_s: float) -> None:
+        """Work on the checkpoints. One may exceed the budget, so later batches make up for it."""
+        self._credit_s = min(self._credit_s + budget_s, SHARE)  # what one second earns
+        if self._credit_s > 0:
+            began = time.monotonic()
+            self._values.prepare(end, budget_s)
+            self._credit_s -= time.monotonic() - began
 
     def answer(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Build the reply to a view's question."""

@@ -1,11 +1,13 @@
 """The "Why?" panel in a browser, with the real widget's answers."""
 
 import json
+from types import SimpleNamespace
 
 import pytest
 
 from clusterlab import Raft, check_exercise, show
 from clusterlab.protocols.paxos import Accepted, Acceptor, Promise, Proposal
+from clusterlab.views import explanations
 from clusterlab.views.page import replay_message
 from tests.replay.test_why import Mine, refusals, stale_candidate
 
@@ -106,3 +108,19 @@ def test_a_counterexample_leads_to_the_learners_line(name, answer):
     decision = [part for part in violation if ": Your " in part["text"]][-1]
     assert parts(decision["ask"])[1]["result"] == "1 >= 1 is true"
     assert not feedback.trace.nodes, "the view must not run the learner's code unasked"
+
+
+@pytest.mark.parametrize("checkpoint_s", [0.005, 0.05, 0.3])
+def test_preparing_answers_keeps_to_its_share_of_the_time(monkeypatch, checkpoint_s):
+    clock = SimpleNamespace(idle_s=0.0, busy_s=0.0, monotonic=lambda: clock.idle_s + clock.busy_s)
+    monkeypatch.setattr(explanations, "time", clock)
+
+    def prepare(end, budget_s):
+        clock.busy_s += checkpoint_s
+
+    view = show(stale_candidate(Raft))
+    monkeypatch.setattr(view._values, "prepare", prepare)
+    for _ in range(3600):
+        clock.idle_s += 1 / 60
+        view._explanations.accompany({"type": "records"}, 0, counts_decisions=False)
+    assert clock.busy_s / clock.monotonic() == pytest.approx(explanations.SHARE, rel=0.1)
