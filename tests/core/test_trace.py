@@ -1,5 +1,6 @@
 """Trace events, causality, saving and loading."""
 
+import gc
 import json
 import sys
 from pathlib import Path
@@ -235,3 +236,15 @@ def test_frozen_objects_stay_frozen_and_are_counted_only_once(monkeypatch):
         with no_garbage_collection(long_lived=True):
             pass
     assert calls == ["count"]
+
+
+def test_garbage_collection_resumes_if_one_threads_block_ends_as_another_begins(monkeypatch):
+    def end_the_other_block():
+        gc.enable()
+        return False
+
+    with monkeypatch.context() as patch:
+        patch.setattr("gc.isenabled", end_the_other_block)
+        with no_garbage_collection():
+            pass
+    assert gc.isenabled()

@@ -2,6 +2,7 @@
 
 import json
 import re
+from itertools import permutations
 
 import pytest
 
@@ -91,6 +92,25 @@ def test_an_arrow_disappears_soon_after_its_message(show_page, builder, motion):
     for _ in range(4):
         screen.wait(600)
     assert screen.page.locator(".cl-messagearrows g").count() == 0
+
+
+@pytest.mark.browser
+def test_in_a_crowd_the_arrows_go_to_the_messages_that_will_stay_longest(show_page, builder):
+    links = permutations(["n1", "n2", "n3", "n4"], 2)
+    sent = [builder.at(at_ms).send(*link, Hello()) for at_ms, link in enumerate(links, 10)]
+    for at_ms, seq in enumerate(sent, 110):
+        builder.at(at_ms).deliver(seq)
+    screen = show_page(builder.trace, unfold=[])
+    lines = screen.page.locator(".cl-messagearrows path:first-child")
+
+    def arrows_at(at_ms):
+        screen.js("view.goToTime(given)", at_ms)
+        screen.wait(40)
+        return {line.get_attribute("d") for line in lines.all()}
+
+    assert not arrows_at(200)
+    assert len(crowded := arrows_at(100)) == 6
+    assert arrows_at(115.5) == crowded, "the six oldest messages have arrived"
 
 
 @pytest.mark.browser

@@ -9,6 +9,7 @@ from tests.website.server import Handler
 
 DOWNLOAD_LIMIT_MB = 40
 """Until the first leader appears, with an empty cache and a server that doesn't compress."""
+LARGEST_LABS = ("02_time_and_order", "04_failure_detection")
 LAB_00 = "run/lab/index.html?path=my-labs/00_start_here/00_start_here.ipynb"
 CODE_CELL = ".jp-NotebookPanel:not(.lm-mod-hidden) .jp-CodeCell"
 LEADER = '[data-node][data-role="leader"]'
@@ -71,15 +72,33 @@ def check_early_run(page: Page, address: str) -> None:
     assert len({value for value in shown if 0 < value < 1}) > 5, f"the progress bar shows {shown}"
 
     page.locator(f".clusterlab-side {LEADER}").first.wait_for()
-    sent_mb = (Handler.sent - sent_before) / 1e6
-    assert sent_mb <= DOWNLOAD_LIMIT_MB, f"{sent_mb:.1f} MB; defer more in website/archives.py"
-    assert sent_mb > 0.75 * DOWNLOAD_LIMIT_MB, f"only {sent_mb:.1f} MB; was the cache empty?"
+    _check_download(Handler.sent - sent_before)
     expect(page.locator("#filebrowser")).to_be_hidden()
     for cell in page.locator(CODE_CELL).all():
         cell.scroll_into_view_if_needed()
         lines = cell.locator(".cm-line")
         lines.first.wait_for()
         assert lines.evaluate_all(WRAPPED_LINES) == [], "code wraps beside the cluster"
+
+
+def check_largest_downloads(page: Page, address: str) -> None:
+    """Run the first cell of the labs that need the most to start, with an empty cache."""
+    for lab in LARGEST_LABS:
+        page.context.new_cdp_session(page).send("Network.clearBrowserCache")
+        sent_before = Handler.sent
+        page.goto(f"{address}/run/lab/index.html?path=my-labs/{lab}/{lab}.ipynb")
+        expect(page.locator(".lm-TabBar-tab.jp-mod-current")).to_have_text(f"{lab}.ipynb")
+        prompt = page.locator(f"{CODE_CELL} .jp-InputPrompt").first
+        prompt.click()
+        page.keyboard.press("Control+Enter")
+        expect(prompt).to_have_text("[1]:")
+        _check_download(Handler.sent - sent_before)
+
+
+def _check_download(sent_bytes: int) -> None:
+    sent_mb = sent_bytes / 1e6
+    assert sent_mb <= DOWNLOAD_LIMIT_MB, f"{sent_mb:.1f} MB; defer more in website/archives.py"
+    assert sent_mb > 0.75 * DOWNLOAD_LIMIT_MB, f"only {sent_mb:.1f} MB; was the cache empty?"
 
 
 def check_look(page: Page, address: str) -> None:
@@ -121,4 +140,4 @@ def check_snapshot_on_ios(page: Page, address: str) -> None:
     assert page.evaluate(IS_RESTORED, LIKE_IOS) is True
 
 
-CHECKS = (check_early_run, check_look, check_snapshot_on_ios)
+CHECKS = (check_early_run, check_largest_downloads, check_look, check_snapshot_on_ios)

@@ -107,7 +107,7 @@ print("records found:", len(saved.every("passed")))
 saved.note("passed", "14/acceptor")
 print("finished", "saving")
 """
-EXTRA_CHECKS = (game.check_precomputed_responses, lite.check_look)
+EXTRA_CHECKS = (game.check_precomputed_responses, lite.check_largest_downloads, lite.check_look)
 KEPT = re.compile(r"x is kept and 0\.\d+")
 
 
