@@ -86,13 +86,24 @@ def end_of_step(trace: Trace, seq: int) -> int:
 
     A replay never stops inside a step. `Timeline.endOfStep` in the browser follows the same rule.
     """
-    events, count = trace.events, seq + 1
-    while count < len(events) and _continues_step(events[count - 1], events[count]):
+    count = seq + 1
+    while count < len(trace) and _continues_step(trace, count):
         count += 1
     return count
 
 
-def _continues_step(before: AnyEvent, event: AnyEvent) -> bool:
+def _is_foreseen(trace: Trace, event: AnyEvent) -> bool:
+    """Whether an event is a loss that may be recorded in advance, with the message's due time."""
+    is_to_dead_node = event.kind == "drop" and event.data["why"] == "dead"
+    return is_to_dead_node and trace.meta.get("engine") == "live"
+
+
+def _continues_step(trace: Trace, seq: int) -> bool:
+    before, event = trace.events[seq - 1], trace.events[seq]
+    if _is_foreseen(trace, event):
+        return event.cause == before.seq
+    if seq > 1 and _is_foreseen(trace, before):
+        before = trace.events[seq - 2]
     if event.at_ms != before.at_ms or event.cause is None or event.kind in ("deliver", "fire"):
         return False
     if event.kind in ("drop", "duplicate"):

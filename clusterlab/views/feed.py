@@ -18,6 +18,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, arrangements
+from clusterlab.views.chapters import end_of_step
 from clusterlab.views.command_queues import CommandQueues
 from clusterlab.views.commands import COMMANDS, UndoStack
 from clusterlab.views.damage import damage_message
@@ -440,6 +441,9 @@ class Feed:
             # Reading a live cluster's trace waits for the events that are being merged.
             if newest_ms >= now_ms or len(self.cluster.trace) > end:
                 while end > self._sent and events[end - 1].at_ms == newest_ms:
+                    end -= 1
+                # The loss of a message to a crashed process has a later time than its step.
+                while end > self._sent and end_of_step(self._trace, end - 1) > end:
                     end -= 1
         return end
 

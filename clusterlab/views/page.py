@@ -104,6 +104,7 @@ def history_message(
         "damage": damage_message(trace),
         "automatic": layout == AUTO,
         "source": Source.of(trace)._asdict(),
+        "engine": str(trace.meta.get("engine")),
         "epoch_names": epoch_names(trace),
         **arrangements(layout, list(servers), trace),
     }

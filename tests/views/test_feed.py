@@ -11,7 +11,7 @@ from clusterlab.core.faults import Fault, Kill, Pause, Restart
 from clusterlab.live.machine import wait_for
 from clusterlab.views import feed as feed_module
 from clusterlab.views.feed import Feed
-from tests.views.conftest import FIVE, FakeCluster
+from tests.views.conftest import FIVE, FakeCluster, Hello
 
 
 class MessageRecorder:
@@ -267,6 +267,23 @@ def test_a_batch_never_ends_in_the_middle_of_a_step(
     fake.time_ms = 6.0
     feed._push()
     assert recorder.seqs() == [0, 1, 2, 3]
+
+
+@pytest.mark.parametrize("outputs_after", [0, 1])
+def test_a_message_to_a_crashed_process_does_not_split_a_batch(fake, recorder, outputs_after):
+    fake.trace.meta["engine"] = "live"
+    feed, add = Feed(fake, recorder, 1.0), fake.trace.append
+    note(fake)
+    fake.time_ms = 5.0
+    began = add(5.0, "n1", "start", {}, None)
+    sent = add(5.0, "n1", "send", {"dst": "n2", "msg": Hello(), "delay_ms": 20}, began)
+    add(25.0, "n2", "drop", {"src": "n1", "msg": Hello(), "why": "dead"}, sent)
+    for _ in range(outputs_after):
+        add(5.0, "n1", "state", {"role": "candidate"}, began)
+    feed._push()
+    assert recorder.seqs() == [0]
+    feed._push()
+    assert recorder.seqs() == list(range(len(fake.trace)))
 
 
 @pytest.mark.parametrize("may_rewind", [True, False])

@@ -9,6 +9,7 @@ import pytest
 from clusterlab import Buy, CompareAndSet, Get, Raft
 from clusterlab.protocols.transactions.sharded import ShardCoordinator
 from clusterlab.views.arrangements import arrange
+from clusterlab.views.chapters import end_of_step
 from clusterlab.views.page import replay_message
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State, describe_state
@@ -111,6 +112,29 @@ def test_in_a_crowd_the_arrows_go_to_the_messages_that_will_stay_longest(show_pa
     assert not arrows_at(200)
     assert len(crowded := arrows_at(100)) == 6
     assert arrows_at(115.5) == crowded, "the six oldest messages have arrived"
+
+
+@pytest.mark.browser
+def test_a_message_to_a_crashed_process_does_not_delay_the_events_after_it(show_page, builder):
+    """The live engine records such a loss at once, with the time at which the message is due."""
+    builder.trace.meta["engine"] = "live"
+    in_flight, trigger = builder.send("n1", "n4", Hello(), 80), builder.send("n2", "n1", Hello())
+    builder.at(5).add("n4", "kill")
+    builder.at(80).drop(in_flight, "dead")
+    began = builder.at(10).deliver(trigger)
+    sent = builder.add("n1", "send", began, dst="n4", msg=Hello(), delay_ms=80)
+    builder.at(90).drop(sent, "dead")
+    last = builder.at(10).add("n1", "state", began, role="candidate")
+    builder.at(100).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace, unfold=[])
+    for at_ms, expected in {7: ("", 2), 20: ("candidate", 2), 95: ("candidate", 0)}.items():
+        screen.js("view.goToTime(given)", at_ms)
+        screen.wait(40)
+        messages = screen.js("view.stage.flights.drawn.length")
+        assert (screen.node("n1").get_attribute("data-role"), messages) == expected
+    for seq in range(began, last + 1):
+        screen.js("view.goTo(given)", seq)
+        assert screen.js("view.cursor.seq") == end_of_step(builder.trace, seq) - 1 == last
 
 
 @pytest.mark.browser

@@ -128,7 +128,7 @@ class ClusterView {
     this.live = past.live;
     if (this.live && !past.stopped) this.readyTimer = setInterval(() => this.keepAlive(), KEEPALIVE_MS);
     this.finding = past.finding ? { ...past.finding, at_ms: null } : null;
-    this.timeline = new Timeline(JSON.parse(past.base), this.live);
+    this.timeline = new Timeline(JSON.parse(past.base), this.live, past.engine);
     this.history = new History(past);
     for (const r of this.timeline.base) this.history.add(r);
     this.take(JSON.parse(past.records));

@@ -134,7 +134,7 @@ export class Model {
   // Apply one record. If `announce(key, words, isRevision)` is given, it is called with any announcement for the status
   // line, and with any correction of an earlier one.
   apply(r, announce) {
-    this.now = Math.max(this.now, r.at_ms);
+    if (!r.isForeseen) this.now = Math.max(this.now, r.at_ms);
     const change = CHANGES[r.kind];
     const about = change ? change(this, r, announce) : FAULTS.has(r.kind) && (r.node ?? "network");
     if (!about) return;

@@ -5,9 +5,10 @@ const KEEP_LIMIT = 160000; // the most records of a live run that are kept for r
 const BEGINS_STEP = new Set(["deliver", "fire"]);
 
 export class Timeline {
-  constructor(base, live) {
+  constructor(base, live, engine) {
     this.base = base; // a few records that establish the state before the first one
     this.live = live;
+    this.engine = engine;
     this.records = [];
     this.due = []; // when each record is shown; never before an earlier record, which may be its cause
     this.dropped = 0; // how many old records have been discarded
@@ -24,7 +25,10 @@ export class Timeline {
       if (last >= 0 && r.seq <= this.records[last].seq) continue;
       if (r.kind === "send") this.compare(r);
       this.records.push(r);
-      this.due.push(last < 0 ? r.at_ms : Math.max(this.due[last], r.at_ms));
+      // The live engine records the loss of a message to a crashed process in advance, with the time at which it would
+      // arrive. The records after it must not wait for that time.
+      if (last >= 0 && this.engine === "live" && r.kind === "drop" && r.data.why === "dead") r.isForeseen = true;
+      this.due.push(r.isForeseen ? this.due[last] : Math.max(this.due[last] ?? r.at_ms, r.at_ms));
     }
     if (this.live && this.records.length > KEEP_LIMIT)
       this.forget(CHECKPOINT_EVERY * Math.floor(KEEP_LIMIT / 4 / CHECKPOINT_EVERY));
@@ -87,7 +91,9 @@ export class Timeline {
 
   // Whether the record at this index belongs to the same step as the one before it.
   continuesStep(index) {
-    const [before, r] = [this.records[index - 1], this.records[index]];
+    const [previous, r] = [this.records[index - 1], this.records[index]];
+    if (r.isForeseen) return r.cause === previous.seq;
+    const before = (previous.isForeseen && this.records[index - 2]) || previous;
     if (r.at_ms !== before.at_ms || r.cause === null || BEGINS_STEP.has(r.kind)) return false;
     if (r.kind === "drop" || r.kind === "duplicate") return r.cause === before.seq; // the fate of the previous message
     return r.node === before.node || before.kind === "drop"; // an output, or the start that follows a restart
