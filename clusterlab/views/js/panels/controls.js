@@ -170,7 +170,8 @@ export class Status {
   }
 
   writeAnnouncements(announcements) {
-    this.writeEvents(`${[...announcements.values()].join("; ")}.`);
+    const text = [...announcements.values()].join("; ");
+    this.writeEvents(text.endsWith("…") ? text : `${text}.`);
     this.shown = announcements;
   }
 
