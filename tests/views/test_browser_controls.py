@@ -213,6 +213,23 @@ def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
     assert 0 < screen.js("view.clock.shown") < 40, "it plays from its beginning"
 
 
+@pytest.mark.parametrize("ending", ["second.close()", "second.begin(view.past)"])
+def test_an_unanswered_view_asks_again_without_flooding_the_front_end(show_page, builder, ending):
+    screen = show_page(builder.trace)
+    screen.js("""(window.sent = [], window.second = new view.constructor(
+      { on() {}, off() {}, send: (message) => sent.push(message.do) },
+      document.body.appendChild(document.createElement("div"))), 0)""")
+    screen.js("void (second.reportSight = () => {})")
+
+    def requests_in(ms):
+        screen.page.clock.run_for(ms)
+        return screen.js("sent.splice(0)").count("ready")
+
+    assert [requests_in(ms) for ms in (500, 2500, 6400)] == [2, 2, 2]
+    screen.js(f"void {ending}")
+    assert requests_in(3300) == 0
+
+
 def test_a_view_keeps_telling_a_busy_kernel_that_it_is_open(show_page, builder):
     screen = show_page(builder.trace, live=True)
 

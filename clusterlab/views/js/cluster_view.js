@@ -34,6 +34,7 @@ import { figureHistoryOf } from "./topology/figure_history.js";
 import { applicableAction, NODE_ACTIONS } from "./topology/menu_items.js";
 
 const RETRY_MS = 400;
+const RETRY_MS_MAX = 3200;
 const KEEPALIVE_MS = 30000; // how often a live view reminds the kernel that it is still open
 const SILENT_MS = 10000; // the kernel sends a message every second, so this much silence means trouble
 const UNSEEN_AFTER_MS = 2000; // the kernel isn't told about a view that is only briefly out of sight
@@ -71,12 +72,9 @@ class ClusterView {
     this.resized.observe(this.root);
     this.acknowledgments = new Acknowledgments((content) => model.send({ ...content, view: this.id }));
     model.on("msg:custom", this.onMessage);
-    // Repeat the request until it is answered. While a cell is running, the first message waits in the kernel's main
-    // shell, but later ones arrive through the subshell (see `connectToKernel`).
     this.sendReady = () =>
       model.send({ do: "ready", view: this.id, panel: hasSidePanel(), ...(this.isUnseen && { unseen: true }) });
-    this.readyTimer = setInterval(this.sendReady, RETRY_MS);
-    this.sendReady();
+    this.askUntilAnswered(RETRY_MS);
     this.frames = new Frames(
       (at) => this.tick(at),
       () => Boolean(this.clock?.moving && this.charts.isCursorInSight),
@@ -88,6 +86,7 @@ class ClusterView {
   close() {
     this.frames.close();
     clearTimeout(this.sightTimer);
+    clearTimeout(this.retryTimer);
     clearInterval(this.readyTimer);
     this.resized.disconnect();
     this.channel.off("msg:custom", this.onMessage);
@@ -119,6 +118,7 @@ class ClusterView {
   }
 
   begin(past) {
+    clearTimeout(this.retryTimer);
     clearInterval(this.readyTimer);
     const again = this.clock;
     const hadNodes = [...(this.model?.nodes.keys() ?? [])];
@@ -303,6 +303,14 @@ class ClusterView {
   }
 
   // --- to the kernel ---
+
+  // While a cell is running, the first request waits in the kernel's main shell, but later ones arrive through the
+  // subshell (see `connectToKernel`). The wait doubles, because every request adds "busy" and "idle" to the queue of a
+  // front end that may already be slow.
+  askUntilAnswered(waitMs) {
+    this.retryTimer = setTimeout(() => this.askUntilAnswered(Math.min(2 * waitMs, RETRY_MS_MAX)), waitMs);
+    this.sendReady();
+  }
 
   // A silent kernel is reminded too. It may only be busy, and would otherwise conclude that the view was closed.
   keepAlive() {
