@@ -81,7 +81,12 @@ SESSIONS = {
         Command("run raft-failover --trace run.jsonl --html run.html", creates="run.html"),
         Command("export run.jsonl --to mermaid -o run.mmd", creates="run.mmd"),
         Command("lecture raft --no-browser", "Shared cluster", serves=True),
-        Command("share raft-failover --engine sim --port 0", "Shared cluster", serves=True),
+        Command(
+            "share raft-failover --engine sim --port 0",
+            "Shared cluster",
+            exit_code=130,
+            serves=True,
+        ),
     ),
     "game": (Command("play 2 --no-browser --port 0", "Sell the last ticket", serves=True),),
     "doctor": (Command("doctor", "A live cluster"),),
@@ -196,7 +201,8 @@ def run(command: Command, programs: Path, folder: Path) -> None:
         finally:
             process.terminate()
     context = f"clusterlab {command.arguments}\n{read(log)}"
-    assert process.returncode in ((0, 130) if command.serves else (command.exit_code,)), context
+    was_interrupted = command.serves and process.returncode == 130
+    assert was_interrupted or process.returncode == command.exit_code, context
     assert re.search(command.expected, read(log) if page is None else page), context
     assert not command.creates or any(folder.glob(command.creates)), context
 

@@ -21,5 +21,7 @@ def press_ctrl_c(process: subprocess.Popen) -> None:
     if sys.platform == "win32":
         command = [sys._base_executable, "-c", _SEND, str(process.pid)]
         subprocess.run(command, capture_output=True, check=True)
+        if process.stdin:  # Python notices this Ctrl-C only after a waiting `input` has returned
+            process.stdin.close()
     else:
         process.send_signal(signal.SIGINT)
