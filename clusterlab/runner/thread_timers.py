@@ -2,6 +2,9 @@
 
 A thread watches the clocks, and raises SIGINT when a timer is due. That is the only signal that
 also ends a `time.sleep` on Windows. A real Ctrl-C still reaches the handler that was there before.
+
+The signal's handler must not read a clock. It runs in the middle of a learner's code, so
+`check/purity.py` would blame that code for the call.
 """
 
 import signal
@@ -22,6 +25,8 @@ class _Timer:
     clock: Callable[[], float]
     interval_s: float
     due_s: float
+    now_s: float
+    """The latest reading of the clock."""
 
 
 class ThreadTimers:
@@ -38,7 +43,8 @@ class ThreadTimers:
         self, name: str, interval_s: float, callback: OnTimer, clock: Callable[[], float]
     ) -> None:
         """Call `callback` with the running frame whenever `clock` has advanced by the interval."""
-        self._timers[name] = _Timer(callback, clock, interval_s, clock() + interval_s)
+        now_s = clock()
+        self._timers[name] = _Timer(callback, clock, interval_s, now_s + interval_s, now_s)
         if self._thread is None:
             self._previous_handler = signal.signal(signal.SIGINT, self._on_signal)
             self._is_stopping.clear()
@@ -55,10 +61,12 @@ class ThreadTimers:
             signal.signal(signal.SIGINT, self._previous_handler)  # first handles a pending signal
 
     def _due(self) -> list[_Timer]:
-        return [timer for timer in [*self._timers.values()] if timer.clock() >= timer.due_s]
+        return [timer for timer in [*self._timers.values()] if timer.now_s >= timer.due_s]
 
     def _run(self) -> None:
         while not self._is_stopping.wait(POLL_S):
+            for timer in [*self._timers.values()]:
+                timer.now_s = timer.clock()
             if not self._is_signaled and self._due():
                 self._is_signaled = True
                 signal.raise_signal(signal.SIGINT)
@@ -70,7 +78,7 @@ class ThreadTimers:
             return
         try:
             for timer in self._due():
-                timer.due_s = timer.clock() + timer.interval_s
+                timer.due_s = timer.now_s + timer.interval_s
                 timer.callback(frame)
         finally:
             self._is_signaled = False

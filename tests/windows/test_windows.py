@@ -15,6 +15,7 @@ from packaging.requirements import Requirement
 
 from clusterlab import Cluster, Raft
 from clusterlab._runtime import windows
+from clusterlab.check.purity import record_impure_calls
 from clusterlab.cli import main
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.display import shell
@@ -210,6 +211,21 @@ def test_a_loop_is_stopped_without_the_kernels_timers(without_timers):
     timeouts.limit_cpu_time(0.05, "Too slow.")
     with pytest.raises(timeouts.CpuTimeout, match=r"Too slow\. It was in test_windows\.py"):
         loops()
+
+
+@timeouts.must_terminate
+def loops_without_a_clock():
+    while True:
+        len("")
+
+
+@pytest.mark.parametrize("cpu_time_only", [False, True])
+def test_the_timers_clocks_are_not_blamed_on_the_learners_code(without_timers, cpu_time_only):
+    timeouts.start_watchdog(cpu_time_only=cpu_time_only)
+    timeouts.limit_cpu_time(1000)
+    with record_impure_calls(frozenset()) as calls, pytest.raises(timeouts.HandlerTimeout):
+        loops_without_a_clock()
+    assert not calls
 
 
 def test_ctrl_c_works_while_a_timer_runs(without_timers):
