@@ -214,9 +214,11 @@ def test_a_loop_is_stopped_without_the_kernels_timers(without_timers):
 
 
 @timeouts.must_terminate
-def loops_without_a_clock():
+def loops_without_calls():
+    """A call would enter the profiler's hook, where a signal's handler goes unobserved."""
+    count = 0
     while True:
-        len("")
+        count += 1
 
 
 @pytest.mark.parametrize("cpu_time_only", [False, True])
@@ -224,7 +226,7 @@ def test_the_timers_clocks_are_not_blamed_on_the_learners_code(without_timers, c
     timeouts.start_watchdog(cpu_time_only=cpu_time_only)
     timeouts.limit_cpu_time(1000)
     with record_impure_calls(frozenset()) as calls, pytest.raises(timeouts.HandlerTimeout):
-        loops_without_a_clock()
+        loops_without_calls()
     assert not calls
 
 
