@@ -61,7 +61,7 @@ def processes(word: str = "") -> list[psutil.Process]:
     for process in psutil.process_iter():
         with suppress(psutil.Error, OSError):
             is_ours = process.environ().get("TEMP") == os.environ["TEMP"]
-            is_ours = is_ours and process.name() != "explorer.exe"  # Wine starts it on demand
+            is_ours = is_ours and "/desktop" not in process.cmdline()  # Wine's own explorer.exe
             if is_ours and process.pid != os.getpid() and word in " ".join(process.cmdline()):
                 found.append(process)
     return found

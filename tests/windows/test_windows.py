@@ -188,7 +188,7 @@ def without_timers(monkeypatch):
     """Afterward, the thread must be gone, and Ctrl-C must work as before."""
     handler, threads = signal.getsignal(signal.SIGINT), set(threading.enumerate())
     with monkeypatch.context() as patch:
-        patch.delattr(signal, "setitimer")
+        patch.setattr(timeouts, "signal", object())  # pytest itself still needs `setitimer`
         patch.setattr(timeouts, "TICK_S", 0.01)
         yield
         timeouts.stop_watchdog()
