@@ -46,7 +46,7 @@ def test_a_missing_server_is_reported_with_installation_instructions(monkeypatch
     monkeypatch.setenv(ENGINE_VARIABLE, "live")
     monkeypatch.setattr(programs, "find_program", lambda name: None)
     messages, outcome = progress_of("etcd-partition")
-    assert "`make setup EXTRAS=real`" in messages[0]
+    assert programs.install_advice() in messages[0]
     assert outcome.engine == "recorded"
     with pytest.raises(EngineUnavailable, match="haproxy is not installed"):
         run_experiment("haproxy-redispatch")

@@ -78,7 +78,8 @@ def test_a_missing_or_outdated_installation_says_how_to_install(
     monkeypatch.setattr(cluster, "HOME", tmp_path)
     if stamp:
         Installation(tmp_path).stamp.write_text(stamp)
-    with pytest.raises(EngineUnavailable, match=f"{problem}.*make setup EXTRAS=cassandra"):
+    advice = re.escape(installation.install_advice())
+    with pytest.raises(EngineUnavailable, match=f"{problem}.*{advice}"):
         RealCluster("cassandra", 3)
 
 
