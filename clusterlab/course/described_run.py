@@ -76,6 +76,15 @@ def require_time(cluster: BaseCluster, event: AnyEvent, ms: float) -> None:
         raise Waiting("the cluster to react")
 
 
+def require_lasting(trace: Trace, event: AnyEvent, until_ms: float = math.inf) -> None:
+    """Require that a crash or a network fault wasn't undone before this time."""
+    for start, fault, end in _spans(trace):
+        if start.seq == event.seq and end is not None and end.at_ms < until_ms:
+            if isinstance(fault, Kill):
+                raise OtherRun(f"{fault.node} was restarted too early")
+            raise OtherRun("the network was repaired too early")
+
+
 def require_only(
     trace: Trace,
     *described: AnyEvent,

@@ -2,7 +2,8 @@
 
 An *episode* is a live view with the cells that use its cluster. Each run forks from the undisturbed
 episode before one of these cells, presses one to three buttons (perhaps while the cell is running),
-and finishes the episode. It reports:
+and finishes the episode. Further runs undo the lab's own fault too early, as a double click does.
+It reports:
 
 - a cell that raises a traceback, waits too long, or gives advice that doesn't work;
 - damage in a correct protocol whose disks are intact;
@@ -60,6 +61,8 @@ FLAWED = {
 """The episodes whose protocols may lose or duplicate data. All others must show no damage."""
 LOOKS_MS = (150, 400, 800, 1200)
 """How much cluster time may pass while the learner looks at the view."""
+UNDO_AFTER_MS = (20, 80, 250, 700)
+"""How long a fault lasts if the learner undoes it too early."""
 STEPS_MAX = 6
 """How far a run follows the lab. Cells further on have undone its faults."""
 WAIT_LIMIT_MS = 25_000
@@ -121,6 +124,7 @@ class StrayLearner:
         self.tally: Counter[str] = Counter()
         self._has_strayed = False
         self._presses_in_cell = 0
+        self._undo_after_ms = 0
         self._results: dict[str, str] = {}
         self._explained: dict[str, Any] = {}
         self._shell = InteractiveShell.instance()
@@ -145,6 +149,8 @@ class StrayLearner:
                 ms, presses, self._presses_in_cell = ms - before_ms, self._presses_in_cell, 0
                 for _ in range(presses):
                     self._press(buttons.choose(cluster, self.random))
+            if ms and cluster is self.cluster:
+                ms -= self._undo_early(ms)
             run(cluster, ms, **options)
 
         def played(cluster: Simulation, is_done: Callable[[], bool], wait: Wait) -> bool:
@@ -175,13 +181,15 @@ class StrayLearner:
         }.items():
             mock.patch(target, value).start()
 
-    def stray(self, position: int, number: int) -> None:
+    def stray(self, position: int, number: int, *, undoes: bool) -> None:
         """Press buttons before or during the step at this position, and finish the episode."""
         self.random.seed(f"{self.random.random()} {number}")
         self._has_strayed = True
         self.tally.clear()
         steps, presses = self.episode.steps[position:], self.random.choice((1, 1, 2, 2, 3))
-        if position == 0 or (steps and self.random.random() < 0.25):
+        if undoes:
+            self._undo_after_ms = self.random.choice(UNDO_AFTER_MS)
+        elif position == 0 or (steps and self.random.random() < 0.25):
             self._presses_in_cell = presses
         else:
             for _ in range(presses):
@@ -214,10 +222,24 @@ class StrayLearner:
         self.log.append(" ".join(map(str, button.values())))
         buttons.press(self.cluster, button)
 
+    def _undo_early(self, within_ms: float) -> float:
+        """Repair a fault, once, if this run is meant to. Return the time that has passed."""
+        cluster, after_ms = self.cluster, self._undo_after_ms
+        if not 0 < after_ms < within_ms or not cluster.is_running:
+            return 0
+        if (button := buttons.undo(cluster)) is None:
+            return 0
+        self._undo_after_ms = 0
+        cluster.advance_to(cluster.now_ms + after_ms)
+        self.log.append(f"{after_ms} ms")
+        self._press(button)
+        return after_ms
+
     def _look(self, ms: float | None = None) -> None:
         """Let time pass, while the cards look at the cluster as they do in a notebook."""
         ms = ms or (self.random.choice(LOOKS_MS) if self._has_strayed else 600)
         self._check_cards()
+        self._undo_early(ms)
         for _ in range(2 if self.cluster.is_running else 0):
             self.cluster.advance_to(self.cluster.now_ms + ms / 2)
             self._check_cards()
@@ -255,7 +277,7 @@ class StrayLearner:
 
     def _follow(self, advice: str, index: int) -> bool:
         """Do what a message says, so that a cell can run again. Return False if it says nothing."""
-        self._presses_in_cell = 0
+        self._presses_in_cell = self._undo_after_ms = 0
         if re.search(r"(?i)run the cell that (starts|create)|(create|start) a new", advice):
             earlier = self.episode.steps[: self.episode.steps.index(index)]
             self._has_strayed = False
@@ -320,7 +342,10 @@ class StrayLearner:
             return
         self._results[name] = result
         assert card._watcher is not None
-        assert card._watcher.result is not None
+        if card._watcher.result is None:  # the cell ran twice, and only its first run counts
+            if "An earlier run showed" not in text:
+                self.problems.append(f"{name} has a result, but its run has none: {text}")
+            return
         option = card.question.option_names[card._watcher.result]
         is_usual = card._watcher.result == card.question.answer
         self.tally["usual results" if is_usual else "other results"] += 1
@@ -417,7 +442,7 @@ def _run_episode(learner: StrayLearner, runs: int, seed: int) -> Findings:
         return [f"{place}: {problem}" for problem in learner.problems[:1]], learner.tally
 
     def stray(position: int, number: int) -> Findings:
-        learner.stray(position, number)
+        learner.stray(position, number, undoes=number >= runs)
         return findings(f"run {number}")
 
     steps, problems, tally = learner.episode.steps, [], Counter[str]()
@@ -425,7 +450,7 @@ def _run_episode(learner: StrayLearner, runs: int, seed: int) -> Findings:
     positions = [0] if is_stopped_at_once else [*range(1, len(steps))] or [1]
     positions = learner.random.sample(positions, len(positions))
     for position, index in enumerate([*steps, None]):
-        for number in range(runs):
+        for number in range(runs + runs // 3):
             is_due = positions[number % len(positions)] == position
             if is_due and (position == 0 or learner.cluster.is_running):
                 found = _in_child(lambda: stray(position, number))  # noqa: B023 - called at once

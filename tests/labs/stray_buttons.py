@@ -38,6 +38,18 @@ def choose(cluster: BaseCluster, random: Random) -> Button:
     return random.choice(offered)
 
 
+def undo(cluster: BaseCluster) -> Button | None:
+    """Return the button that undoes the latest fault, or None if the latest action was a repair."""
+    network = ("partition", "isolate", "link")
+    events = cluster.trace.of("kill", "pause", "restart", "resume", "heal", *network)
+    if not events:
+        return None
+    if events[-1].kind in network:
+        return HEAL
+    repair = {"kill": "restart", "pause": "resume"}.get(events[-1].kind)
+    return {"do": repair, "node": events[-1].node} if repair else None
+
+
 def asked_for(cell: dict[str, Any]) -> list[str]:
     """Return the tags of a cell that ask for a click."""
     return [tag for tag in cell["metadata"].get("tags", ()) if tag.startswith(TAGS)]

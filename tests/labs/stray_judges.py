@@ -134,9 +134,9 @@ def majority_leader(run: Facts) -> str | None:
 
 
 def three_shops(run: Facts) -> str | None:
-    return {(True, True): "sold-twice", (True, False): "refused"}.get(
-        tuple(op.value for op in run.done[-2:])
-    )
+    if all(op.value is True for op in run.done[-2:]):
+        return "sold-twice"
+    return "refused" if len(run.tickets) == 1 else None
 
 
 def search_worker_dies(run: Facts) -> str | None:
@@ -225,9 +225,13 @@ def one_link(run: Facts) -> str | None:
     made = Counter(repr(note.data["data"]) for note in run.trace.notes("made"))
     sent = len(run.trace.of("send", node="shop"))
     lost = [event for event in run.trace.of("drop") if "Pay" in repr(event.data)]
-    if not lost:
-        return "exactly-once" if len(made) >= sent - 2 else None
-    return "lost-or-duplicated" if max(made.values()) > 1 else "at-most-once"
+    if lost and max(made.values()) > 1:
+        return "lost-or-duplicated"
+    if [event.kind for event in run.trace.of("link", "heal")][-1:] == ["heal"]:
+        return None
+    if lost:
+        return "at-most-once"
+    return "exactly-once" if len(made) >= sent - 2 else None
 
 
 def slow_or_dead(run: Facts) -> str | None:
@@ -300,7 +304,8 @@ def _sloppy(run: Facts) -> str | None:
     write, read = run.operations[-2:]
     if write.outcome != "ok" or read.outcome != "ok":
         return None
-    return "fresh-read" if "fish" in repr(read.value) else "stale-read"
+    is_partitioned = "partition" in run.troubles(run.trace[read.return_seq])
+    return "stale-read" if is_partitioned and "fish" not in repr(read.value) else None
 
 
 def _restarts(run: Facts) -> str | None:

@@ -5,7 +5,13 @@ the question, it returns None or raises `NoResult`.
 """
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.course.described_run import latest_crash, leader_before, require_only
+from clusterlab.core.spec import Buy
+from clusterlab.course.described_run import (
+    latest_crash,
+    leader_before,
+    require_lasting,
+    require_only,
+)
 from clusterlab.course.shop import count_tickets
 from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
 from clusterlab.experiments.question import OtherRun, Waiting
@@ -19,8 +25,11 @@ def three_shops(cluster: BaseCluster) -> str | None:
     require_only(cluster.trace, since_ms=orders[0].invoked_ms, until_ms=orders[1].returned_ms or 0)
     if all(order.value is True for order in orders):
         return "sold-twice" if count_tickets(cluster).sold_twice else None
-    if orders[0].value is False:
-        raise OtherRun("the seat had been sold before", "Change the seat, and run the cell again.")
+    seats = [order.call.seat for order in cluster.history if isinstance(order.call, Buy)]
+    if orders[0].value is False or {*seats[-2:]} & {*seats[:-2]}:
+        raise OtherRun(
+            "the seat had been ordered before", "Change the seat, and run the cell again."
+        )
     return "refused" if orders[1].value is False else None
 
 
@@ -30,8 +39,7 @@ def worker_dies(cluster: BaseCluster) -> str | None:
     if crash.node == leader_before(cluster.trace, crash):
         raise OtherRun("the leader crashed instead of a worker")
     require_only(cluster.trace, crash)
-    if any(event.seq > crash.seq for event in cluster.trace.of("restart", node=crash.node)):
-        raise OtherRun(f"{crash.node} was restarted")
+    require_lasting(cluster.trace, crash)
     later = [op for op in cluster.history if op.invoked_ms > crash.at_ms]
     if not later:
         raise Waiting("a search")

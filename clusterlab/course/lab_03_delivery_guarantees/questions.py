@@ -6,7 +6,7 @@ the question, it returns None or raises `NoResult`.
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.trace import Trace
-from clusterlab.course.described_run import require_only
+from clusterlab.course.described_run import require_lasting, require_only
 from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.network_game import NetworkGame
 from clusterlab.protocols.delivery import deliveries
@@ -24,6 +24,8 @@ def one_link(cluster: BaseCluster) -> str | None:
     never, twice = seen["never"] > 0, seen["twice or more"] > 0
     if never and twice:
         return "lost-or-duplicated"
+    if links := cluster.trace.of("link"):
+        require_lasting(cluster.trace, links[-1])
     if never:
         return "at-most-once"
     if twice:

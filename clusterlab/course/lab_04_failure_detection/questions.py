@@ -14,6 +14,7 @@ from clusterlab.core.trace_events import fault_of
 from clusterlab.course.described_run import (
     latest,
     latest_crash,
+    require_lasting,
     require_only,
     require_time,
 )
@@ -57,8 +58,7 @@ def one_way(cluster: BaseCluster) -> str | None:
     """Report which node suspects the other after their link is blocked in one direction."""
     block = latest(cluster.trace, "link", "a blocked link", lambda e: fault_of(e, Link).block)
     require_only(cluster.trace, block)
-    if any(event.seq > block.seq for event in cluster.trace.of("heal", "link")):
-        raise OtherRun("the link was repaired")
+    require_lasting(cluster.trace, block)
     link, suspects = fault_of(block, Link), _suspects_by_node(cluster)
     suspected = (link.dst in suspects[link.src], link.src in suspects[link.dst])
     if not any(suspected):

@@ -10,6 +10,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.course.described_run import (
     latest,
     latest_crash,
+    require_lasting,
     require_leader,
     require_only,
     require_time,
@@ -31,10 +32,7 @@ def how_long(cluster: BaseCluster) -> str | None:
     answers = (op.returned_ms or 0.0 for op in cluster.history.ok())
     answered_ms = min((at for at in answers if at > serves_ms), default=math.inf)
     require_only(cluster.trace, crash, until_ms=answered_ms)
-    if any(
-        crash.at_ms <= e.at_ms < serves_ms for e in cluster.trace.of("restart", node=crash.node)
-    ):
-        raise OtherRun(f"{crash.node} was restarted before the backup had taken over")
+    require_lasting(cluster.trace, crash, serves_ms)
     if answered_ms == math.inf:
         raise Waiting("the new primary to answer an order")
     pause_ms = answered_ms - crash.at_ms

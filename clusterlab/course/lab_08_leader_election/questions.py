@@ -4,6 +4,7 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
+import math
 from collections.abc import Mapping
 
 from clusterlab.core.cluster import BaseCluster
@@ -11,12 +12,14 @@ from clusterlab.core.trace import Trace
 from clusterlab.course.described_run import (
     latest,
     latest_crash,
+    require_lasting,
     require_leader,
     require_only,
     require_time,
 )
 from clusterlab.experiments.election.metrics import failover_ms, stale_actions
-from clusterlab.experiments.question import OtherRun, Waiting
+from clusterlab.experiments.failover.recovery import first_note
+from clusterlab.experiments.question import Waiting
 
 ELECTED_MS = 800
 """By this time after a fault, the bully algorithm has finished its election."""
@@ -52,7 +55,9 @@ def how_soon(run: BaseCluster | float) -> str:
         crash = latest_crash(run.trace, "the leader to crash")
         require_leader(run.trace, crash)
         require_only(run.trace, crash)
-        if not any(note.seq > crash.seq for note in run.trace.notes("leader")):
+        elected_ms = first_note(run.trace, "leader", crash.at_ms, math.inf)
+        require_lasting(run.trace, crash, elected_ms)
+        if elected_ms == math.inf:
             raise Waiting("a new leader")
         run = failover_ms(run.trace)
     return "at-once" if run < 150 else "after-timeout" if run < 900 else "lease-expiry"
@@ -73,8 +78,7 @@ def partition(run: BaseCluster | Mapping[str, str]) -> str | None:
     if isinstance(run, BaseCluster):
         split = latest(run.trace, "partition", "a partition")
         require_only(run.trace, split)
-        if any(event.seq > split.seq for event in run.trace.of("heal")):
-            raise OtherRun("the partition was healed")
+        require_lasting(run.trace, split)
         require_time(run, split, ELECTED_MS)
         run = run.roles()
     return {0: "none", 1: "one", 2: "two"}.get(list(run.values()).count("leader"))

@@ -11,6 +11,7 @@ from clusterlab.core.history import Operation
 from clusterlab.course.described_run import (
     latest_crash,
     leader_before,
+    require_lasting,
     require_leader,
     require_only,
     require_time,
@@ -25,6 +26,8 @@ WAITED_MS = 350.0
 
 A normal write takes about 80 ms, or 240 ms with a retry.
 """
+DETECTED_MS = 500
+"""The manager doesn't notice a crash that is shorter than this."""
 RESUMED_MS = 1_400
 """By this time after a crash, the manager has reacted, and writes have resumed."""
 
@@ -35,6 +38,7 @@ def replica_crash(cluster: BaseCluster) -> str | None:
     if crash.node in ("m", leader_before(cluster.trace, crash)):
         raise OtherRun(f"{crash.node} wasn't a follower")
     require_only(cluster.trace, crash)
+    require_lasting(cluster.trace, crash, crash.at_ms + DETECTED_MS)
     require_time(cluster, crash, RESUMED_MS)
     after = [op for op in cluster.history.ok() if (op.returned_ms or 0.0) > crash.at_ms]
     if not any(op.invoked_ms > crash.at_ms for op in after):

@@ -13,10 +13,11 @@ from clusterlab.core.spec import Get, Put
 from clusterlab.course.described_run import (
     latest,
     latest_crash,
+    require_lasting,
     require_only,
     require_time,
 )
-from clusterlab.experiments.question import Waiting
+from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.network_game import NetworkGame
 
 if TYPE_CHECKING:
@@ -65,8 +66,16 @@ def sloppy(cluster: BaseCluster) -> str | None:
     require_only(cluster.trace, partition)
     later = [op for op in cluster.history if op.invoked_ms >= partition.at_ms]
     written = [(op.outcome, op.call.value) for op in later if isinstance(op.call, Put)]
-    read = [op.value for op in later if isinstance(op.call, Get)]
+    read = [op for op in later if isinstance(op.call, Get)]
     if not written or not read:
         raise Waiting("a write and a read during the partition")
     outcome, value = written[0]
-    return "no-answer" if outcome != "ok" else "fresh-read" if read[0] == value else "stale-read"
+    require_lasting(cluster.trace, partition, read[0].returned_ms or cluster.now_ms)
+    if outcome != "ok":
+        return "no-answer"
+    if read[0].value != value:
+        return "stale-read"
+    earlier = (op.call for op in cluster.history if op.invoked_ms < partition.at_ms)
+    if any(isinstance(call, Put) and call.value == value for call in earlier):
+        raise OtherRun("the same menu had been written before the partition")
+    return "fresh-read"

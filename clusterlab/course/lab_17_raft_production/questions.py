@@ -14,8 +14,11 @@ from clusterlab.course.described_run import (
     require_only,
     require_time,
 )
+from clusterlab.experiments.question import OtherRun
 from clusterlab.notebook.network_game import NetworkGame
 
+MISSED_WRITES_MIN = 24
+"""The question says that the follower misses dozens of writes."""
 CAUGHT_UP_MS = 500
 """By this time, the leader has found out what a restarted follower needs."""
 
@@ -34,6 +37,9 @@ def lagging_follower(cluster: BaseCluster) -> str | None:
     if sent["InstallSnapshot"]:
         return "snapshot"
     require_time(cluster, back, CAUGHT_UP_MS)
+    missed = [op for op in cluster.history.ok() if crash.at_ms <= op.invoked_ms < back.at_ms]
+    if len(missed) < MISSED_WRITES_MIN:
+        raise OtherRun(f"{back.node} was restarted before it had missed dozens of writes")
     return "all-entries" if sent["AppendEntries"] else None
 
 
