@@ -41,10 +41,6 @@ class Stopwatch(ResponsiveWidget):
     """When the question appeared, according to the browser's clock."""
     left_s = traitlets.Float(0.0).tag(sync=True)
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.on_msg(lambda *_: self.send_state())
-
 
 class Studio:
     """The mock interview's user interface. Display `box` in a notebook."""

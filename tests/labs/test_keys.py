@@ -35,6 +35,14 @@ WIDGETS = {
 # In the notebook, these keys undo typing, and cut, delete, insert, convert and merge cells.
 KEYS = ["Control+z", *"xxddabmzv", "Shift+M", "Alt+Enter", *["Control+z"] * 3, "Control+Backspace"]
 SOURCES = "jupyterapp.shell.currentWidget.model.toJSON().cells.map((c) => [c.cell_type, c.source])"
+# anywidget loads each script from a Blob, and waits for two seconds.
+SLOW_SCRIPTS = """() => {
+  const Original = Blob, delay = "await new Promise((go) => setTimeout(go, 2500));";
+  window.Blob = function (parts, options) {
+    return new Original(options?.type === "text/javascript" ? [delay, ...parts] : parts, options);
+  };
+  return () => { window.Blob = Original; };
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -141,3 +149,21 @@ def test_a_guest_follows_the_replay_in_the_teachers_notebook(page: Page) -> None
         expect(guest.locator(".cl-chaptertext")).to_have_text("At first")
         cell(page, 1).locator('[data-do="next-chapter"]').click()
         expect(guest.locator(".cl-chaptertext")).to_have_text("At last")
+
+
+def test_a_widget_whose_script_starts_late_misses_no_update(page: Page) -> None:
+    show(page, "None")
+    expect(page.locator(".cl-explorable, .cl-question")).to_have_count(0)
+    undo = page.evaluate_handle(SLOW_SCRIPTS)
+    try:
+        widgets = (
+            WIDGETS["sliders"][0],
+            'predict("00/two-and-three")',
+            'interview.design("tickets")',
+        )
+        show(page, f"display({', '.join(widgets)})")
+        expect(page.locator(".cl-explorable .cl-plot svg")).to_be_attached()
+        expect(page.locator(".cl-question")).to_have_attribute("data-step", "predict")
+        expect(page.get_by_label("Your question")).to_be_attached()
+    finally:
+        undo.evaluate("undo => undo()")

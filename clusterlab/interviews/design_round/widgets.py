@@ -5,7 +5,6 @@ from html import escape
 from itertools import groupby
 from pathlib import Path
 
-import anywidget
 import ipywidgets as widgets
 import traitlets
 
@@ -33,6 +32,7 @@ from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.whiteboard_widget import WhiteboardWidget
 from clusterlab.interviews.design_round.whole import DesignInterview
 from clusterlab.interviews.studio import Stopwatch
+from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.page import script, style
 from clusterlab.views.page_frames import folded
 from clusterlab.views.replay_slot import ReplaySlot
@@ -41,7 +41,7 @@ from clusterlab.workspace.progress import save_pending
 POINTS_MAX = 8
 
 
-class LineInput(anywidget.AnyWidget):
+class LineInput(ResponsiveWidget):
     """One line of text, which is sent as a message and then cleared."""
 
     _esm = script("line")

@@ -34,9 +34,9 @@ function render({ model, el }) {
   };
   const draw = () => {
     const frame = model.get("frame");
-    plot.innerHTML = frame.html; // the kernel has escaped all text in it
+    plot.innerHTML = frame.html ?? ""; // the kernel has escaped all text in it
     caption.textContent = frame.caption;
-    caption.classList.toggle("cl-failed", frame.failed);
+    caption.classList.toggle("cl-failed", Boolean(frame.failed));
     update();
   };
   // Follow a change that came from Python or from another view of the same widget.

@@ -7,7 +7,11 @@ export async function connectToKernel(model, { usesSubshell = true } = {}) {
   if (usesSubshell && comm?.commsOverSubshells === "disabled") comm.commsOverSubshells = "perCommTarget";
   // If a script takes more than two seconds to start, anywidget drops all later messages, so receive them directly.
   const receive = inheritedMethod(widget, "_handle_comm_msg");
-  if (receive) widget.comm?.on_msg(receive.bind(widget));
+  if (receive) {
+    widget.comm?.on_msg(receive.bind(widget));
+    // If it refuses an empty message, it has also dropped the updates that came in the meantime.
+    widget._handle_comm_msg({ content: { data: {} } }).catch(() => widget.comm?.send({ method: "request_state" }, {}));
+  }
   return widget;
 }
 

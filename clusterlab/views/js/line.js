@@ -2,9 +2,11 @@
 // of ipywidgets reports Enter before its new value, so the kernel would read an older one.
 
 import { guardNotebook } from "./focus.js";
+import { connectToKernel } from "./kernel_connection.js";
 import { revealReplay } from "./replay_slot.js";
 
 function render({ model, el }) {
+  connectToKernel(model, { usesSubshell: false });
   const form = document.createElement("form");
   const input = Object.assign(document.createElement("input"), { type: "text", autocomplete: "off" });
   const send = Object.assign(document.createElement("button"), { textContent: "Send" });

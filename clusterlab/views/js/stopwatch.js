@@ -11,7 +11,7 @@ function initialize({ model }) {
     model.set("began_ms", Date.now());
     model.save_changes();
   });
-  connectToKernel(model).then(() => model.send({ do: "ready" })); // asks the kernel to resend any early updates
+  connectToKernel(model);
 }
 
 function render({ model, el }) {
