@@ -1,9 +1,13 @@
 """Sphinx's configuration. `website/manual.py` prepares the sources and runs Sphinx."""
 
+import builtins
+import gc
 import json
 import os
 import re
 import site
+import sys
+from functools import cache
 from html import unescape
 from typing import Any
 
@@ -18,6 +22,8 @@ from website.front_page import DESCRIPTION
 from website.paths import COURSE, HERE, MANUAL
 from website.reference import public_names
 from website.sidebar import sidebar
+
+gc.set_threshold(50_000, 20, 100)  # the pages consist of many objects, and few become garbage
 
 project = "clusterlab"
 root_doc = COURSE
@@ -93,6 +99,21 @@ def _fix_dashes(_app: Any, doctree: Any) -> None:
         text.parent.replace(text, type(text)(" \N{EN DASH} "))
 
 
+def _skip_standard_names(_app: Any, doctree: Any) -> None:
+    """Keep Sphinx from searching all our names for each `int` or `typing.Any` in a signature."""
+    for reference in doctree.findall(lambda node: node.tagname == "pending_xref"):
+        first, dot, _ = reference["reftarget"].partition(".")
+        if first in (sys.stdlib_module_names if dot else vars(builtins)):
+            reference.delattr("refspecific")
+
+
+def _cache_stems(app: Any, *_: Any) -> None:
+    """Stem each word of the search index once, instead of once per page."""
+    language = app.builder.indexer.lang
+    if not hasattr(language.stem, "cache_info"):
+        language.stem = cache(language.stem)
+
+
 def _add_scripts(app: Any, page: str, *_: Any) -> None:
     moved = html_context["moved_anchors"].get(page, {})
     app.add_js_file(redirects.SCRIPT, **{"data-moved": json.dumps(moved)})
@@ -127,6 +148,8 @@ def setup(app: Any) -> None:
     app.connect("autodoc-process-docstring", _convert_docstring, priority=100)  # before napoleon
     app.connect("doctree-read", _add_github_anchors)
     app.connect("doctree-read", _fix_dashes)
+    app.connect("doctree-read", _skip_standard_names)
+    app.connect("doctree-resolved", _cache_stems)
     app.connect("html-page-context", _add_scripts)
     app.connect("html-page-context", _add_identity)
     app.connect("html-page-context", _skip_furos_sidebar, priority=100)  # before Furo
