@@ -45,7 +45,7 @@ test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS="-m 'not ray'" 
 long: setup  ## run the tests that take too long for `make test` (ARGS="-k maelstrom" selects some)
 	@$(PYTEST) $(BY_FILE) --tier $(or $(TIER),long) $(ARGS)
 
-notebooks: setup  ## run the solutions of all labs but the first, which `make test` runs (ARGS="-k 27_storage" selects one)
+notebooks: setup  ## run the solutions of all labs (ARGS="-k 27_storage" selects one)
 	@$(PYTEST) -n 2 --tier notebook tests/labs/test_notebooks.py $(ARGS)
 
 thorough: setup  ## run all tests, including the longest ones, with every lab on Ray and with four times as many random cases

@@ -296,6 +296,8 @@ def pytest_collection() -> Iterator[None]:
 
 @pytest.hookimpl(tryfirst=True)  # before any fixture can start a missing program
 def pytest_runtest_setup(item: pytest.Item) -> None:
+    if hasattr(item.config, "workerinput") and has_ray() and not item.get_closest_marker("ray"):
+        disconnect_from_ray()  # a worker runs Ray's tests first, and an idle Ray still uses the CPU
     scheduling.lower_priority_before(item)
     for mark in PROGRAM_MARKS:
         if item.get_closest_marker(mark) and (reason := missing(mark)):

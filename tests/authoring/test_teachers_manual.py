@@ -24,7 +24,7 @@ def test_the_guide_to_writing_a_lab_quotes_the_example_course() -> None:
         assert [line for line in quote.splitlines() if line and line not in lines] == [], name
 
 
-@pytest.mark.long
+@pytest.mark.extra  # the tests of the wheel also grade a course and write an exam
 def test_the_first_homework_and_exam_work_as_written(tmp_path: Path) -> None:
     page = (DOCS / "teach.md").read_text(encoding="utf-8")
     steps = page[page.index("**4. Grade a homework.**") : page.index("## What to do next")]

@@ -292,7 +292,7 @@ def test_a_busy_actor_prints_blocks_the_next_one_and_is_killed_at_once_on_ray(
     assert has_printed("(Server pid=")
 
 
-@pytest.mark.long
+@pytest.mark.extra  # the test of an interrupt checks the same cleanup
 @pytest.mark.ray
 def test_a_failed_experiment_leaves_nothing_but_a_running_cluster_on_ray(live):
     ray, kept, pids = load_ray(), [], []

@@ -237,7 +237,7 @@ def test_the_simulator_records_a_subclass_as_the_fault_that_it_extends(own_class
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra  # another test applies every fault on Ray
 def test_ray_records_a_subclass_as_the_fault_that_it_extends(own_classes):
     check_run("live", as_subclass)
 

@@ -15,6 +15,7 @@ from tests.game.sandbox_attacks import LINKS
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 
 SCREENS = {"phone": (390, 664), "sideways": (844, 340), "laptop": (1366, 768)}
+PARTS = 3
 TALL_BAR = ".site-bar { height: 56px !important }"
 CHEAP_PAINT = "*, ::before { box-shadow: none !important; background-image: none !important }"
 IN_SIGHT = Path(__file__).with_name("in_sight.js").read_text(encoding="utf-8")
@@ -88,9 +89,10 @@ class Inspector:
         self.problems += [f"{moment}: {problem}" for problem in found]
 
 
-def test_every_position_of_every_shortest_attack(player: Player) -> None:
+@pytest.mark.parametrize("part", range(PARTS))
+def test_every_position_of_every_shortest_attack(player: Player, part: int) -> None:
     problems = []
-    for level in GAME.levels:
+    for level in list(GAME.levels)[part::PARTS]:
         inspector = Inspector(player)
         open_level(player, level)
         inspector.look(f"{level}, start")

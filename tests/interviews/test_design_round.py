@@ -305,7 +305,7 @@ def test_keeping_the_old_design_discards_a_failed_edit():
     assert bench.code == SMALL
 
 
-@pytest.mark.long
+@pytest.mark.extra  # website/test_practice.py also goes through a whole interview
 def test_a_whole_interview_solves_its_challenge_without_threads_or_processes(monkeypatch):
     for name in ("threading.Thread.start", "subprocess.Popen.__init__"):
         monkeypatch.setattr(name, lambda *_, **__: pytest.fail("Pyodide can't do this"))

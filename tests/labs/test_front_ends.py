@@ -1,6 +1,7 @@
 """The labs in Notebook 7, and in an imitation of VS Code (see `vs_code.js`), in the simulator."""
 
 import json
+import logging
 import re
 import shutil
 import sys
@@ -46,6 +47,9 @@ def page() -> Iterator[Page]:
         page = chromium.new_page(viewport={"width": 1366, "height": 768}, reduced_motion="reduce")
         page.set_default_timeout(LIMIT_MS)
         page.add_init_script(FEW_FRAMES)
+        log = logging.getLogger("browser").error  # shown if the test fails
+        page.on("pageerror", lambda error: log(error.stack))
+        page.on("console", lambda message: message.type == "error" and log(message.text))
         yield page
 
 
@@ -173,7 +177,9 @@ def test_every_display_is_readable_and_appears_once_in_every_theme(server, page)
             page.evaluate(VS_CODE, scheme)
         ratios = contrast.in_notebook(page)
         assert len(ratios) > 500
-        expect(page.locator(".cl-still:visible")).to_have_count(0)
+        # On failure, this prints the output of each cell whose widget is missing.
+        without_widget = page.locator(".jp-Cell", has=page.locator(".cl-still:visible"))
+        expect(without_widget, f"{editor}, {scheme}").to_have_text([], use_inner_text=True)
         problems |= {f"{editor}, {scheme}, {k}": v for k, v in contrast.too_low(ratios).items()}
     assert not problems, "\n".join(f"{ratio} {name}" for name, ratio in problems.items())
     page.add_style_tag(content=".output * { color: #eee !important }")

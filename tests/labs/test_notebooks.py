@@ -100,6 +100,10 @@ import sys
 if live := sys.modules.get("clusterlab.live.session"):
     live.session._stop_users()  # a lab's last cluster keeps running, for the learner to play with
 get_ipython().run_line_magic('reset', '-f')
+import gc
+gc.freeze()  # or every collection would visit all that the earlier labs have loaded
+gc.set_threshold(20_000, 20, 20)
+del gc
 """
 
 
@@ -174,15 +178,13 @@ WRONG_ON_PURPOSE = {"OneWinner"}
 ON_RAY = NAMES if THOROUGH else ()
 """Each takes a minute. Lab 00 runs there in a browser anyway."""
 UNSOLVED = [name for name in NAMES if THOROUGH or name.startswith("05")]
-MARKS = {name: () if name.startswith("00") else pytest.mark.notebook for name in NAMES}
-"""`make test` runs the first lab, and `make notebooks` runs the others."""
 
 
 @pytest.mark.parametrize(
     ("name", "take", "engine"),
     [
         *(
-            pytest.param(name, take, "sim", marks=MARKS[name])
+            pytest.param(name, take, "sim", marks=pytest.mark.notebook)
             for name in NAMES
             for take in range(5 if THOROUGH else 1)
         ),

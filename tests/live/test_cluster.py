@@ -551,7 +551,7 @@ def test_a_paused_server_handles_a_client_that_joined_during_the_pause() -> None
         until(cluster, lambda: cluster.state("n1")["held"] == (7,))
 
 
-@pytest.mark.long
+@pytest.mark.extra  # engines/test_agreement.py also compares Ray with the simulator
 def test_every_step_of_a_run_with_kills_replays_to_the_same_effects_and_disks() -> None:
     servers = Raft.group(3, election_timeout_ms=(300, 600), heartbeat_ms=60)
     writers = [

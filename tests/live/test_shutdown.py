@@ -205,7 +205,7 @@ def test_ctrl_c_during_the_start_leaves_nothing(start: Callable[..., Program]) -
     assert temporary(program) == []
 
 
-@pytest.mark.long
+@pytest.mark.extra  # another test interrupts a cluster while it starts
 def test_ctrl_c_in_the_middle_of_a_command_ends_in_one_line_and_leaves_nothing(
     start: Callable[..., Program],
 ) -> None:

@@ -62,7 +62,7 @@ def test_an_answer_or_a_project_that_grows_is_stopped(mac):
     assert "exceeded the memory limit of 1 GB" in printed
 
 
-@pytest.mark.long
+@pytest.mark.extra  # other tests here use the grader and the memory limit
 def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(mac):
     mac.write(
         {

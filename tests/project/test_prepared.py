@@ -46,7 +46,7 @@ def test_every_hint_has_a_planted_bug_in_its_own_stage():
     assert planted == hints
 
 
-@pytest.mark.long
+@pytest.mark.extra  # test_stages.py runs the reference solution in every stage
 @pytest.mark.parametrize("variant", ["", *sample(["paxos", "ticks", "vr"])])
 def test_correct_designs_pass_a_seed_of_every_new_test(tmp_path, variant):
     copy_solution(tmp_path, variant=variant)

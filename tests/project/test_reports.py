@@ -77,7 +77,7 @@ def test_a_leader_that_overestimates_a_follower_is_blamed_instead_of_the_followe
     assert suspect.lines[0].text.strip() == "self.match_index[src] = self.last_index()"
 
 
-@pytest.mark.long
+@pytest.mark.extra  # the other tests explain bugs in earlier stages
 def test_state_that_a_snapshot_lacks_is_followed_back_to_the_snapshot(explained):
     found = explained(
         "7/retry_after_snapshot", "key_value.py", "tuple(self.sessions.items())", "()"
@@ -88,7 +88,7 @@ def test_state_that_a_snapshot_lacks_is_followed_back_to_the_snapshot(explained)
     assert len(str(found).splitlines()) < REPORT_LINES
 
 
-@pytest.mark.long
+@pytest.mark.extra  # the other tests explain bugs in earlier stages
 def test_a_lost_shard_version_shows_the_move_and_the_conflicting_operations(explained):
     found = explained("9/move_shards", "shards.py", "self.versions[m.shard] = m.version", "pass")
     functions = {line.function for line in found.suspects[0].executed}

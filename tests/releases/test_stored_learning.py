@@ -48,9 +48,10 @@ def test_challenge_links_pose_the_same_challenges(path):
 @pytest.mark.browser
 @pytest.mark.long
 @kept("game/stars.json")
-def test_the_game_shows_the_same_stars_locally_and_on_the_site(path, tmp_path):
+def test_the_game_shows_the_same_stars_locally_and_on_the_site(path, tmp_path, monkeypatch):
     shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
     stored = read(path.with_name("local_storage.json"))
+    monkeypatch.setattr("website.practice.build_page", lambda _: None)  # slow, and not visited
     build_page(tmp_path)
     with browser() as chromium, local_game() as url:
         with new_player(chromium, url) as local:

@@ -11,7 +11,8 @@ from clusterlab.views.page import page, replay_message
 SCRIPT = (Path(__file__).parent / "overlaps.js").read_text(encoding="utf-8")
 # Frames are drawn on request, so nothing depends on time. Each scene gets a new view, because a
 # game has other panels than a replay.
-OPEN = """([message, width, height]) => {
+OPEN = """(json) => {
+  const [message, width, height] = JSON.parse(json);
   const view = document.getElementById("clusterlab").clusterView;
   document.body.style.cssText = `max-width: none; width: ${width}px`;
   view.close();
@@ -65,7 +66,8 @@ class SceneChecker:
 
     def open(self, message: dict[str, Any], width: int, height: int | None = None) -> None:
         """Show a view. `height` is that of a live view's panel or a replay's stage."""
-        self.tab.evaluate(OPEN, [message, width, height])
+        # Playwright takes seconds to pass a large object, but a string takes no time.
+        self.tab.evaluate(OPEN, json.dumps([message, width, height]))
 
     def open_details(self, message: dict[str, Any], width: int, height: int | None = None) -> None:
         """Show a view with the Details switch on."""

@@ -57,6 +57,8 @@ class MyAcceptor(Acceptor):
 check_exercise("14/acceptor", MyAcceptor)
 """
 WRONG, RIGHT = "True", "m.ballot >= self.promised"
+LONG_SEARCH = "from clusterlab.exercises import in_place; in_place.SEARCH_S = 60\n"
+"""On a busy machine, the usual search may end before it has found a counterexample."""
 ENDLESS = "all(True for _ in iter(int, 1))"
 STEP_DOWN = """from clusterlab import Raft, check_exercise, progress, run_answer
 
@@ -208,7 +210,7 @@ def check_exercises(page: Page, address: str) -> None:
     page.get_by_role("link", name="Run this lab").click()
     open_lab(page, "14_paxos")
     started = time.monotonic()
-    cell = run_in_new_cell(page, ANSWER.format(condition=WRONG))
+    cell = run_in_new_cell(page, LONG_SEARCH + ANSWER.format(condition=WRONG))
     expect(cell.get_by_text("14/acceptor: not passed yet.")).to_be_visible(timeout=LIMIT_MS)
     expect(cell.get_by_text("Your acceptor accepts every proposal")).to_be_visible()
     started = report("an incorrect answer gets feedback", started)
