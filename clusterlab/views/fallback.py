@@ -68,8 +68,10 @@ class StaticFallback:
             StaticFallback.views_shown += not self._is_question
             # Attach the text to the fallback. Otherwise an untrusted notebook would show both.
             self._text = {"text/plain": data.pop("text/plain", "")}
+            # The CSS needs adjacent outputs, and a slow drawing brings up a progress line.
+            still = self._html()
             publish(data, metadata=metadata, raw=True)
-            handle = publish(self._html(), raw=True, display_id=True)
+            handle = publish(still, raw=True, display_id=True)
             if handle is not None:
                 self._shown.append(handle)
 

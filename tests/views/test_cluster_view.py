@@ -10,6 +10,7 @@ from clusterlab.interviews.studio import Stopwatch
 from clusterlab.notebook.questions import QuestionWidget
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_view import ClusterView
+from clusterlab.views.fallback import StaticFallback
 from tests.views.conftest import FakeCluster, Hello, TraceBuilder
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
@@ -122,6 +123,19 @@ def test_the_static_fallback_shows_the_last_state(
     assert list(widget) == [WIDGET], "a page that runs no widgets shows nothing in its place"
     assert "One node at 0 ms." in first["text/html"]
     assert "One node at 500 ms: a is down." in last["text/html"]
+
+
+def test_no_output_comes_between_a_widget_and_its_fallback(displayed: list[dict[str, Any]]) -> None:
+    """Otherwise the notebook would show both."""
+
+    def draw_slowly() -> str:
+        displayed.append({"text/plain": "Still running: 2 s so far."})
+        return "a picture"
+
+    StaticFallback(lambda: ({WIDGET: {}}, {}), draw_slowly).show()
+    _, widget, still = displayed
+    assert list(widget) == [WIDGET]
+    assert "a picture" in still["text/html"]
 
 
 def test_the_static_fallback_is_drawn_without_querying_the_cluster(
