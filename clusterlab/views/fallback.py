@@ -14,6 +14,7 @@ from clusterlab._runtime.background import IN_BROWSER
 Bundle: TypeAlias = tuple[dict[str, Any], dict[str, Any]]
 """A display's data by MIME type, and its metadata."""
 
+# The fallback must be the output directly after its widget.
 # The first selector names the element around each output in VS Code, nbclassic and Colab.
 TOGGLE_CSS = """<style>
 :is(.output_container, .output_area, .display_data):has(WIDGETS) + * .cl-still,
@@ -68,7 +69,7 @@ class StaticFallback:
             StaticFallback.views_shown += not self._is_question
             # Attach the text to the fallback. Otherwise an untrusted notebook would show both.
             self._text = {"text/plain": data.pop("text/plain", "")}
-            # The CSS needs adjacent outputs, and a slow drawing brings up a progress line.
+            # Draw first, so that no progress line can come between the widget and its fallback.
             still = self._html()
             publish(data, metadata=metadata, raw=True)
             handle = publish(still, raw=True, display_id=True)
