@@ -29,7 +29,7 @@ from clusterlab.sim import Simulation
 from clusterlab.workspace import progress
 from tests import renamed_tables
 from tests.releases import changed_values
-from tests.releases.versions import RELEASES
+from tests.releases.versions import EXCUSES, RELEASES
 
 ROOT = Path(__file__).parents[1]
 DOCS = ROOT / "docs"
@@ -75,6 +75,13 @@ def test_the_manual_lists_every_rename(name, table, example, golden):
     assert formulas == []
     assert example in text.getvalue()
     golden(DOCS / "data" / name, text.getvalue())
+
+
+def test_every_excuse_of_the_release_tests_is_in_the_upgrading_notes():
+    with (DOCS / "data" / "changed-values.csv").open(encoding="utf-8") as file:
+        listed = {(row["releases"], row["new"]) for row in csv.DictReader(file)}
+    missing = {("; ".join(one["releases"]), one["reason"]) for one in EXCUSES} - listed
+    assert not missing, "Run `make golden`."
 
 
 def test_the_page_on_upgrading_covers_every_release_in_order():

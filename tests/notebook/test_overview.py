@@ -13,6 +13,7 @@ from clusterlab.notebook import overview
 from clusterlab.workspace import lab_list, my_labs, progress
 from tests.learner import closing_link, finish, work_on
 from tests.releases.__main__ import solutions_of
+from tests.releases.versions import RELEASES
 
 
 @pytest.fixture(autouse=True)
@@ -104,8 +105,11 @@ def test_the_core_course_is_numbered_in_steps():
     assert "lab 05" in row_of("05")
 
 
-@pytest.mark.parametrize("release", ["61f692c7", "441d99c3", "c7896e63"])
+@pytest.mark.parametrize("release", RELEASES[RELEASES.index("61f692c7") :])
 def test_every_lab_that_was_done_in_an_earlier_release_stays_done(release):
+    if RELEASES.index(release) >= RELEASES.index("a40201ad"):
+        for challenge in ("19/on-call", "19/second-page", "34/by-hand"):
+            progress.add_record("passed", challenge)
     with solutions_of(release) as notebooks:
         for path in notebooks:
             text = path.read_text(encoding="utf-8")

@@ -1,7 +1,8 @@
 """Generate the rows of docs/data/changed-values.csv. `make golden` writes the file.
 
 Most rows compare the recorded results of the releases. The corrections that are too rare for
-docs/upgrading.md are written by hand, in corrections.toml.
+docs/upgrading.md are written by hand, in corrections.toml. Every entry of excused.toml gets a row
+too, so the tests can excuse no difference that users aren't told about.
 """
 
 import tomllib
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.naming.old_content import experiment_name
-from tests.releases.versions import RELEASES, results_of
+from tests.releases.versions import EXCUSES, RELEASES, results_of
 
 COLUMNS = ("releases", "kind", "where", "old", "new")
 KINDS = {
@@ -21,6 +22,7 @@ KINDS = {
     "columns": "column of figures",
     "checks": "name of a check",
 }
+OUTCOMES = {"passed", "operations", "sent", "numbers"}
 IN_ORDER = ("rows", "checks")
 
 
@@ -51,11 +53,25 @@ def corrections():
             yield f"up to {release}", "correction", where, "", behavior
 
 
+def excuses():
+    """Yield a row for each difference that the tests accept."""
+    for excuse in EXCUSES:
+        names = [
+            pattern.partition(":")[0].removeprefix("*.") for pattern in excuse.get("breaks", ())
+        ]
+        kind = "interface" if names else "correction"
+        names += [result["experiment"] for result in excuse.get("results", ())]
+        where = (
+            "; ".join(name for name in dict.fromkeys(names) if name != "*") or "clusterlab check"
+        )
+        yield "; ".join(excuse["releases"]), kind, where, "", excuse["reason"]
+
+
 def other_runs():
     """Yield a row for each experiment whose protocol or script has changed since a release."""
     releases = defaultdict(list)
     for release, name, then, now in compared():
-        if any(then[key] != now[key] for key in ("passed", "operations", "sent")):
+        if any(then[key] != now[key] for key in then.keys() & OUTCOMES):
             releases[name].append(release)
     for name in sorted(releases):
         yield "; ".join(releases[name]), "run", name, "", "The run with the default seed differs."
@@ -74,4 +90,4 @@ def replaced_values(kind):
 def rows():
     """The rows of the table."""
     values = (row for kind in KINDS for row in replaced_values(kind))
-    return [*corrections(), *other_runs(), *values]
+    return [*corrections(), *excuses(), *other_runs(), *values]

@@ -4,11 +4,16 @@ A release's own answers are stored beside its files, and the tests compare today
 leave out explanations, which any release may reword.
 """
 
+import csv
 import json
+import re
 import shlex
 from collections import Counter
+from html import unescape
 
 from clusterlab import History, cli, lost_writes
+from clusterlab.classroom.sharing.lecture_file import load_slides
+from clusterlab.classroom.sharing.slides import Vote, contents_of
 from clusterlab.cli.play import fragment_for
 from clusterlab.course.game_levels import GAME
 from clusterlab.game.sandbox_links import DURATION_MS_MAX
@@ -195,3 +200,33 @@ def design_run(design, cluster):
 def history(operations):
     """The size of a history, and whether its reads were fresh."""
     return {"operations": len(operations), "fresh": check_staleness(operations, ms=0).ok}
+
+
+def lecture(path):
+    """The words, pictures and questions on each slide of a lecture, and its notes."""
+    return [
+        {
+            "heading": _words(slide.heading),
+            "minutes": slide.minutes,
+            "text": _words(slide.body),
+            "images": slide.body.count("<img"),
+            "notes": _words(slide.notes),
+            "content": slide.content and type(slide.content).__name__,
+            "vote": _vote(slide.content) if isinstance(slide.content, Vote) else None,
+        }
+        for slide in load_slides(path)
+    ]
+
+
+def _words(html):
+    return " ".join(unescape(re.sub("<[^>]+>", " ", html)).split())
+
+
+def _vote(vote):
+    poll, _ = contents_of(vote)
+    return poll.name or [poll.question, *poll.options, poll.answer]
+
+
+def votes(path):
+    """The rows of a file of votes."""
+    return list(csv.DictReader(path.read_text("utf-8-sig").splitlines()))

@@ -5,8 +5,12 @@ This script runs against the package of any release, so it uses only what all of
 
 import json
 import sys
+from collections.abc import Iterable
 from importlib import import_module
 from typing import Any
+
+TIMED = {"speed-up"}
+"""The experiments that measure real time, so that their numbers differ in every run."""
 
 
 def result_of(name: str) -> dict[str, Any]:
@@ -26,7 +30,13 @@ def result_of(name: str) -> dict[str, Any]:
         "passed": outcome.passed,
         "operations": dict(sorted(outcome.operations.items())),
         "sent": len(messages),
+        "numbers": [] if name in TIMED else [_numbers(row.values()) for row in figures.values()],
     }
+
+
+def _numbers(values: Iterable[Any]) -> list[float]:
+    """Round the numbers in a row, because their last digits differ between Python versions."""
+    return [float(f"{value:.9g}") for value in values if isinstance(value, int | float)]
 
 
 if __name__ == "__main__":

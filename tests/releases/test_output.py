@@ -1,7 +1,7 @@
 """Old programs print what they printed on their release, and old solutions still pass.
 
 `make record-release` recorded the expected values by running each release. Never update them to
-match today's package.
+match today's package, and make no exception here: a known difference belongs in `excused.toml`.
 """
 
 import runpy
@@ -18,11 +18,10 @@ from clusterlab.workspace import progress
 from tests.releases.__main__ import solutions_of
 from tests.releases.answers import answers
 from tests.releases.results import result_of
-from tests.releases.versions import RELEASES, results_of
+from tests.releases.versions import RELEASES, excused, results_of
 
 HERE = Path(__file__).parent
 QUICK = {"subclasses", "own_settings", "typed_names", "histories"}
-CORRECTED = {"merkle-trees": {"sent": 8}}  # the release sent whole leaves back to their sender
 
 
 @pytest.fixture(autouse=True)
@@ -71,9 +70,8 @@ def without_newer_targets(printed, expected):
 @pytest.mark.filterwarnings("ignore:.* doesn't override .*, because")
 @pytest.mark.parametrize("path", list(programs()))
 def test_a_program_prints_what_it_printed_on_its_release(path, capsys):
-    # Four fuzz targets have a lone server, which now crashes (see docs/upgrading.md). Without
-    # that correction their digests must stay the same, because graded checks rely on those runs.
-    with sparing_lone_servers() if path.stem == "every_protocol" else nullcontext():
+    is_spared = path.stem in excused(path.parts[-3], "spares_lone_servers")
+    with sparing_lone_servers() if is_spared else nullcontext():
         runpy.run_path(str(path), run_name="__main__")
     printed, expected = capsys.readouterr().out, path.with_suffix(".out").read_text("utf-8")
     if path.stem == "every_protocol":
@@ -96,7 +94,8 @@ def test_an_old_solution_passes_its_exercise(exercise, text, tmp_path):
 def test_an_experiment_gives_the_result_of_the_latest_release(name):
     expected = results_of(RELEASES[-1])[name]
     rows = [experiment_name(row) for row in expected["rows"]]  # a row may be named after it
-    assert result_of(name) == {**expected, "rows": rows, **CORRECTED.get(name, {})}
+    corrected = {one["experiment"]: one["now"] for one in excused(RELEASES[-1], "results")}
+    assert result_of(name) == {**expected, "rows": rows, **corrected.get(name, {})}
 
 
 @pytest.mark.long

@@ -7,7 +7,6 @@ Each directory here is a release, and its `offer.json` was written by `make reco
 import json
 import re
 import sys
-import tomllib
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -20,10 +19,10 @@ from clusterlab import Raft
 from clusterlab.experiments.catalogue import _check_options, known
 from tests.releases.compare import ROOT, breaks, broken_names, defaults, signature_changes
 from tests.releases.offer import TABLES, arguments, describe, offer
+from tests.releases.versions import EXCUSES, excused
 
 HERE = Path(__file__).parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/offer.json"))
-EXCUSED = tomllib.loads((HERE / "excused.toml").read_text("utf-8"))["excused"]
 
 
 def record_of(release):
@@ -43,7 +42,7 @@ def matches(pattern, text):
 @pytest.mark.every_case
 @pytest.mark.parametrize("release", RELEASES)
 def test_everything_that_a_release_offered_still_works(release):
-    patterns = [name for one in EXCUSED if release in one["releases"] for name in one["breaks"]]
+    patterns = excused(release, "breaks")
     found = [one for one in breaks_of(release) if not any(matches(p, one) for p in patterns)]
     assert not found, f"{len(found)} breaks since {release}:\n" + "\n".join(found[:60])
 
@@ -66,8 +65,8 @@ def test_run_experiment_accepts_every_old_option(release):
 def test_every_excuse_is_still_needed():
     unused = [
         pattern
-        for one in EXCUSED
-        for pattern in one["breaks"]
+        for one in EXCUSES
+        for pattern in one.get("breaks", ())
         if not any(matches(pattern, text) for r in one["releases"] for text in breaks_of(r))
     ]
     assert not unused, "Remove these patterns from excused.toml."

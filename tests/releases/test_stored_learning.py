@@ -1,15 +1,18 @@
-"""The links, progress, backups, designs and exams of a release mean today what they meant then.
+"""A release's links, progress, backups, designs, exams and lectures keep their meaning.
 
 The stored files must never be updated to match today's package.
 """
 
 import json
 import shutil
+from contextlib import closing
 
 import pytest
 
+from clusterlab.classroom.sharing.room import Room
 from clusterlab.workspace import progress
 from tests.browser import browser
+from tests.classroom.pages import Tab
 from tests.game.player import local_game, new_player
 from tests.releases import readings
 from tests.releases.test_kept import kept
@@ -137,3 +140,33 @@ def test_the_stored_command_writes_the_same_exam(path, command, tmp_path, monkey
     code = read(path.with_name("problems.json"))["codes"][0]
     for page in ("students/exam-1.html", "teachers/key-1.html"):
         assert code in (tmp_path / "NEW-FOLDER" / page).read_text("utf-8")
+
+
+@kept("lecture/*.ipynb")
+def test_an_edited_lecture_has_the_same_slides(path):
+    assert readings.lecture(path) == read(path.with_suffix(".json"))
+
+
+@kept("lecture/votes.csv")
+def test_the_same_votes_are_saved_in_the_same_columns(path, tmp_path):
+    with closing(Room()) as room:
+        phones = [Tab(room, browser) for browser in "abc"]
+        phones[0].send("name", name="Zoë")
+        phones[1].send("name", name="Li, Wei")
+
+        def vote(*options):
+            for phone, option in zip(phones, options, strict=False):
+                phone.send("vote", option=option)
+
+        room.ask("Who leads after the crash?", ["n1", "n2", "Nobody, for now"])
+        vote(0, 2, 1)
+        room.discuss()
+        vote(2, 2, 1)
+        room.close_vote()
+        room.reveal("Nobody, for now")
+        room.ask('Was the word "term" clear?', ["Yes", "No"])
+        vote(0, 1)
+        room.close_vote()
+        saved = readings.votes(room.save(tmp_path / "votes.csv"))
+    for then, now in zip(readings.votes(path), saved, strict=True):
+        assert [*now.items()][: len(then)] == [*then.items()]  # new columns go at the end
