@@ -4,6 +4,10 @@ Not modeled: load balancers, capacity providers, rebalancing between zones, and 
 ECS learns from EC2 that an instance is gone. This model instead waits until the instance's agent
 has been silent for `instance_timeout_ms`, whose default is our own choice.
 
+The circuit breaker always has its rollback option on. Without that option, ECS stalls a failed
+deployment, as this model does when there is nothing to roll back to. There is no
+`forceNewDeployment` either, so only another version starts a new deployment.
+
 | Behavior | Value | Source |
 |---|---|---|
 | Stopped tasks are replaced until the desired count is reached | - | ECS Developer Guide, Services |
@@ -11,15 +15,20 @@ has been silent for `instance_timeout_ms`, whose default is our own choice.
 | Minimum healthy tasks during a rolling update | `minimumHealthyPercent` of the desired count, rounded up | Same, Rolling update |
 | Maximum tasks during a rolling update | `maximumPercent` of the desired count, rounded down | Same |
 | Failed tasks that trip the circuit breaker | Half the desired count, at least 3 (10 in older guides) and at most 200 | ECS API, DeploymentCircuitBreaker |
-| A healthy task resets the failure count | On by default | Same, `resetOnHealthyTask` |
+| A task that becomes healthy resets the failure count | On by default | Same, `resetOnHealthyTask` |
+| Only a deployment in progress can fail, and then it launches no more tasks | - | ECS Developer Guide, Deployment circuit breaker |
+| A rollback is in progress until it completes, and until then there is nothing to roll back to | - | Same |
+| The threshold follows the latest desired count | - | Same, Threshold configuration |
+| Changing the desired count starts no deployment, so a rollback keeps the new count | - | ECS API, UpdateService, `desiredCount` |
 """  # noqa: E501 - a table
 
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId, durable
-from clusterlab.protocols.systems.hosts import Manager, Unit, as_item
+from clusterlab.protocols.systems.hosts import Manager, Report, Unit, as_item
 
 
 class UpdateService(AdminOperation):
@@ -45,7 +54,7 @@ class EcsScheduler(Manager):
 
     Args:
         zones: The Availability Zone of each instance in `hosts`.
-        circuit_breaker: Whether a failed deployment is rolled back.
+        circuit_breaker: Whether a deployment whose tasks keep failing is stopped and rolled back.
         instance_timeout_ms: How long an instance may go without reporting before the instance and
             its tasks are considered lost.
     """
@@ -57,23 +66,55 @@ class EcsScheduler(Manager):
     services: dict[str, Deployment] = durable({})
 
     def on_update_service(self, src: NodeId, m: UpdateService) -> None:
-        """Start a new deployment of a service."""
-        before = self.services.get(m.name)
-        self.services[m.name] = Deployment(m, before.completed if before else None)
+        """Start a new deployment if the version has changed. Otherwise, only scale the service."""
+        service = self.services.get(m.name)
+        if service is None:
+            self.services[m.name] = Deployment(m)
+        elif m.version != service.wish.version:
+            # Going back to the completed version is a rollback, which has no fallback of its own.
+            is_rollback = service.completed is not None and service.completed.version == m.version
+            self.services[m.name] = Deployment(m, None if is_rollback else service.completed)
+        elif self._has_failed(service):  # it stays failed, even if its threshold rises
+            failures = max(service.failures, failure_threshold(m.desired))
+            self.services[m.name] = service._replace(wish=m, failures=failures)
+        else:
+            self._check_threshold(service._replace(wish=m))
+
+    def on_report(self, src: NodeId, m: Report) -> None:
+        """Reset a deployment's failure count if one of its tasks has just become healthy."""
+        for task in self.units:
+            if (task.number, True) in m.running and not task.ready and self._counts(task):
+                self.services[task.owner] = self.services[task.owner]._replace(failures=0)
+        super().on_report(src, m)
 
     def unit_failed(self, unit: Unit) -> None:
         """Drop a failed task so that it is replaced, and count it against its deployment."""
         self.note("task failed", unit.name)
         self.units = tuple(task for task in self.units if task.number != unit.number)
-        service = self.services[unit.owner]
-        if unit.version != service.wish.version:
-            return
-        service = service._replace(failures=service.failures + 1)
-        self.services[unit.owner] = service
-        if self.circuit_breaker and service.failures >= failure_threshold(service.wish.desired):
+        if self._counts(unit):
+            service = self.services[unit.owner]
+            self._check_threshold(service._replace(failures=service.failures + 1))
+
+    def _counts(self, task: Unit) -> bool:
+        """Return whether a task belongs to a deployment that has neither completed nor failed."""
+        service = self.services[task.owner]
+        has_completed = service.completed is not None and service.completed.version == task.version
+        is_over = has_completed or self._has_failed(service)
+        return task.version == service.wish.version and not is_over
+
+    def _has_failed(self, service: Deployment) -> bool:
+        """Return whether a deployment has tripped the circuit breaker."""
+        return self.circuit_breaker and service.failures >= failure_threshold(service.wish.desired)
+
+    def _check_threshold(self, service: Deployment) -> None:
+        """Store a deployment that was in progress, or roll it back if it has now failed."""
+        if self._has_failed(service):
             self.note("deployment failed", service.wish.version)
             if service.completed is not None:
-                self.services[unit.owner] = Deployment(service.completed, service.completed)
+                # "The deployment is not eligible for another rollback until it reaches a COMPLETED
+                # state."
+                service = Deployment(replace(service.wish, version=service.completed.version))
+        self.services[service.wish.name] = service
 
     def decide(self) -> None:
         """Move each service one step toward its desired state."""
@@ -102,11 +143,11 @@ class EcsScheduler(Manager):
                 healthy -= task.ready
                 self.delete({task.number})
                 old.remove(task)
+        if self._has_failed(service):
+            return  # "A deployment in a FAILED state doesn't launch any new tasks."
         while self.alive() and len(new) < target.desired and len(new) + len(old) < max_tasks:
             self.create_unit(f"{name}-{self.made + 1}", name, target.version, self.place(name))
             new.append(self.units[-1])
-        if sum(task.ready for task in new) > 0 and service.failures:
-            self.services[name] = service._replace(failures=0)
         if not old and len(new) == sum(task.ready for task in new) == target.desired:
             self.services[name] = service._replace(completed=target, failures=0)
 
