@@ -26,6 +26,7 @@ from typing import Any
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.waiting import ipython_shell, kernel_shell
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, UnknownName
+from clusterlab.notebook import binder
 from clusterlab.notebook.cell_progress import CellProgress
 from clusterlab.notebook.head_start import RayPrestarter
 
@@ -256,6 +257,8 @@ def load_ipython_extension(shell: Any) -> None:
             CellProgress(shell.kernel)
         if path := os.environ.get("JPY_SESSION_NAME"):
             _start_ray_in_advance(shell, Path(path))
+        if binder.is_on_binder():
+            shell.events.register("pre_run_cell", binder.warn_once)
     guide, show = Guide(shell), shell.showtraceback
 
     def help_with(error: Any, source: str) -> None:

@@ -93,7 +93,7 @@ def workspace_around(folder: Path) -> Path | None:
     )
 
 
-def _workspace(labs: Path) -> Path:
+def create_workspace(labs: Path) -> Path:
     """Return the folder for the learner's copies, creating it if necessary."""
     tried = []
     for location in _workspace_locations(labs):
@@ -154,7 +154,7 @@ def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     labs = labs_folder()
     lab = find_lab(labs, name)
     workspace = (
-        _workspace(labs)
+        create_workspace(labs)
         if to is None
         else workspace_around(to.resolve()) or to.resolve() / WORKSPACE_NAME
     )
