@@ -63,6 +63,32 @@ def scroll(screen, share):
     screen.page.locator(CELLS).evaluate("(c, s) => { c.scrollTop = s * c.scrollHeight; }", share)
 
 
+# Stands in for Plotly, whose script takes seconds to load. It too measures a chart only on request.
+CHART = """(() => {
+  const chart = document.createElement("div");
+  chart.className = "js-plotly-plot";
+  chart.innerHTML = '<svg class="main-svg" height="50"></svg>';
+  document.querySelector(".jp-WindowedPanel-outer").append(chart);
+  const resize = (plot) => plot.firstChild.setAttribute("width", plot.clientWidth);
+  window.Plotly = { Plots: { resize } };
+  resize(chart);
+})()"""
+
+
+def test_a_chart_follows_the_width_of_the_cells_even_if_it_was_hidden(notebook):
+    screen = notebook()
+    screen.js(CHART)
+    chart = screen.page.locator(".js-plotly-plot")
+    widths = []
+    for control, display in (("close", "block"), ("beside", "none")):
+        chart.evaluate("(chart, display) => { chart.style.display = display; }", display)
+        screen.page.locator(f"[data-do={control}]").dispatch_event("click")
+        screen.wait(200)
+        widths += [chart.evaluate("(chart) => ((chart.style.display = ''), chart.clientWidth)")]
+        expect(chart.locator("svg")).to_have_attribute("width", str(widths[-1]))
+    assert widths[1] < widths[0]
+
+
 def test_a_wide_notebook_has_the_cluster_beside_its_cells(notebook):
     screen = notebook()
     cells, side, stage = (box(screen, part) for part in (CELLS, SIDE, ".cl-stage"))

@@ -4,6 +4,7 @@
 // A view stays in its cell while the notebook is about another run, which the kernel decides (see subject.py).
 
 import { button, html, put, putText } from "../dom.js";
+import { keepChartsFitted } from "../fit_charts.js";
 import { keepPlace } from "../keep_place.js";
 import { headlineOf } from "../run/headline.js";
 import { PartitionButtons } from "./partition_buttons.js";
@@ -31,6 +32,7 @@ export function settleDocks() {
     const place = !chosen || chosen.closed ? "cell" : boxWidth ? "side" : "strip";
     if (group.some((dock) => (dock.place === "side") !== (dock === chosen && place === "side"))) keepPlace(notebook);
     put(notebook, "data-clusterlab-dock", place);
+    keepChartsFitted(notebook);
     for (const dock of group) {
       dock.moveTo(dock === chosen ? place : "cell");
       dock.reopen.hidden = !(boxWidth && dock.isRunning && dock.place === "cell");
@@ -103,7 +105,10 @@ export class Dock {
   end() {
     this.observer.disconnect();
     this.view.channel.off("change:_subject", this.onSubject);
-    if (this.place === "side") keepPlace(this.notebook);
+    if (this.place === "side") {
+      keepPlace(this.notebook);
+      keepChartsFitted(this.notebook);
+    }
     this.moveTo("cell");
     this.notebook?.removeAttribute("data-clusterlab-dock");
     allDocks().splice(allDocks().indexOf(this), 1);
