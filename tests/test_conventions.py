@@ -246,6 +246,43 @@ def test_private_members_stay_in_their_module() -> None:
     assert not found, f"Give them plain names, in a class that isn't public: {found}"
 
 
+HANDLES_PROCESSES = re.compile(r"psutil|process_table|working_in")
+FINDS_PROCESSES = {"Process", "Popen", "process_iter", "pids", "pid_exists", "wait_procs"}
+READS_A_PROCESS = {
+    "as_dict", "children", "cmdline", "cpu_percent", "cpu_times", "create_time", "cwd", "environ",
+    "exe", "gids", "memory_full_info", "memory_info", "name", "net_connections", "num_threads",
+    "open_files", "parent", "parents", "ppid", "status", "uids", "username",
+}  # fmt: skip
+
+
+def unguarded_process_calls(text: str) -> Iterator[str]:
+    """The calls that find or read a process without the help of `process_table`."""
+    for node in ast.walk(ast.parse(text)):
+        match node:
+            case ast.ImportFrom("psutil"):
+                yield "from psutil import"
+            case ast.Call(ast.Attribute(ast.Name("psutil"), name)):
+                yield from {name} & FINDS_PROCESSES
+            case ast.Call(ast.Attribute(ast.Name("Path" | "self" | "process_table"))):
+                pass
+            case ast.Call(ast.Attribute(attr="status"), [_, *_]):  # such as a console's
+                pass
+            case ast.Call(ast.Attribute(attr=name)) if name in READS_A_PROCESS:
+                yield name
+
+
+def test_processes_are_read_through_the_process_table() -> None:
+    example = "[(one.cmdline(), attempt(one.cwd)) for one in psutil.process_iter()]"
+    assert {*unguarded_process_calls(example)} == {"cmdline", "process_iter"}
+    found = [
+        f"{path}: {call}"
+        for path, text in sources(".py")
+        if HANDLES_PROCESSES.search(text) and path.name != "process_table.py"
+        for call in unguarded_process_calls(text)
+    ]
+    assert not found, f"Use clusterlab/_runtime/process_table.py, or one process can break: {found}"
+
+
 # ---- words ---------------------------------------------------------------------------------------
 
 VAGUE_SENTENCE = re.compile(r"(?:^|(?<=[.!?] ))[Ww]ho(?:ever)? [^.!?]+(?=[.!]|$)")

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-import psutil
-
 from clusterlab._authoring.solutions import load_answer
+from clusterlab._runtime import process_table
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import mistakes
@@ -37,9 +37,9 @@ def time_check(exercise: Exercise, answer: Answer) -> Timing:
     if not unwritten(exercise, answer):  # otherwise the check never reaches the worker
         worker = prestart_worker(exercise.name)
         assert worker is not None
-        process = psutil.Process(worker.popen.pid)
-        while not loaded_s or loaded_s < _cpu_s(process):  # macOS doesn't report sleeping
-            loaded_s = _cpu_s(process)
+        pid = worker.popen.pid
+        while not loaded_s or loaded_s < _cpu_s(pid):  # macOS doesn't report sleeping
+            loaded_s = _cpu_s(pid)
             time.sleep(0.5)
     before_s, started = _children_cpu_s(), time.monotonic()
     feedback = check(exercise.name, answer)
@@ -47,8 +47,12 @@ def time_check(exercise: Exercise, answer: Answer) -> Timing:
     return Timing(bool(feedback), wall_s, _children_cpu_s() - before_s - loaded_s)
 
 
-def _cpu_s(process: psutil.Process) -> float:
-    return sum(process.cpu_times()[:2])
+def _cpu_s(pid: int) -> float:
+    process = process_table.find(pid)
+    times = attempt(process.cpu_times) if process else None
+    if times is None:
+        raise ScenarioError("The worker's CPU time can't be read. Run the measurement again.")
+    return times.user + times.system
 
 
 def _children_cpu_s() -> float:

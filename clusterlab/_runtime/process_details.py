@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-import psutil
+from clusterlab._runtime import process_table
+from clusterlab._runtime.process_table import attempt
 
 FILES_MAX = 6
 
@@ -12,9 +13,9 @@ FILES_MAX = 6
 def describe_process(pid: int | None, folder: Path, files: Iterable[Path]) -> dict[str, str]:
     """Return the memory of a process and the sizes of its files. `pid` is None after a crash."""
     details, sizes = {}, []
-    with suppress(psutil.Error):
-        if pid is not None:
-            details["Memory"] = _format_size(psutil.Process(pid).memory_info().rss)
+    process = None if pid is None else process_table.find(pid)
+    if process and (memory := attempt(process.memory_info)):
+        details["Memory"] = _format_size(memory.rss)
     with suppress(OSError):  # the process may delete a file at any time
         for path in sorted(files):
             size = "/" if path.is_dir() else f" ({_format_size(path.stat().st_size)})"

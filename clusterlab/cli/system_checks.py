@@ -19,13 +19,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
 
-import psutil
 from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from clusterlab._runtime import temporary, windows
+from clusterlab._runtime import process_table, temporary, windows
 from clusterlab._runtime.installing import install_command, uninstall_command
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.errors import ClusterlabError, EngineUnavailable, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.live.machine import MEMORY_WANTED_MIB, available_mib
@@ -93,10 +93,13 @@ class SystemCheck:
 
 @dataclass(frozen=True)
 class ProcessInfo:
-    """An entry in the process table. `command` is the full command line."""
+    """An entry in the process table. `command` is the full command line.
+
+    If they can't be read, `parent` is None, and `name` and `command` are empty.
+    """
 
     pid: int
-    parent: int
+    parent: int | None
     name: str
     command: str
 
@@ -190,17 +193,17 @@ def first_on_path(names: Iterable[str]) -> str | None:
 
 
 def own_processes() -> Iterable[ProcessInfo]:
-    """Yield this user's processes. Details that can't be read are left empty."""
+    """Yield this user's processes, and those whose user is unknown."""
     if not hasattr(os, "getuid"):  # on Windows, clusterlab starts no Ray processes to look for
         return
     me = os.getuid()
-    for process in psutil.process_iter(["pid", "ppid", "name", "cmdline", "uids"]):
-        info = process.info
-        if info["uids"] is not None and info["uids"].real != me:
-            continue
-        yield ProcessInfo(
-            info["pid"], info["ppid"] or 0, info["name"] or "", " ".join(info["cmdline"] or [])
-        )
+    for pid in process_table.pids():
+        if (process := process_table.find(pid)) is None:
+            if process_table.exists(pid):  # it may be the driver of a Ray that is in use
+                yield ProcessInfo(pid, None, "", "")
+        elif (uids := attempt(process.uids)) is None or uids.real == me:
+            command = " ".join(attempt(process.cmdline) or [])
+            yield ProcessInfo(pid, attempt(process.ppid), attempt(process.name) or "", command)
 
 
 # ---- checks --------------------------------------------------------------------------------------
@@ -411,10 +414,10 @@ def orphans(processes: Iterable[ProcessInfo]) -> list[int]:
     table = {process.pid: process for process in processes}
 
     def is_abandoned(process: ProcessInfo) -> bool:
-        ancestor = table.get(process.parent)
-        while ancestor is not None and is_ray(ancestor):
-            ancestor = table.get(ancestor.parent)
-        return ancestor is None or is_init(ancestor)
+        if process.parent is None:  # when in doubt, don't advise killing it
+            return False
+        parent = table.get(process.parent)
+        return parent is None or (is_abandoned(parent) if is_ray(parent) else is_init(parent))
 
     return sorted(
         pid for pid, process in table.items() if is_ray(process) and is_abandoned(process)
@@ -428,8 +431,9 @@ def is_ray(process: ProcessInfo) -> bool:
 
 def is_init(process: ProcessInfo) -> bool:
     """Whether the process is an init process, which adopts orphans."""
-    works = re.search("python|jupyter|ipykernel", process.command)
-    return process.name in INITS or (process.pid == 1 and works is None)
+    command = process.command or process.name
+    may_be_driver = not command or re.search("(?i)python|jupyter|ipykernel", command)
+    return process.name in INITS or (process.pid == 1 and not may_be_driver)
 
 
 # ---- output --------------------------------------------------------------------------------------

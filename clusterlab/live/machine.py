@@ -4,11 +4,12 @@ import os
 import signal
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from pathlib import Path
 
 import psutil
 
+from clusterlab._runtime import process_table
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.errors import EngineUnavailable
 
 MIB = 1 << 20
@@ -82,15 +83,22 @@ def check_memory(available: Callable[[], int] = available_mib) -> None:
 # --- processes ---
 
 
+def _status(pid: int) -> str | None:
+    process = process_table.find(pid)
+    return attempt(process.status) if process else None
+
+
 def is_alive(pid: int) -> bool:
     """Return whether any thread of the process is still running. A zombie counts as dead."""
+    if (status := _status(pid)) is None:
+        return process_table.exists(pid)
+    if status != psutil.STATUS_ZOMBIE:
+        return True
+    # The main thread has exited, but another thread may still be finishing a system call. Until it
+    # does, the process keeps its files and locks.
     try:
-        if psutil.Process(pid).status() != psutil.STATUS_ZOMBIE:
-            return True
-        # The main thread has exited, but another thread may still be finishing a system call. Until
-        # it does, the process keeps its files and locks.
         return len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
-    except (psutil.Error, OSError):
+    except OSError:
         return False
 
 
@@ -115,8 +123,7 @@ def wait_for(condition: Callable[[], bool], limit_s: float) -> bool:
 def pause_process(pid: int) -> None:
     """Send SIGSTOP to the process, and wait until it has stopped."""
     send_signal(pid, signal.SIGSTOP)
-    with suppress(psutil.Error):
-        wait_for(lambda: psutil.Process(pid).status() == psutil.STATUS_STOPPED, 1.0)
+    wait_for(lambda: _status(pid) == psutil.STATUS_STOPPED or not process_table.exists(pid), 1.0)
 
 
 def wait_or_kill(pids: Iterable[int], grace_s: float) -> None:

@@ -21,10 +21,9 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, NamedTuple
 
-import psutil
-
-from clusterlab._runtime import windows
+from clusterlab._runtime import process_table, windows
 from clusterlab._runtime.installing import install_command
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.machine import MIB
 
@@ -201,14 +200,11 @@ class EmulatedMachine(NamedTuple):
     def kill(self) -> None:
         """Kill all of its processes. The raylet goes first, so that it can't report the others."""
         for daemon in self.daemons:
-            children = []
-            with contextlib.suppress(psutil.Error):
-                if daemon.poll() is None:
-                    children = psutil.Process(daemon.pid).children(recursive=True)
+            process = process_table.find(daemon.pid) if daemon.poll() is None else None
+            children = process_table.children(process, recursive=True)
             daemon.kill()
             for child in children:
-                with contextlib.suppress(psutil.Error):
-                    child.kill()
+                attempt(child.kill)
             daemon.wait()
 
 

@@ -32,9 +32,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias, cast
 
-import psutil
-
-from clusterlab._runtime import temporary
+from clusterlab._runtime import process_table, temporary
 from clusterlab._runtime.context import Context, dumps_for_tasks
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.idle import Spares
@@ -478,7 +476,7 @@ def _remove_stale_directories() -> None:
         pid = old.name.removeprefix(PREFIX).split("-")[0]
         with contextlib.suppress(OSError):
             is_own_directory = not hasattr(os, "getuid") or old.stat().st_uid == os.getuid()
-            if pid.isdigit() and is_own_directory and not psutil.pid_exists(int(pid)):
+            if pid.isdigit() and is_own_directory and not process_table.exists(int(pid)):
                 shutil.rmtree(old, ignore_errors=True)
 
 

@@ -13,9 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-import psutil
-
 from clusterlab._runtime.cleanup_process import working_in
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.maelstrom.crash_logs import ErrorFinder
 from clusterlab.maelstrom.wire import printable
@@ -285,8 +284,7 @@ class NodeProcess:
         self._poller.cancel()
         self.send_signal(signal.SIGKILL)
         for orphan in working_in(str(self._folder)) if strays else ():
-            with suppress(psutil.Error):
-                orphan.kill()
+            attempt(orphan.kill)
         self._child.wait()
         with suppress(OSError):  # a full disk must not prevent the cleanup
             for _ in range(MB // CHUNK_BYTES):  # a pipe may hold more than one chunk

@@ -15,7 +15,8 @@ from pathlib import Path
 
 import psutil
 
-from clusterlab._runtime import cleanup_process, temporary
+from clusterlab._runtime import cleanup_process, process_table, temporary
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.node import NodeId
 
 MIB = 1 << 20
@@ -62,8 +63,13 @@ class Members:
         self._likely_owners.add(self._started[name].pid)
 
     def processes(self, name: NodeId) -> list[psutil.Process]:
-        """Return the processes that are running in the member's directory."""
-        return list(cleanup_process.working_in(str(self.folder[name])))
+        """Return the member's server, and the other processes that are running in its directory."""
+        found = list(cleanup_process.working_in(str(self.folder[name])))
+        pid = self._pid(name)
+        server = None if pid is None else process_table.find(pid)
+        if server and server not in found:  # its directory may be unreadable
+            found.append(server)
+        return found
 
     def _pid(self, name: NodeId) -> int | None:
         """Return the process ID of the member's server, or None if it isn't running.
@@ -89,18 +95,22 @@ class Members:
         if inode == 0:
             return None  # the connection is already closed
         for process in self._likely_owners_first():
-            try:
-                if (
-                    has_socket(process, inode)
-                    if inode
-                    else has_connection(process, source_port, target_port)
-                ):
-                    name = Path(process.cwd()).relative_to(self.root).parts[0]
-                    self._likely_owners.add(process.pid)
-                    return name
-            except (psutil.Error, OSError, ValueError):
-                continue
+            is_owner = (
+                attempt(has_socket, process, inode)
+                if inode
+                else has_connection(process, source_port, target_port)
+            )
+            if is_owner and (name := self._member_of(process)):
+                self._likely_owners.add(process.pid)
+                return name
         return None
+
+    def _member_of(self, process: psutil.Process) -> NodeId | None:
+        """Return the member whose server this process is, or in whose directory it runs."""
+        directory = Path(attempt(process.cwd) or "")
+        if self.root in directory.parents:
+            return directory.relative_to(self.root).parts[0]
+        return next((name for name in self.folder if self._pid(name) == process.pid), None)
 
     def _likely_owners_first(self) -> Iterator[psutil.Process]:
         """Yield the processes that probably own a connection, then all of the members' processes.
@@ -109,9 +119,9 @@ class Members:
         Python busy, that takes longer than a server waits for a new connection.
         """
         for pid in self._likely_owners.copy():
-            try:
-                yield psutil.Process(pid)
-            except psutil.Error:
+            if process := process_table.find(pid):
+                yield process
+            else:
                 self._likely_owners.discard(pid)
         yield from cleanup_process.working_in(str(self.root))
 
@@ -119,7 +129,7 @@ class Members:
         """Send SIGKILL to all of the member's processes, and wait until they have exited."""
         while processes := self.processes(name):
             self._signal(processes, signal.SIGKILL)
-            psutil.wait_procs(processes, timeout=1)
+            process_table.wait(processes, 1)
         if name in self._started:
             self._started[name].wait(5)
 
@@ -144,23 +154,20 @@ class Members:
         """Kill all processes and remove the directories."""
         self._temporary.remove()
         for process in self._started.values():
+            process.kill()  # in case the cleanup couldn't read its directory
             process.wait(5)
 
     @staticmethod
     def _signal(processes: Iterable[psutil.Process], number: int) -> None:
         for process in processes:
-            try:
-                process.send_signal(number)
-            except psutil.Error:
-                continue
+            attempt(process.send_signal, number)
 
 
 def _memory(process: psutil.Process) -> int:
-    try:
-        full = process.memory_full_info()
-    except psutil.AccessDenied:  # on macOS, only root may inspect another process's pages
-        return process.memory_info().rss
-    return getattr(full, "pss", full.uss)
+    if full := attempt(process.memory_full_info):
+        return getattr(full, "pss", full.uss)
+    basic = attempt(process.memory_info)  # on macOS, only root may inspect another process's pages
+    return basic.rss if basic else 0
 
 
 # --- finding the process that owns a local socket ---
@@ -212,7 +219,7 @@ def has_connection(process: psutil.Process, local: int, remote: int) -> bool:
 
     This is for systems where the inode isn't available.
     """
-    connections = process.net_connections(kind="tcp4")
+    connections = attempt(process.net_connections, kind="tcp4") or ()
     return any(
         (*connection.laddr[1:], *connection.raddr[1:]) == (local, remote)
         for connection in connections

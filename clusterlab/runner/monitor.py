@@ -6,10 +6,11 @@ no kernel limits a single call or the elapsed time.
 
 import threading
 import time
-from contextlib import suppress
 
 import psutil
 
+from clusterlab._runtime import process_table
+from clusterlab._runtime.process_table import attempt
 from clusterlab.runner.limits import Limit, Limits
 
 TICK_S = 0.1
@@ -38,8 +39,8 @@ class Monitor:
 
     def start(self, pid: int, *, tracks_children: bool) -> None:
         """Start measuring, in a new thread."""
-        with suppress(psutil.Error):  # the process has ended, which its parent will notice
-            self._process, self._tracks_children = psutil.Process(pid), tracks_children
+        if process := process_table.find(pid):  # if it has ended, its parent will notice
+            self._process, self._tracks_children = process, tracks_children
             self._thread = threading.Thread(target=self._run, daemon=True)
             self._thread.start()
 
@@ -51,8 +52,7 @@ class Monitor:
             self._kill()
 
     def _run(self) -> None:
-        with suppress(psutil.Error):
-            self.exceeded = self._wait_for_violation()
+        self.exceeded = self._wait_for_violation()
         if self.exceeded:
             self._kill()
 
@@ -61,15 +61,18 @@ class Monitor:
         deadline_s = time.monotonic() + limits.wall_s
         call_number, ticks, idle_ticks, call_start_s, last_cpu_s = -1, 0, 0, 0.0, 0.0
         while not self._is_stopping.wait(TICK_S):
-            with process.oneshot():
-                cpu_s, status = sum(process.cpu_times()[:2]), process.status()
-                memory = process.memory_info()
+            times, status = attempt(process.cpu_times), attempt(process.status)
+            memory = attempt(process.memory_info)
+            if not (times and memory) and _has_ended(process, status):
+                return None
+            # If a value can't be read, the limits on the other values still apply.
+            cpu_s = times.user + times.system if times else last_cpu_s
             # Windows pages memory out early, so count all that the process has allocated there.
-            memory_mib = getattr(memory, "pagefile", memory.rss) >> 20
+            memory_mib = getattr(memory, "pagefile", memory.rss) >> 20 if memory else 0
             if self.call_number != call_number:
                 call_number, idle_ticks, call_start_s = self.call_number, 0, cpu_s
             # macOS reports a sleeping process as running, but its CPU time doesn't increase.
-            is_stalled = status == psutil.STATUS_RUNNING and cpu_s == last_cpu_s
+            is_stalled = bool(times) and status == psutil.STATUS_RUNNING and cpu_s == last_cpu_s
             is_idle = self.is_awaited and (status == psutil.STATUS_SLEEPING or is_stalled)
             ticks, idle_ticks, last_cpu_s = ticks + 1, idle_ticks + 1 if is_idle else 0, cpu_s
             if ticks % CHILDREN_TICKS == 0:
@@ -88,11 +91,13 @@ class Monitor:
 
     def _find_children(self) -> None:
         if self._tracks_children:
-            with suppress(psutil.Error, OSError):  # psutil passes some of Windows's errors on
-                self.children.update(self._process.children(recursive=True))
+            self.children.update(process_table.children(self._process, recursive=True))
 
     def _kill(self) -> None:
         self._find_children()
         for process in (self._process, *self.children):
-            with suppress(psutil.Error):
-                process.kill()
+            attempt(process.kill)
+
+
+def _has_ended(process: psutil.Process, status: str | None) -> bool:
+    return status == psutil.STATUS_ZOMBIE or attempt(process.is_running) is False

@@ -4,6 +4,7 @@ When in doubt, the answer is no: an old lab still works, but lost work can't be 
 """
 
 import json
+import os
 from contextlib import suppress
 from functools import cache
 from hashlib import sha256
@@ -85,32 +86,45 @@ def possibly_open(copies: list[Path]) -> set[Path]:
     def may_be_open(copy: Path) -> bool:
         checkpoint = copy.parent / ".ipynb_checkpoints" / f"{copy.stem}-checkpoint.ipynb"
         is_served = not served.isdisjoint(copy.resolve().parents)
-        return copy.parent.resolve() in kernels or (is_served and checkpoint.exists())
+        has_kernel = None in kernels or copy.parent.resolve() in kernels
+        return has_kernel or (is_served and checkpoint.exists())
 
     return set(filter(may_be_open, copies))
 
 
-def _kernel_folders() -> set[Path]:
-    """Return the current folder of each running kernel."""
-    import psutil  # noqa: PLC0415 - not available in a browser
+def _kernel_folders() -> set[Path | None]:
+    """Return the current folder of each process that may be a kernel.
 
-    folders = set()
-    for process in psutil.process_iter():
-        with suppress(psutil.Error, OSError):
-            if any("ipykernel" in argument for argument in process.cmdline()):
-                folders.add(Path(process.cwd()).resolve())
+    None stands for one of this user's kernels that could be in any folder.
+    """
+    from clusterlab._runtime.process_table import attempt, find, scan  # noqa: PLC0415 - needs psutil
+
+    me = find(os.getpid())
+    user = attempt(me.username) if me else None
+    folders: set[Path | None] = set()
+    for process in scan():
+        command = attempt(process.cmdline)
+        if command is not None and not any("ipykernel" in argument for argument in command):
+            continue
+        if folder := attempt(process.cwd):
+            folders.add(Path(os.path.realpath(folder)))
+        elif folder is None and attempt(process.username) == user:
+            is_python = "python" in (attempt(process.name) or "").lower()
+            if (command or is_python) and attempt(process.status) not in (None, "zombie"):
+                folders.add(None)
     return folders
 
 
 def _served_folders() -> set[Path]:
     """Return the root folder of each running Jupyter server."""
-    import psutil  # noqa: PLC0415 - not available in a browser
-    from jupyter_core.paths import jupyter_runtime_dir  # noqa: PLC0415 - likewise
+    from jupyter_core.paths import jupyter_runtime_dir  # noqa: PLC0415 - not available in a browser
+
+    from clusterlab._runtime import process_table  # noqa: PLC0415 - needs psutil
 
     folders = set()
     for path in Path(jupyter_runtime_dir()).glob("jpserver-*.json"):
         with suppress(OSError, ValueError, LookupError, TypeError):
             server = json.loads(path.read_bytes())
-            if psutil.pid_exists(server["pid"]):
+            if process_table.exists(int(server["pid"])):
                 folders.add(Path(server["root_dir"]).resolve())
     return folders

@@ -42,6 +42,7 @@ LINUX_ONLY = {
 }
 
 _setrlimit, _killpg, _status = resource.setrlimit, os.killpg, psutil.Process.status
+_cmdline = psutil.Process.cmdline
 
 
 def setrlimit(kind, limits):
@@ -73,6 +74,13 @@ def status(process):
 def memory_full_info(process):
     """psutil needs `task_for_pid` for this, which an ordinary user may not call."""
     raise psutil.AccessDenied(process.pid)
+
+
+def cmdline(process):
+    """This can fail for a system process (giampaolo/psutil, issue 2854). Here, it always does."""
+    if process.pid == 1:
+        raise SystemError("proc_cmdline returned a result with an exception set")
+    return _cmdline(process)
 
 
 def getfqdn(name=""):
@@ -113,6 +121,7 @@ selectors.DefaultSelector = selectors.PollSelector
 resource.setrlimit, os.killpg = setrlimit, killpg
 socket.socket, socket.getfqdn = Socket, getfqdn
 psutil.Process.status, psutil.Process.memory_full_info = status, memory_full_info
+psutil.Process.cmdline = cmdline
 _setrlimit(resource.RLIMIT_NOFILE, (OPEN_FILES, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
 sys.addaudithook(audit)
 

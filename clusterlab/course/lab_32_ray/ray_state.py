@@ -1,11 +1,13 @@
 """What our private Ray instance is doing. Without a dashboard, this needs Ray's private API."""
 
+import os
 import re
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import psutil
+from clusterlab._runtime import process_table
+from clusterlab._runtime.process_table import attempt
 
 NODE_CLASS = "NodeProcess"
 """The class of a live cluster's actors, which may be running beside an experiment."""
@@ -116,15 +118,11 @@ def worker_titles() -> dict[int, str]:
     Ray sets the title to the name of the running task, or else to an actor's class or to IDLE.
     """
     titles = {}
-    for child in psutil.Process().children():
-        with suppress(psutil.Error):
-            for worker in child.children() if child.name() == "raylet" else ():
-                with suppress(psutil.Error):
-                    command = " ".join(worker.cmdline()).strip()
-                    if "default_worker.py" in command:
-                        titles[worker.pid] = STARTING
-                    elif title := re.fullmatch(
-                        r"ray::(?!(?:Dashboard|RuntimeEnv)Agent)(.+)", command
-                    ):
-                        titles[worker.pid] = _without_scope(title[1])
+    for child in process_table.children(process_table.find(os.getpid())):
+        for worker in process_table.children(child) if attempt(child.name) == "raylet" else ():
+            command = " ".join(attempt(worker.cmdline) or ()).strip()
+            if "default_worker.py" in command:
+                titles[worker.pid] = STARTING
+            elif title := re.fullmatch(r"ray::(?!(?:Dashboard|RuntimeEnv)Agent)(.+)", command):
+                titles[worker.pid] = _without_scope(title[1])
     return titles

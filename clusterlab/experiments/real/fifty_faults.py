@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab._runtime.cleanup_process import working_in
+from clusterlab._runtime.process_table import attempt
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Heal, Isolate, Kill, Pause, Restart, Resume
@@ -86,7 +87,7 @@ class FiftyFaults(RealServerExperiment):
 
     def run(self, **options: Any) -> Outcome:
         outcome = super().run(**options)
-        left = [process.name() for process in working_in(str(self.root))]
+        left = [attempt(process.name) or str(process.pid) for process in working_in(str(self.root))]
         detail = ", ".join(left) or "no processes or directories remain"
         gone = not left and not Path(self.root).exists()
         outcome.checks.append(Check("nothing is left running", gone, detail))
