@@ -204,6 +204,10 @@ def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Op
     expect(screen.page.locator(".cl-fields td[data-field=name]")).to_contain_text(HOSTILE[:20])
     last.hover()
     expect(screen.page.locator(".cl-whole")).to_contain_text(HOSTILE)
+    shown = len(entries(screen, HOSTILE))
+    screen.page.set_viewport_size({"width": 600, "height": 800})
+    screen.wait(300)
+    expect(screen.page.locator(".cl-log td[data-index]")).not_to_have_count(shown)
     expect(screen.page.locator("img")).to_have_count(0)
 
 

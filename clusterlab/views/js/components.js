@@ -166,7 +166,8 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.box.update(view.search, view.anchor ?? view.cursor.seq);
   view.windowTools.update();
   const { timeline, cursor } = view;
-  const seen = `${cursor.seq} ${cursor.atMs} ${cursor.live} ${timeline.dropped + timeline.records.length}`;
+  const count = timeline.dropped + timeline.records.length;
+  const seen = `${cursor.seq} ${cursor.atMs} ${cursor.live} ${count} ${view.width}`;
   if (seen !== view.seen) for (const panel of view.panels) panel.update(view);
   view.seen = seen;
 }
