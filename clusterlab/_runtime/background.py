@@ -52,6 +52,8 @@ class BackgroundTask:
     @property
     def running(self) -> bool:
         """Whether `tick` may be called again."""
+        if self._stopped.is_set():
+            return False
         return self in _running_tasks if self._thread is None else self._thread.is_alive()
 
     def stop(self) -> None:

@@ -54,9 +54,10 @@ class Pacer:
         """
         while not condition():
             on_poll()
+            has_finished = self._finished  # read first, because an error is stored before it is set
             if self._error is not None:
                 raise self._error
-            if self._finished:
+            if has_finished:
                 return False
             cooperative_sleep(TICK_S)
         return True
@@ -69,15 +70,15 @@ class Pacer:
     @skipping_breakpoints()
     def _tick(self) -> bool:
         now = time.monotonic()
-        try:
-            with self._lock:
+        with self._lock:
+            try:
                 if not self._finished:
                     passed_ms = min(now - self._last, LAG_S_MAX) * 1000 * self.speed
                     if self._advance(passed_ms) is False:
                         self._finished = True
-        except Exception as error:  # noqa: BLE001 - `wait` raises it in the caller's thread
-            self._error = error
-            self._finished = True
+            except Exception as error:  # noqa: BLE001 - `wait` raises it in the caller's thread
+                self._error = error
+                self._finished = True
         self._last = now
         return not self._finished
 

@@ -369,8 +369,6 @@ class Simulation(BaseCluster):
             raise ScenarioError(
                 f"play({speed}) needs a speed above 0. To stop playback, call halt()."
             )
-        self.halt()
-        self._used_at_count = len(self._records)
         reference = weakref.ref(self)  # playback must not keep an unused simulation alive
 
         def advance(ms: float) -> bool:
@@ -379,7 +377,10 @@ class Simulation(BaseCluster):
                 simulation.advance_to(simulation._now + ms)
             return simulation is not None
 
-        self._pacer = Pacer(advance, self._lock, speed)
+        with self._lock:  # a cell and a click may both be here
+            self.halt()
+            self._used_at_count = len(self._records)
+            self._pacer = Pacer(advance, self._lock, speed)
 
     def _pause_when_idle(self) -> None:
         """Apply `IDLE_EVENTS_MAX` to playback. Pausing doesn't change the events of the run."""

@@ -344,6 +344,8 @@ class Feed:
                 }
                 self._views = {name: at for name, at in self._views.items() if at >= limit_s}
                 if not self._views:
+                    if self._background is not None:
+                        self._background.stop()  # so that `open` doesn't count on this thread
                     return False
                 over = not self.cluster.is_running
                 if over:

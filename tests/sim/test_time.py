@@ -3,6 +3,7 @@
 import threading
 import time
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -40,11 +41,18 @@ def in_thread(work: Callable[[], Any]) -> Any:
     return result[0]
 
 
-def wait_for_pacers() -> None:
-    for thread in threading.enumerate():
-        if thread.name == "clusterlab-pace":
-            thread.join(60)
-            assert not thread.is_alive()
+@pytest.fixture
+def wait_for_pacers() -> Callable[[], None]:
+    """A function that waits for the end of this test's playback. Other tests' may go on."""
+    earlier = set(threading.enumerate())
+
+    def wait() -> None:
+        for thread in set(threading.enumerate()) - earlier:
+            if thread.name == "clusterlab-pace":
+                thread.join(60)
+                assert not thread.is_alive()
+
+    return wait
 
 
 def test_run_advances_time_by_exactly_the_given_amount() -> None:
@@ -98,7 +106,7 @@ def test_during_playback_run_waits_and_other_threads_can_invoke() -> None:
     assert [op.outcome for op in sim.history] == ["ok", "ok"]
 
 
-def test_limits_apply_during_playback_and_halt_stops_time() -> None:
+def test_limits_apply_during_playback_and_halt_stops_time(wait_for_pacers) -> None:
     sim = counting()
     sim.play(speed=0.001)
     sim.play(speed=100)  # takes the place of the first
@@ -123,7 +131,9 @@ def test_playing_does_not_change_the_run() -> None:
     assert played.trace.digest() == run.trace.digest()
 
 
-def test_a_pace_that_is_stopped_while_it_waits_for_the_lock_does_not_advance() -> None:
+def test_a_pace_that_is_stopped_while_it_waits_for_the_lock_does_not_advance(
+    wait_for_pacers,
+) -> None:
     lock, advanced = threading.RLock(), list[float]()
     with lock:
         pace = Pacer(advanced.append, lock, speed=1.0)
@@ -167,12 +177,43 @@ def test_a_handler_error_reaches_the_waiter_and_the_cluster_continues() -> None:
     assert sim.state("a")["sent"] == 100
 
 
-def test_an_error_before_anyone_waits_is_not_lost() -> None:
+def test_an_error_before_anyone_waits_is_not_lost(wait_for_pacers) -> None:
     sim = Simulation([Fragile("f"), Peer("a", to=("f",), count=100)], network=STEADY)
     sim.play(speed=50)
     wait_for_pacers()
     with pytest.raises(HandlerRaised, match="three is too many"):
         sim.run(1)
+
+
+def test_an_error_between_two_checks_of_a_waiter_is_not_lost() -> None:
+    class FailsWhileRead(Pacer):
+        def __getattribute__(self, name: str) -> Any:
+            value = super().__getattribute__(name)
+            if name == "_error" and not self._finished:
+                self._tick()
+            return value
+
+    lock = threading.RLock()
+    with lock, pytest.raises(ZeroDivisionError):
+        FailsWhileRead(lambda _: 1 / 0, lock, speed=1.0).wait(lambda: False)
+
+
+def test_two_threads_that_start_playback_at_once_leave_one_pacer(monkeypatch) -> None:
+    sim, pacers = counting(), list[Pacer]()
+    click = threading.Thread(target=sim.play)
+
+    def start_during_a_click(*arguments: Any) -> Pacer:
+        if threading.current_thread() is not click:
+            click.start()
+            click.join(3 * TICK_S)  # it has to wait for us
+        pacers.append(pacer := Pacer(*arguments))
+        return pacer
+
+    monkeypatch.setattr("clusterlab.sim.simulation.Pacer", start_during_a_click)
+    sim.play()
+    click.join()
+    sim.halt()
+    assert [pacer._finished for pacer in pacers] == [True, True]
 
 
 @pytest.mark.parametrize("speed", [0, -1])
@@ -222,7 +263,7 @@ def run(monkeypatch: pytest.MonkeyPatch, seconds_a_part: float) -> str:
         clock[0] += seconds_a_part
         return clock[0]
 
-    monkeypatch.setattr(progress.time, "monotonic", monotonic)
+    monkeypatch.setattr(progress, "time", SimpleNamespace(monotonic=monotonic))
     with Simulation(behind_balancer()) as simulation:
         simulation.add_client(Users("users", to=("lb",), requests_per_s=10))
         simulation.run(5_000)

@@ -70,11 +70,11 @@ def test_each_view_gets_the_history_once_and_then_new_events(
     (past,) = recorder.of("past")
     assert (past["to"], past["live"], past["servers"]) == ("v1", True, list(FIVE))
     assert len(json.loads(past["records"])) == 3
-    note(fake, 2)
-    fake.time_ms = 5.0
-    recorder.wait("records")
-    assert recorder.seqs() == [3, 4]
-    assert recorder.of("records")[0]["now_ms"] == 5.0
+    with feed._lock:
+        note(fake, 2)
+        fake.time_ms = 5.0
+    wait_until(lambda: recorder.seqs() == [3, 4])
+    assert recorder.of("records")[-1]["now_ms"] == 5.0
     feed.open("v2")
     assert [m["to"] for m in recorder.of("past")] == ["v1", "v2"]
     assert len(json.loads(recorder.of("past")[1]["records"])) == 5
@@ -85,8 +85,8 @@ def test_the_time_is_sent_when_there_are_no_events(
 ) -> None:
     feed.open("v1")
     fake.time_ms = 10.0
-    (batch, *_) = recorder.wait("records")
-    assert (batch["records"], batch["now_ms"]) == ("[]", 10.0)
+    wait_until(lambda: any(batch["now_ms"] == 10.0 for batch in recorder.of("records")))
+    assert recorder.seqs() == []
 
 
 def test_the_feed_stops_when_the_last_view_closes_or_times_out_and_can_restart(
@@ -107,6 +107,20 @@ def test_the_feed_stops_when_the_last_view_closes_or_times_out_and_can_restart(
     assert feed._background is not None
     feed._background.join(20)
     assert not feed.running
+
+
+def test_a_view_that_opens_just_as_the_feed_stops_gets_events(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder
+) -> None:
+    with feed._lock:
+        feed.open("v1")
+        ending = feed._background
+        feed.leave("v1")
+        assert not feed._tick()  # the last tick, after which the thread has yet to end
+        feed.open("reloaded")
+        note(fake)
+    assert feed._background is not ending
+    wait_until(lambda: recorder.seqs() == [0])
 
 
 def test_the_feed_ends_when_the_cluster_has_stopped(
