@@ -159,7 +159,7 @@ def test_only_permitted_guests_inject_faults_up_to_their_limit(room: Room, clust
     room.let("act", "ada")
     for node in ("n1", "n2", "n3"):
         room.handle_message(ada.guest, {"do": "kill", "node": node})
-    assert cluster.trace.fault_counts() == {"kill": 2}
+    assert [event.node for event in cluster.trace.of("kill")] == ["n1", "n2"]
     assert "have a turn" in ada.last("error")["text"]
     assert bob.last("said")["text"] == "Ada: kill n2"
     room.handle_message(ada.guest, {"do": "speed", "speed": 1000})

@@ -91,15 +91,17 @@ def test_batches_arrive_intact_and_in_order_without_blocking_the_sender(
 def test_a_mailbox_blocks_until_a_batch_arrives(transports: Transports) -> None:
     a, b = transports.pair()
     assert b.receive(0.0) == []
-    threading.Timer(0.1, lambda: a.send("b", b"late")).start()
-    assert b.receive(10.0) == []  # woken by the new connection
-    assert b.receive(10.0) == [b"late"]
+    (sender := threading.Timer(0.1, a.send, ("b", b"late"))).start()
+    assert b.receive(None) == []  # woken by the new connection
+    assert b.receive(None) == [b"late"]
+    sender.join()  # before its socket is closed
 
 
 def test_another_thread_can_wake_a_mailbox(transports: Transports) -> None:
     box = transports.open("a")
-    threading.Timer(0.1, box.wake).start()
+    (waker := threading.Timer(0.1, box.wake)).start()
     assert box.receive(None) == []
+    waker.join()
     for _ in range(100_000):  # more than the buffer holds
         box.wake()
     assert box.receive(None) == []

@@ -1,12 +1,11 @@
 """The card that leads from a prediction, through the experiment, to the explanation."""
 
-import time
-
 import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab import Client, Cluster, Raft, check_prediction, counting_writes, predict
 from clusterlab.core.errors import ScenarioError
+from clusterlab.live.machine import wait_for
 from clusterlab.notebook import experiment_watcher, prediction
 from clusterlab.notebook.questions import find_question
 from clusterlab.workspace import progress
@@ -36,10 +35,9 @@ def shell(monkeypatch):
 
 
 def wait_for_explanation(card):
-    deadline = time.monotonic() + 60
-    while card._step != "explain":
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
+    assert wait_for(lambda: card._step == "explain", 60)
+    with prediction._lock:  # the watcher's thread writes the text and the progress after the step
+        assert "The run showed" in card.said
 
 
 def test_the_question_is_asked_once_and_explained_after_the_run(cards):

@@ -90,13 +90,18 @@ def test_a_feed_keeps_only_the_figures_that_a_new_view_needs() -> None:
     assert sent[-1]["drawings"] == whole.window(sent[-1]["left_out"])
 
 
+def has_paused(cluster: Simulation) -> bool:
+    with cluster._lock:  # the tick that makes a simulation idle still runs to its end
+        return cluster._is_idle
+
+
 @pytest.fixture
 def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterView]]:
     """A watched simulation that has paused."""
     monkeypatch.setattr(simulation, "IDLE_EVENTS_MAX", IDLE_EVENTS)
     with Cluster(Raft.group(3), engine="sim") as cluster:
         view = watch(cluster, speed=20)
-        assert wait_for(lambda: cluster._is_idle, 60)
+        assert wait_for(lambda: has_paused(cluster), 60)
         yield cluster, view
         view.close()
 
@@ -117,7 +122,7 @@ def test_an_idle_simulation_pauses_until_it_is_used(idle, use: Callable[..., obj
     cluster._pacer._tick()
     assert cluster.now_ms == paused_ms
     use(cluster, view)
-    assert wait_for(lambda: cluster.now_ms > paused_ms and cluster._is_idle, 60)
+    assert wait_for(lambda: cluster.now_ms > paused_ms and has_paused(cluster), 60)
 
 
 def test_pausing_changes_no_event_and_is_reported_to_the_view(idle) -> None:
