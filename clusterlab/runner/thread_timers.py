@@ -7,6 +7,7 @@ The signal's handler must not read a clock. It runs in the middle of a learner's
 `check/purity.py` would blame that code for the call.
 """
 
+import math
 import signal
 import threading
 from collections.abc import Callable
@@ -23,14 +24,14 @@ OnTimer: TypeAlias = Callable[[FrameType | None], None]
 class _Timer:
     callback: OnTimer
     clock: Callable[[], float]
-    interval_s: float
+    repeat_s: float
     due_s: float
     now_s: float
     """The latest reading of the clock."""
 
 
 class ThreadTimers:
-    """Named timers that repeat until they are canceled. Only the main thread may use them."""
+    """Named timers that fire once, or until canceled. Only the main thread may use them."""
 
     def __init__(self) -> None:
         self._timers: dict[str, _Timer] = {}
@@ -40,11 +41,18 @@ class ThreadTimers:
         self._previous_handler: Any = None
 
     def start(
-        self, name: str, interval_s: float, callback: OnTimer, clock: Callable[[], float]
+        self,
+        name: str,
+        interval_s: float,
+        callback: OnTimer,
+        clock: Callable[[], float],
+        *,
+        repeats: bool,
     ) -> None:
-        """Call `callback` with the running frame whenever `clock` has advanced by the interval."""
+        """Call `callback` with the running frame when `clock` has advanced by the interval."""
         now_s = clock()
-        self._timers[name] = _Timer(callback, clock, interval_s, now_s + interval_s, now_s)
+        repeat_s = interval_s if repeats else math.inf
+        self._timers[name] = _Timer(callback, clock, repeat_s, now_s + interval_s, now_s)
         if self._thread is None:
             self._previous_handler = signal.signal(signal.SIGINT, self._on_signal)
             self._is_stopping.clear()
@@ -78,7 +86,7 @@ class ThreadTimers:
             return
         try:
             for timer in self._due():
-                timer.due_s = timer.now_s + timer.interval_s
+                timer.due_s = timer.now_s + timer.repeat_s
                 timer.callback(frame)
         finally:
             self._is_signaled = False

@@ -82,7 +82,7 @@ def start_watchdog(*, cpu_time_only: bool = False) -> None:
         _tick_by_time(on_tick, cpu_time_only=cpu_time_only)
     else:
         clock = process_time if cpu_time_only else monotonic
-        _thread_timers.start("watchdog", TICK_S, on_tick, clock)
+        _thread_timers.start("watchdog", TICK_S, on_tick, clock, repeats=True)
 
 
 def _tick_by_time(on_tick: OnTimer, *, cpu_time_only: bool) -> None:
@@ -149,7 +149,7 @@ def limit_cpu_time(seconds: float, message: str = "") -> None:
         signal.signal(signal.SIGVTALRM, lambda _, frame: interrupt(frame))
         signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
     elif seconds:
-        _thread_timers.start("limit", seconds, interrupt, process_time)
+        _thread_timers.start("limit", seconds, interrupt, process_time, repeats=False)
     else:
         _thread_timers.cancel("limit")
 

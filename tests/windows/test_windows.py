@@ -211,6 +211,9 @@ def test_a_loop_is_stopped_without_the_kernels_timers(without_timers):
     timeouts.limit_cpu_time(0.05, "Too slow.")
     with pytest.raises(timeouts.CpuTimeout, match=r"Too slow\. It was in test_windows\.py"):
         loops()
+    end_s = time.process_time() + 0.15
+    while time.process_time() < end_s:  # as on Unix, the limit interrupts only once
+        pass
 
 
 @timeouts.must_terminate
