@@ -1,6 +1,8 @@
 """Model checking the experiments' bounded models with `--engine check`."""
 
 from dataclasses import replace
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
@@ -78,10 +80,12 @@ def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
     assert not trace.exists()
 
 
-def test_a_passing_model_is_enlarged_until_time_runs_out():
+def test_a_passing_model_is_enlarged_until_time_runs_out(monkeypatch):
+    clock = SimpleNamespace(monotonic=count(step=1000).__next__)  # each round takes 1,000 s
+    monkeypatch.setattr("clusterlab.experiments.bounded_model.time", clock)
     model = next(w for w in CATALOGUE["split-brain-stonith"].models if w.breaks is None)
-    further = model.explore_further(0.5)
-    assert further.increase > 0
+    further = model.explore_further(2500)
+    assert (further.increase, further.is_finished) == (2, True)
     assert further.report.verdict != "violated"
     assert further.describe().startswith(f"also none with each bound raised by {further.increase}")
     assert model.explore_further(0.0) is None
@@ -107,6 +111,6 @@ def test_a_violation_in_a_larger_model_fails_the_check():
         models = (once,)
 
     assert Once().run(engine="check").ok
-    outcome = Once().run(engine="check", further_s=20)
+    outcome = Once().run(engine="check", further_s=600)
     assert not outcome.ok
     assert "raised by 1, there is a violation" in outcome.checks[0].explanation

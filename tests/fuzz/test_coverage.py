@@ -1,9 +1,12 @@
 """Pairs of features and faults: counted, and looked for where they were not seen."""
 
+import time
 from collections import Counter
 from functools import partial, wraps
 from inspect import getsourcelines
+from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 
 from clusterlab.fuzz.fuzzer import CoverageSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.line_coverage import LineCoverage
@@ -42,15 +45,13 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     def counted(seeds: list[int]) -> Counter[tuple[str, str]]:
         return Counter(pair for seed in seeds for pair in pairs_of(planned(seed)))
 
-    coverage_seeds = CoverageSeeds(MODELS, 0, 60.0)
+    coverage_seeds = CoverageSeeds(MODELS, 0, 0.0, seeds_min=24)
     chosen = []
     for seed in coverage_seeds:
         chosen.append(seed)
         run = runner_for(MODELS[seed % len(MODELS)]).run(seed)
         run.faults_and_features = tuple(planned(seed))
         coverage_seeds.record_result(run)
-        if len(chosen) == 24:
-            break
     assert [seed % len(MODELS) for seed in chosen] == [0, 1] * 12
     assert len(set(chosen)) == 24
     plain, better = counted(list(range(24))), counted(chosen)
@@ -59,11 +60,11 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     assert rarest[0] < rarest[1]
 
 
-def test_a_timed_run_stops_and_its_seeds_can_be_rerun() -> None:
-    report = fuzz_model(MODELS, seconds=0.5, first_seed=101)
-    assert report.seeds_max is None
-    assert report.seeds > 0
-    assert report.seconds < 10
+def test_a_timed_run_stops_and_its_seeds_can_be_rerun(monkeypatch) -> None:
+    clock = SimpleNamespace(monotonic=count().__next__, perf_counter=time.perf_counter)
+    monkeypatch.setattr("clusterlab.fuzz.fuzzer.time", clock)  # each seed takes a second
+    report = fuzz_model(MODELS, seconds=3.5, first_seed=101)
+    assert (report.seeds_max, report.seeds) == (None, 3)
 
 
 def test_the_minimum_number_of_seeds_overrides_the_time_limit():

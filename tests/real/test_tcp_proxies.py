@@ -106,9 +106,9 @@ def test_the_source_of_a_connection_to_a_shared_proxy_is_identified(
 
 
 def test_a_server_that_has_exited_breaks_the_connection(proxies: TcpProxies) -> None:
-    with socket.create_server((HOST, 0)) as server:
-        port = server.getsockname()[1]
-    with socket.create_connection((HOST, proxies.open("n1", port, "c1"))) as connection:
+    with socket.create_server((HOST, 0)) as server:  # until the proxy has another port
+        proxy_port = proxies.open("n1", server.getsockname()[1], "c1")
+    with socket.create_connection((HOST, proxy_port)) as connection:
         connection.settimeout(60)
         with contextlib.suppress(ConnectionResetError):
             assert connection.recv(10) == b""
