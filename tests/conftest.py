@@ -23,6 +23,7 @@ from clusterlab.workspace import progress
 from tests import browser, durations, scheduling, tiers
 from tests.effort import THOROUGH, scaled
 from tests.processes import describe, kill_all, leaked_processes, mark_session
+from tests.races import Races
 from tests.scheduling import PROGRAM_MARKS
 
 # Other processes share the cores, so a time limit for one example says nothing. Only a thorough run
@@ -52,6 +53,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run the tests in a random order")
     parser.addoption(
+        "--races",
+        type=int,
+        metavar="SEED",
+        help="run only the tests that use threads, with random delays in every thread",
+    )
+    parser.addoption(
         "--record-durations",
         action="store_true",
         help="update tests/durations.json with the tests of this run",
@@ -78,6 +85,14 @@ def progress_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(progress.VARIABLE, str(folder / progress.FILE))
         yield folder
+
+
+@pytest.fixture(scope="session", autouse=True)
+def own_ipython_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Otherwise, all workers and the user's own notebooks would compete for one history file."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("IPYTHONDIR", str(tmp_path_factory.mktemp("ipython")))
+        yield
 
 
 def tmp_path_of(request: pytest.FixtureRequest) -> Path | None:
@@ -216,6 +231,7 @@ def missing(mark: str) -> str | None:
 
 COLLECTED = pytest.StashKey[list[pytest.Item]]()
 """All tests in the files of this run, including those that it leaves out."""
+RACES = pytest.StashKey[Races]()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -236,6 +252,7 @@ def pytest_collection_modifyitems(
         keep(lambda item: tier_of[item.nodeid] in config.option.tier)
     if config.option.changed:
         keep(lambda item: item.nodeid.startswith(durations.changed_places()))
+    keep(config.stash[RACES].is_selected)
     yield  # -k and -m make their selection
     if config.option.quick:
         places = durations.changed_places()
@@ -276,7 +293,9 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         session.exitstatus = pytest.ExitCode.OK
 
 
-def pytest_configure() -> None:
+def pytest_configure(config: pytest.Config) -> None:
+    config.stash[RACES] = Races(config)
+    config.pluginmanager.register(config.stash[RACES])
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         # Shells start background processes with SIGINT ignored, and ours would inherit that.
         signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -75,6 +75,35 @@ def test_an_interrupted_run_names_the_running_test(tmp_path: Path) -> None:
     assert "test_ends" not in output
 
 
+THREADS = """
+import sys, threading, pytest
+
+@pytest.fixture(scope="module")
+def profiles():
+    found, end = [], threading.Event()
+    threading.Thread(target=lambda: (found.append(sys.getprofile()), end.wait())).start()
+    yield found
+    end.set()
+
+def test_alone(): ...
+
+def test_starts(profiles):
+    while not profiles: ...
+    assert profiles == [None]
+
+def test_shares(profiles):
+    assert sys.getprofile() is None
+"""
+
+
+@pytest.mark.extra
+def test_races_are_provoked_in_the_tests_that_start_or_share_a_thread(tmp_path: Path) -> None:
+    assert "3 passed" in run_pytest(tmp_path, THREADS, "-n", "1")[1]
+    output = run_pytest(tmp_path, THREADS, "--races", "1")[1]
+    assert "2 failed, 1 deselected" in output
+    assert "tests.races.Delays" in output
+
+
 def test_this_test_has_a_time_limit_of_its_own(request: pytest.FixtureRequest) -> None:
     limit = request.node.get_closest_marker("timeout")
     assert THOROUGH or request.config.option.timeout is not None or 60 <= limit.args[0] < 300
