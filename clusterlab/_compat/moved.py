@@ -85,6 +85,7 @@ MOVED = {
     "core.situation": "core.snapshot",
     "core.tables": "core.display.tables",
     "core.texts": "core.files.text",
+    "core.values.long_tuple": "core.values.appending",
     "course.lab_21_bug_hunt.hunting": "course.lab_21_bug_hunt.property_checks",
     "course.planted_bugs.hunts": "course.planted_bugs.searches",
     "doctor": "cli.diagnosis",

@@ -30,7 +30,6 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 
 Range: TypeAlias = tuple[float, float]
 Health: TypeAlias = Literal["up", "paused", "dead"]
@@ -646,7 +645,7 @@ def corrupt_field(disk: dict[str, Any], field: str, item: int) -> bool:
     {'log': (Damaged(), 'b'), 'term': Damaged()}
     """
     value = disk[field]
-    if type(value) not in TUPLE_TYPES:
+    if type(value) is not tuple:
         disk[field] = Damaged()
         return True
     index = item % len(value) if -len(value) <= item < len(value) else None

@@ -90,7 +90,6 @@ from clusterlab.core.values import (
 from clusterlab.core.values.comparing import state_key
 from clusterlab.core.values.copying import Copies, copy_graph
 from clusterlab.core.values.frozen import sealed, value_to_assign
-from clusterlab.core.values.long_tuple import as_plain
 from clusterlab.core.values.shapes import (
     ASSIGNABLE_TYPES,
     CHANGEABLE_CONSTANTS,
@@ -374,7 +373,7 @@ class Node(NodeBase):
     def state(self) -> dict[str, Any]:
         """Return a copy of all durable and volatile fields, keyed by name."""
         fields = self.copy().__dict__
-        state = {name: as_plain(fields[name]) for name in self._durable + self._volatile}
+        state = {name: fields[name] for name in self._durable + self._volatile}
         return with_old_keys(state, type(self))
 
     # Reading all durable fields in one call is slower for nodes with fewer than four of them.
@@ -672,7 +671,7 @@ def restart(node: Node, saved: Mapping[str, Any] | None = None) -> Node:
     """
     new = type(node)(**node.configuration())
     for name, value in (node.saved() if saved is None else saved).items():
-        new.__dict__[name] = as_plain(copy_value(value))
+        new.__dict__[name] = copy_value(value)
     return new
 
 

@@ -28,7 +28,6 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Buy, Get, Read
 from clusterlab.core.trace_events import AnyEvent, SaveEvent, StateEvent, fault_of
 from clusterlab.core.values import Patch, Splice
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 from clusterlab.core.values.saving import apply_change, common_prefix_length
 from clusterlab.histories.duplicates import Origin, origin_of
 from clusterlab.histories.writes import Register, Writes, key_of, kind_of
@@ -248,7 +247,7 @@ class Logs:
             case Patch(edits=[((), "splice", (keep, items))]) if old and keep == len(old):
                 return Splice(keep, tuple(items))  # without reading the whole log
         new = apply_change(old, value) if type(value) is Patch else value
-        if type(new) not in (list, *TUPLE_TYPES):
+        if type(new) not in (list, tuple):
             return None
         keep = common_prefix_length(old or (), new)
         return Splice(keep, tuple(new[keep:]))

@@ -27,7 +27,6 @@ from zlib import crc32
 from clusterlab.core.faults import Damaged, DiskFault
 from clusterlab.core.node import NodeId
 from clusterlab.core.values import Patch, Splice, apply_patch
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 from clusterlab.live.wire import Wire
 
 CHECKPOINT_LIMIT_S = 2.0
@@ -81,7 +80,7 @@ def _position_and_length(value: Any) -> tuple[int, int | None]:
         return value.keep, len(value.items)
     if type(value) is Patch:
         return NEXT, None
-    return 0, len(value) if type(value) in TUPLE_TYPES else None
+    return 0, len(value) if type(value) is tuple else None
 
 
 class Disk:

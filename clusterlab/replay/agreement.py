@@ -24,7 +24,6 @@ from clusterlab.core.node import (
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, DeliverEvent, ReturnData, fault_of
 from clusterlab.core.values import Patch, Splice, apply_change, encode, equal
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 
 STEPS: Final = ("start", "deliver", "fire")
 OUTPUTS = frozenset(
@@ -167,7 +166,7 @@ def saves_match(
 
 def is_equal_change(old: Any, change: Any) -> bool:
     """Whether a saved change leaves a field with an `equal` value."""
-    is_applicable = type(old) in TUPLE_TYPES or type(change) is not Splice
+    is_applicable = type(old) is tuple or type(change) is not Splice
     return is_applicable and equal(old, apply_change(old, change))
 
 

@@ -9,7 +9,6 @@ from typing import Any
 from clusterlab.core.display.words import join_with_and, pluralize, truncate
 from clusterlab.core.values import equal, is_immutable, sort_key
 from clusterlab.core.values.comparing import is_unchanged
-from clusterlab.core.values.long_tuple import as_plain
 from clusterlab.core.values.shapes import contains_itself
 
 VALUE_CHARS_MAX = 100
@@ -38,7 +37,6 @@ def describe_difference(name: str, old: Any, new: Any) -> list[str]:
 def _difference(name: str, old: Any, new: Any) -> list[str]:
     if equal(old, new):
         return []
-    old, new = as_plain(old), as_plain(new)
     phrases: list[str] = []
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         phrases = _mapping_change(name, old, new)
@@ -189,7 +187,6 @@ def glimpse(value: Any, depth: int = 3) -> str:
 
 
 def _format(value: Any, exact: bool) -> str:
-    value = as_plain(value)
     kind: Any = type(value)
     if (is_dataclass(value) or hasattr(value, "_fields")) and "__str__" in vars(kind):
         return str(value)

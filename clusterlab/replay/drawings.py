@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.display.draw import Figure, Log, Vote, VotingRule
 from clusterlab.core.effects import Clock
 from clusterlab.core.node import Node, NodeId, restart
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.ballots import Ballots
 from clusterlab.replay.choices import clock_at
@@ -120,7 +120,7 @@ class Drawings:
 
     def follow(self, end: int, budget_s: float | None = None) -> None:
         """Compute the figures up to event `end`, or as far as the budget or EVENTS_MAX allows."""
-        with self._lock:
+        with self._lock, no_garbage_collection():  # it would scan every new version of a long log
             if not self._has_steps() or not any(map(declaring_class, self.trace.nodes)):
                 return
             began = time.perf_counter()

@@ -19,7 +19,6 @@ from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Buy
 from clusterlab.core.values import is_immutable, sort_key
-from clusterlab.core.values.long_tuple import LongTuple, as_plain
 
 FigureJson: TypeAlias = dict[str, Any]
 """A figure as JSON. `SCHEMAS` lists the fields of each kind."""
@@ -45,7 +44,6 @@ def one_line(value: object, length: int = TEXT_MAX) -> str:
     """Return a value as one short line of text."""
     if isinstance(value, set | frozenset):
         value = sorted(value, key=sort_key)
-    value = as_plain(value)
     if isinstance(value, list) or type(value) is tuple:
         value = ", ".join(one_line(element) for element in value[:length]) or "empty"
     return truncate(_CONTROL.sub(" ", str(value)[: length + 1]), length)
@@ -192,9 +190,6 @@ def cells_at(log: draw.Log, indexes: Iterable[int]) -> list[list[Any] | None]:
     entries, first = log.entries, int(log.start) + 1
     if isinstance(entries, Mapping):
         return [_cell(entries.get(index), log) for index in indexes]
-    if type(entries) is LongTuple and isinstance(indexes, range) and indexes:
-        part = entries[indexes.start - first : indexes.stop - first : indexes.step]
-        return [_cell(entry, log) for entry in part]  # one slice is quicker than many lookups
     return [_cell(entries[index - first], log) for index in indexes]
 
 

@@ -37,7 +37,6 @@ from clusterlab.core.node import (
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SaveEvent
 from clusterlab.core.values import Splice
-from clusterlab.core.values.long_tuple import as_plain
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
 from clusterlab.replay.in_place import InPlaceSteps
@@ -94,8 +93,7 @@ class _NodeTracker(RecordedHost):
     def known_state(self, seq: int, name: NodeId) -> NodeState:
         """Return the known state of the node after event `seq`."""
         if self.node is None or self.is_crashed or self.diverged:
-            saved = {key: as_plain(value) for key, value in self.disk.items()}
-            return NodeState(seq, name, saved, {}, self.is_crashed, whole=False)
+            return NodeState(seq, name, dict(self.disk), {}, self.is_crashed, whole=False)
         return NodeState(seq, name, self.node.state(), self.node.marks(), dead=False, whole=True)
 
 

@@ -43,7 +43,6 @@ from clusterlab.core.values import (
 )
 from clusterlab.core.values.encoding import Encoded, Origins, create_instance
 from clusterlab.core.values.frozen import FrozenDict, FrozenList, FrozenSet, freeze_fields
-from clusterlab.core.values.long_tuple import as_plain
 from clusterlab.core.values.shapes import SHAPES, attributes, constant_name
 
 SCALARS = frozenset((type(None), bool, int, float, str))
@@ -340,7 +339,7 @@ class Codec:
             missing = [value.default_factory()] if value.default_factory else []
             return {"defaultdict": self._encode_all((missing, dict(value)))}
         if kind in PLAIN_TYPES:
-            return self._encode_all((as_plain(copy_value(value)),))[0]
+            return self._encode_all((copy_value(value),))[0]
         if kind is Encoded:
             return {"encoded": value.text}
         origins: Origins = {}

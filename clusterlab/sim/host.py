@@ -14,7 +14,6 @@ from clusterlab.core.node import Env, Node, NodeId, Timer, restart
 from clusterlab.core.trace import status_reader
 from clusterlab.core.trace_events import StateData
 from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
-from clusterlab.core.values.long_tuple import TUPLE_TYPES, as_plain
 from clusterlab.core.values.tracking import Tracker
 
 T = TypeVar("T")
@@ -152,12 +151,12 @@ class Host:
         if self.flushed is not None or not corrupt_field(dict(self.disk), field, item):
             return False
         stored = self.disk[field]
-        self.corrupted += ((field, item % len(stored) if type(stored) in TUPLE_TYPES else 0),)
+        self.corrupted += ((field, item % len(stored) if type(stored) is tuple else 0),)
         return True
 
     def read_disk(self) -> dict[str, Any]:
         """Return the disk's contents, with `Damaged()` in place of corrupted values."""
-        disk = {name: as_plain(value) for name, value in copy_value(self.disk).items()}
+        disk: dict[str, Any] = copy_value(self.disk)
         for field, item in self.corrupted:
             corrupt_field(disk, field, item)
         return disk

@@ -15,7 +15,6 @@ from clusterlab.core.faults import Link
 from clusterlab.core.trace import FAULT_KINDS, epoch_of
 from clusterlab.core.trace_events import AnyEvent, SaveData, SendData, StateData, is_external
 from clusterlab.core.values import Patch, Splice
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 
 
 def type_of(msg: Any) -> str:
@@ -102,7 +101,7 @@ def _saved(d: SaveData) -> dict[str, Any]:
 
 def format_saved(value: Any) -> Any:
     """Format a saved value. A tuple is formatted as a splice, with one string per item."""
-    if type(value) in TUPLE_TYPES:
+    if type(value) is tuple:
         value = Splice(0, value)
     if type(value) is Splice:
         return {"keep": value.keep, "items": [brief(item) for item in value.items]}

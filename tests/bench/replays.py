@@ -30,10 +30,11 @@ JUMPS = (0.95, 0.3, 0.7, 0.1, 1.0, 0.5)
 WRITES = 270
 """The length of the shorter log. The trace of the longer one has just under 100,000 events."""
 MANY_WRITES = 5_000
-"""The same for a second pair of logs, which would take the latest release too long."""
+"""The same for a second pair of logs, which is measured only once and only in this checkout."""
 MS_PER_WRITE = 39
 """Just enough simulated time. Polling the history instead would cost as much as the simulation."""
-GROWTH_TARGET = "≤ 12"
+GROWTH_TARGETS = {WRITES: "≤ 12", MANY_WRITES: "≤ 20"}
+"""The cost of ten times the writes. Each write copies the log, which shows in very long runs."""
 
 Row = tuple[str, str, str]
 """The label, unit and target of a line in the report."""
@@ -117,7 +118,7 @@ def _measure_log(path: str, writes: int) -> dict[Row, float]:
     for work in long:
         found[f"{10 * writes:,} writes: {work}", "CPU s", ""] = long[work]
         growth = long[work] / short[work]
-        found[f"{work}, relative to {writes:,} writes", "times", GROWTH_TARGET] = growth
+        found[f"{work}, relative to {writes:,} writes", "times", GROWTH_TARGETS[writes]] = growth
     return found
 
 

@@ -9,7 +9,7 @@ in all of them.
 | `copying` | copies for the disk, the network and the model checker |
 | `comparing` | equality, and hashable keys |
 | `frozen` | the read-only contents of messages |
-| `long_tuple` | logs that grow without being copied |
+| `appending` | adding entries to a long log |
 | `saving` | the changes that a step makes to durable fields |
 | `tracking`, `tracked` | finding those changes quickly in a running node |
 | `encoding`, `classes` | the JSON form of values, and the classes that it names |

@@ -10,7 +10,6 @@ from reprlib import recursive_repr
 from types import FunctionType, MethodType
 from typing import Any, cast
 
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 from clusterlab.core.values.shapes import (
     ATOM,
     ATOMIC_TYPES,
@@ -78,7 +77,7 @@ def _key(value: Any) -> Hashable:
         return _True if value else _False
     if cls is float:
         return (float, value) if value == value else _NaN  # noqa: PLR0124
-    if cls in TUPLE_TYPES:
+    if cls is tuple:
         return tuple(map(_key, value))
     cls, shape = PLAIN_TYPES.get(cls, cls), SHAPES[cls]
     if cls is dict:
@@ -191,7 +190,7 @@ def _compare_quickly(first: Any, second: Any) -> bool | None:
             return False
         first, second = tuple(shape.parts(first)), tuple(SHAPES[type(second)].parts(second))
     elif type(second) is not type(first):
-        second = tuple(SHAPES[type(second)].parts(second))
+        second = list.copy(second)
     return len(first) == len(second) and (
         all(map(is_, first, second)) or all(map(_equal, first, second))
     )
@@ -263,8 +262,7 @@ def _is_unchanged(value: Any, saved: Any, pairs: dict[int, Any]) -> bool:
                     map(_is_unchanged, items.values(), old.values(), repeat(pairs))
                 )
     if (PLAIN_TYPES.get(cls, cls) if shape.is_mutable else cls) is not saved_cls:
-        are_tuples = cls in TUPLE_TYPES and saved_cls in TUPLE_TYPES
-        return are_tuples and _is_unchanged(tuple(value), tuple(saved), pairs)
+        return False
     if shape is ATOM:  # 0.0 equals -0.0, and Decimal("1.0") equals Decimal("1.00")
         return value == saved if cls is int or cls is str else _same_atom(value, saved)
     if shape.name in ("set", "frozenset"):

@@ -25,7 +25,6 @@ from clusterlab.core.errors import TraceError, is_user_code
 from clusterlab.core.values.comparing import equal, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.frozen import THAWED_TYPES, freeze_fields, frozen, mark_if_mutable
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 from clusterlab.core.values.objects import (
     from_contents,
     reconstruct,
@@ -92,7 +91,7 @@ class _Encoder:
         cls = type(value)
         if cls in SCALARS:
             return cast(JSON, value)
-        if cls in TUPLE_TYPES:
+        if cls is tuple:
             return [*map(self.encode, value)]
         shape = SHAPES[cls]
         if not shape.is_mutable or (shape.name in ("record", "other") and is_immutable(value)):

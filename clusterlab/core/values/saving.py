@@ -7,9 +7,9 @@ from itertools import compress, count
 from operator import is_not
 from typing import Any, NamedTuple
 
+from clusterlab.core.values.appending import appended, was_appended_to
 from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.core.values.copying import copy_value
-from clusterlab.core.values.long_tuple import TUPLE_TYPES, LongTuple, appended
 from clusterlab.core.values.objects import set_attributes
 from clusterlab.core.values.shapes import (
     KNOWN_IMMUTABLE,
@@ -63,7 +63,7 @@ def diff(old: Any, new: Any) -> Any:
 
     A NamedTuple is treated as a single value and is never spliced.
     """
-    if type(old) not in TUPLE_TYPES or type(new) not in TUPLE_TYPES:
+    if type(old) is not tuple or type(new) is not tuple:
         return copy_value(new)
     if splice := append_only_splice(old, new):
         cache_immutable(new)  # otherwise, the next step would inspect every entry again
@@ -75,20 +75,16 @@ def diff(old: Any, new: Any) -> Any:
     return Splice(keep, copy_value(new[keep:]))
 
 
-def append_only_splice(old: Any, new: Any) -> Splice | None:
+def append_only_splice(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | None:
     """Return the change if `new` is a long, immutable log with more entries than `old`."""
     length = len(old)
-    if type(old) is LongTuple and type(new) is LongTuple:
-        added = new.added_since(old)
-        return _new_tuple(Splice, (length, added)) if added and new[length - 1] is old[-1] else None
     if not LONG_LOG_THRESHOLD < length < len(new) or new[length - 1] is not old[-1]:
         return None
     items = new[length:]
-    # For so many entries, only `==` is fast enough.
     if (
         (id(old) in KNOWN_IMMUTABLE or is_immutable(old))
         and all_immutable(items)
-        and new[:length] == old
+        and (was_appended_to(old, new) or new[:length] == old)  # only `==` is fast enough here
     ):
         return _new_tuple(Splice, (length, items))
     return None
@@ -126,7 +122,7 @@ def add_change(changed: dict[str, Any], name: str, saved: Any, value: Any) -> No
     """If a field's value differs from its saved copy, add the change to `changed`."""
     if value is saved:
         return
-    if type(saved) in TUPLE_TYPES and type(value) in TUPLE_TYPES:
+    if type(saved) is tuple and type(value) is tuple:
         splice = diff(saved, value)  # compare only once, because logs are long
         if splice.items or splice.keep < len(saved):
             changed[name] = splice
@@ -137,8 +133,7 @@ def add_change(changed: dict[str, Any], name: str, saved: Any, value: Any) -> No
 def apply_change(old: Any, written: Any) -> Any:
     """Apply a saved change to `old`, and return the new value."""
     if type(written) is Splice:
-        kept = old if written.keep == len(old) else old[: written.keep]
-        return appended(kept, written.items)
+        return appended(old[: written.keep], written.items)
     if type(written) is Patch:
         with suppress(LookupError, AttributeError, TypeError):  # `old` may be from another program
             return apply_patch(old, written, in_place=False)

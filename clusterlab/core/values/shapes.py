@@ -47,9 +47,7 @@ ATOMIC_TYPES: set[type] = {*SCALARS, bytes}
 ASSIGNABLE_TYPES: set[type] = set()
 """The types whose values a field takes as they are. They are added as they are found."""
 PLAIN_TYPES: dict[type, type] = {}
-"""For each of clusterlab's own containers, the built-in type that it stands for."""
-IMMUTABLE_CONTAINERS: set[type] = set()
-"""The types that accept only immutable parts, so that nothing needs to look inside them."""
+"""For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
 PLAIN_RECORDS: dict[type, tuple[str, ...]] = {}
 """The field names of the mutable dataclasses without slots. They are added as they are found."""
 PLAIN_FROZEN: set[type] = set()
@@ -380,6 +378,7 @@ Without it, every copy of a node would have to look inside every entry of its lo
 """
 _KNOWN_MAX = 20_000
 _cached_logs: dict[int, Any] = {}  # the long tuples in the cache, which stay when it is emptied
+_log_holders: dict[int, int] = {}  # how often each of them was added, since replicas share logs
 _LONG_LOG_THRESHOLD, _LOGS_MAX = 64, 128
 
 
@@ -421,8 +420,6 @@ def _is_deeply_immutable(value: Any) -> bool:
             return not reduced(value)
         may_be_constant = shape is _RECORD and type(value) not in PLAIN_RECORDS
         return may_be_constant and constant_name(value) is not None
-    if type(value) in IMMUTABLE_CONTAINERS:
-        return True
     for part in shape.parts(value):
         if (
             type(part) not in ATOMIC_TYPES
@@ -451,16 +448,21 @@ def cache_immutable(value: Any, replaces: Any = None) -> None:
     """Add a value to KNOWN_IMMUTABLE, and remove the earlier version of it, if there is one."""
     if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
         clear_immutable_cache()
-    if replaces is not None and _cached_logs.pop(id(replaces), None):
-        KNOWN_IMMUTABLE.pop(id(replaces), None)
+    if holders := _log_holders.get(id(replaces)):
+        _log_holders[id(replaces)] = holders - 1
+        if holders == 1:
+            _forget_log(id(replaces))
     KNOWN_IMMUTABLE[id(value)] = value
-    cls = type(value)
-    if (cls is tuple and len(value) > _LONG_LOG_THRESHOLD) or cls in IMMUTABLE_CONTAINERS:
+    if type(value) is tuple and len(value) > _LONG_LOG_THRESHOLD:
         _cached_logs[id(value)] = value
+        _log_holders[id(value)] = _log_holders.get(id(value), 0) + 1
         if len(_cached_logs) > _LOGS_MAX:
-            oldest = [*_cached_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads
-            _cached_logs.pop(oldest, None)
-            KNOWN_IMMUTABLE.pop(oldest, None)
+            _forget_log([*_cached_logs][0])  # noqa: RUF015 - an iterator isn't safe with threads
+
+
+def _forget_log(key: int) -> None:
+    for table in (_log_holders, _cached_logs, KNOWN_IMMUTABLE):
+        table.pop(key, None)
 
 
 def cache_items(items: tuple[Any, ...]) -> None:

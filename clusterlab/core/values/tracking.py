@@ -27,7 +27,6 @@ from typing import Any
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.comparing import is_unchanged, sort_key
 from clusterlab.core.values.copying import copy_value
-from clusterlab.core.values.long_tuple import TUPLE_TYPES
 from clusterlab.core.values.saving import (
     Edit,
     Patch,
@@ -110,8 +109,8 @@ class Tracker:
             if value is saved or name in large:
                 continue
             if (
-                type(value) in TUPLE_TYPES
-                and type(saved) in TUPLE_TYPES
+                type(value) is tuple
+                and type(saved) is tuple
                 and (splice := append_only_splice(saved, value))
             ):
                 changed[name], self.saved[name] = splice, value

@@ -16,7 +16,7 @@ entries on its own disk.
 from collections.abc import Sequence
 
 from clusterlab.core.node import Delay, NodeId, Timer, volatile
-from clusterlab.core.values.long_tuple import appended
+from clusterlab.core.values.appending import appended
 from clusterlab.protocols.raft.messages import LEADER, Entry
 from clusterlab.protocols.raft.server import Raft
 

@@ -23,7 +23,7 @@ from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, apply_to_machine, invalid_in_every_state
-from clusterlab.core.values.long_tuple import appended
+from clusterlab.core.values.appending import appended
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
 from clusterlab.protocols.raft import batching, display, flow_control, lost_entries
 from clusterlab.protocols.raft.messages import (
@@ -530,7 +530,7 @@ class Raft(Node):
 
     def store(self, entries: Sequence[Entry]) -> None:
         """Add entries to the end of the log."""
-        self.log = appended(self.log, entries)  # like `+`, but doesn't copy a long log
+        self.log = appended(self.log, entries)  # like `+`, but faster for a long log
 
     def truncate(self, last: int) -> None:
         """Delete all entries after index `last`."""
