@@ -3,7 +3,7 @@
 import time
 from collections import deque
 
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.replay.reconstruct import Reconstruction
 
 SPACING = 250
@@ -25,6 +25,7 @@ class Checkpoints:
         """The number of events that have been processed."""
         return self._walk.count
 
+    @no_garbage_collection()  # it would scan every new version of a long log
     def follow(self, end: int, budget_s: float | None = None) -> None:
         """Compute the checkpoints up to event `end`, or as far as the budget allows."""
         began = time.perf_counter()
