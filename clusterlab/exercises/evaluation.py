@@ -44,6 +44,7 @@ from clusterlab.exercises.searches import (
     ModelCheck,
     with_state_limit,
 )
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.stubs import CALLS_THE_SOLUTION
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
@@ -99,6 +100,7 @@ def evaluate(
     if frozen:
         hold(exercise, answer, frozen)
     recorder = Recorder(answer, exercise.methods, exercise.pure_methods)
+    answer._handlers.clear()  # if the class has already run, this cache has its unwrapped handlers
     completed = False
     try:
         verdict = _run_checks(exercise, answer, say, search_s)
@@ -204,6 +206,10 @@ def _run_generated_tests(
                 if all(result.ok for result in found.values()):
                     raise
                 found[check] = CheckResult()  # the earlier failure probably caused this error
+    for check in exercise.checks:
+        # These take longer, so a mistake that the other tests find doesn't wait for them.
+        if isinstance(check, SmallModelCheck) and all(result.ok for result in found.values()):
+            found[check] = check(answer, say)
     return found
 
 

@@ -4,12 +4,15 @@ If two classes behave identically in every state that a check reached, that chec
 them. This has two uses. First, a known mistake is recognized by its behavior, no matter how it is
 written. Second, if a mutant matches the reference solution on every recorded call, the two are
 equivalent within the models that were searched. This follows by induction: each step depends only
-on the state, so the mutant can't reach any other state.
+on the state, so the mutant can't reach any other state. The thousands of steps in
+`small_models.py` are the exception: only one that fails is recorded.
 """
 
 import functools
 import inspect
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from random import Random
 from typing import Any, NamedTuple, TypeVar
 
@@ -55,6 +58,19 @@ class Drawn(Env):
         return self._random.choice(options)
 
 
+_is_paused = ContextVar("is_paused", default=False)
+
+
+@contextmanager
+def not_recording() -> Iterator[None]:
+    """Leave the calls on nodes in this block unrecorded, which makes them several times faster."""
+    token = _is_paused.set(True)
+    try:
+        yield
+    finally:
+        _is_paused.reset(token)
+
+
 class Recorder:
     """Wraps the given methods of a class and records every distinct call."""
 
@@ -74,10 +90,14 @@ class Recorder:
     def forget(self) -> None:
         """Delete all recorded calls."""
         self.calls: dict[Any, Call] = {}
-        self.last = ""
-        """The most recent call, formatted for messages."""
+        self._last: tuple[str, tuple[Any, ...]] | None = None
         self.disturbed = ""
         """A message about the first side effect in a method that should have no side effects."""
+
+    @property
+    def last(self) -> str:
+        """The most recent call, formatted for messages."""
+        return f"{self._last[0]}({', '.join(map(str, self._last[1]))})" if self._last else ""
 
     def _static(self, name: str, written: Callable[..., Any]) -> Callable[..., Any]:
         @functools.wraps(written)
@@ -97,13 +117,15 @@ class Recorder:
         def run(node: Node, *arguments: Any) -> Any:
             if self._inside or node.__dict__["_outbox"] is None:  # a nested call, or outside a step
                 return written(node, *arguments)
-            self.last = f"{name}({', '.join(map(str, arguments))})"
+            self._last = name, arguments
+            if _is_paused.get():
+                return written(node, *arguments)
             env = node.__dict__["_env"]
             now_ms = getattr(env, "_now_ms", 0)
             seed = env.seed if isinstance(env, Drawn) else None
             # Nodes can differ in configuration, such as quorums.
-            config = _key(node.configuration())
-            key = (name, config, _fields(node), _key(arguments), now_ms, seed)
+            config, fields = _key(node.configuration()), _fields(node)
+            key = (name, config, fields, _key(arguments), now_ms, seed)
             if key in self.calls or len(self.calls) >= CALLS_MAX:
                 return written(node, *arguments)
             before, given = node.copy(), tuple(map(copy_value, arguments))
@@ -118,7 +140,7 @@ class Recorder:
             finally:
                 self._inside = False
             self.calls[key] = Call(before, name, given, outcome, now_ms, seed)
-            if name in self._questions and not self.disturbed:
+            if name in self._questions and not self.disturbed and outcome[1:] != ((), fields):
                 did = does(before, node, as_effects(node.__dict__["_outbox"][sent:]))
                 self.disturbed = did and f"{self.last} should only return a value, but it {did}."
             return value

@@ -4,6 +4,9 @@ Handwritten tests start from the states that their author thought of. These test
 runs of the reference solution, with crashes, partitions and an unreliable network. Each node's
 events are replayed on the learner's class from the start, so any state that the learner has added
 is up to date, and the steps that the exercise is about are compared with the reference solution's.
+
+The runs reach larger clusters, longer logs and higher terms than a search can. `small_models.py`
+applies the same rules to every step of a small model.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -13,12 +16,12 @@ from random import Random
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.effects import Deliver, Env, Event, Fire, Start
+from clusterlab.core.effects import Deliver, Effect, Env, Event, Fire, Start
 from clusterlab.core.errors import BadValue, HandlerRaised, NodeError
 from clusterlab.core.message import Message, NodeId
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, restart, run_in_place
-from clusterlab.exercises.assertions import Assertion, AssertionsFromReference
+from clusterlab.exercises.assertions import AssertionsFromReference
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.exercises.stubs import reference_class
 from clusterlab.exercises.unit_tests import EventDescriptions, GeneratedTests, describe_event
@@ -54,7 +57,7 @@ class Run:
 
 @dataclass(frozen=True, eq=False)
 class StepRule:
-    """What an exercise requires of the steps in a run.
+    """What an exercise requires of the steps of a node.
 
     Args:
         expect: A function of the reference node before an event, and of that event. It returns
@@ -74,15 +77,61 @@ class StepRule:
     explanation: str
     reference: Answer | None = None
 
+    def agree(self, node: Node, reference: Node) -> bool:
+        """Whether the learner's node has made the same choices as the reference node."""
+        return all(getattr(node, name) == getattr(reference, name) for name in self.fields)
+
+
+class CheckedStep(NamedTuple):
+    """A step of the reference node, and the requirement on the same step of the learner's node."""
+
+    rule: StepRule
+    before: Node
+    event: Event
+    requirement: AssertionsFromReference
+    after: Node
+    effects: Sequence[Effect]
+
+    def run(self, node: Node, env: Env, earlier: Sequence[Event]) -> Sequence[Effect]:
+        """Let the learner's node handle the event. `earlier` has its events since it started."""
+        try:
+            return run_in_place(node, self.event, env)
+        except NodeError as error:
+            if type(error) not in (NodeError, HandlerRaised, BadValue):
+                raise
+            raise type(error)(f"{self._describe_state(earlier)} {error}") from error
+
+    def problem(self, node: Node, effects: Sequence[Effect], earlier: Sequence[Event]) -> str:
+        """Describe what is wrong with the result of `run`. Return "" if it is correct."""
+        if self._is_repeated_by(node, effects):
+            return ""  # the usual case, which needs no assertions
+        for assertion in self.requirement(self.after, self.effects):
+            if problem := assertion(node, effects):
+                event, words = self.event, self.rule.event_descriptions
+                happened = describe_event(event, words) or describe_event(event, None)
+                if isinstance(event, Deliver) and event in earlier:
+                    happened = f"{happened}, which is a duplicate"
+                state = self._describe_state(earlier)
+                return f"{state} After {happened}, {problem}. {self.rule.explanation}"
+        return ""
+
+    def _is_repeated_by(self, node: Node, effects: Sequence[Effect]) -> bool:
+        fields, expected = vars(node), vars(self.after)
+        return effects == self.effects and all(
+            fields.get(name) == expected[name] for name in self.after._assignable
+        )
+
+    def _describe_state(self, earlier: Sequence[Event]) -> str:
+        restarted = ", which restarted earlier," if Start() in earlier else ""
+        return f"{self.before.id}{restarted} {self.rule.describe_state(self.before)}."
+
 
 class ExpectedStep(NamedTuple):
-    """An event in a node's history. If the step is checked, it also has the requirements."""
+    """An event in a node's history."""
 
     event: Event
     at_ms: int
-    before: Node | None = None
-    """The reference node before the event."""
-    assertions: tuple[Assertion, ...] = ()
+    checked: CheckedStep | None = None
 
 
 History: TypeAlias = tuple[Node, list[ExpectedStep]]
@@ -107,33 +156,25 @@ class RunTest:
         return next(filter(None, problems), "")
 
     def _replay(self, node: Node, steps: Sequence[ExpectedStep]) -> str:
-        starts, has_diverged = 0, False
-        for event, at_ms, before, assertions in steps:
+        events, has_diverged = list[Event](), False
+        for event, at_ms, checked in steps:
             if isinstance(event, Start):
-                node, starts = restart(node), starts + 1
-            applies = before is not None and all(
-                getattr(node, name) == getattr(before, name) for name in self.rule.fields
-            )
-            has_diverged |= before is not None and not applies
-            try:
-                effects = run_in_place(node, event, Env(at_ms))
-            except NodeError as error:
-                if has_diverged and not applies:
-                    return ""  # after the answer's own choices, this event might not be possible
-                if before is None or not isinstance(error, HandlerRaised | BadValue):
+                node = restart(node)
+            if checked and self.rule.agree(node, checked.before):
+                earlier = events[1:]
+                effects = checked.run(node, Env(at_ms), earlier)
+                if problem := checked.problem(node, effects, earlier):
+                    return problem
+            else:
+                has_diverged |= checked is not None
+                try:
+                    run_in_place(node, event, Env(at_ms))
+                except NodeError:
+                    if has_diverged:
+                        return ""  # after the answer's own choices, this event might be impossible
                     raise
-                raise type(error)(f"{self._describe_state(before, starts)} {error}") from error
-            for assertion in assertions if applies else ():
-                if problem := assertion(node, effects):
-                    state = self._describe_state(before, starts)
-                    words = self.rule.event_descriptions
-                    happened = describe_event(event, words) or describe_event(event, None)
-                    return f"{state} After {happened}, {problem}. {self.rule.explanation}"
+            events.append(event)
         return ""
-
-    def _describe_state(self, before: Any, starts: int) -> str:
-        node = f"{before.id}, which restarted earlier," if starts > 1 else before.id
-        return f"{node} {self.rule.describe_state(before)}."
 
 
 class _RunTests(GeneratedTests):
@@ -199,4 +240,5 @@ def _expected_steps(
         else:
             before = node.copy()
             effects = run_in_place(node, event, Env(at_ms))
-            yield ExpectedStep(event, at_ms, before, tuple(requirement(node.copy(), effects)))
+            checked = CheckedStep(rule, before, event, requirement, node.copy(), effects)
+            yield ExpectedStep(event, at_ms, checked)

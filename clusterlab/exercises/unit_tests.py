@@ -369,11 +369,14 @@ class GeneratedTests:
                 if not any(problems):  # otherwise, an earlier failure probably caused this error
                     raise
         if problem := next(filter(None, problems), ""):
-            return CheckResult(
-                "", UNIT_TEST_FAILED, f"The test “{self.description}” failed: {problem}"
-            )
+            return failed_test(self.description, problem)
         count = pluralize(len(problems), "unit test", commas=True)
         return CheckResult(f"{count}: {self.description}")
+
+
+def failed_test(description: str, problem: str) -> CheckResult:
+    """Return the result of a check in which a generated test has failed."""
+    return CheckResult("", UNIT_TEST_FAILED, f"The test “{description}” failed: {problem}")
 
 
 @aliases(one="test")

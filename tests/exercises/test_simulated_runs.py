@@ -1,21 +1,31 @@
 """Exercises are tested in the states that running nodes reach."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusterlab import Raft, check_exercise
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.effects import Deliver, Start
+from clusterlab.core.node import durable, volatile
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
 from clusterlab.exercises.in_place import check_in_place
 from clusterlab.exercises.simulated_runs import RunTest, histories
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests
 from clusterlab.notebook.overview import progress
+from clusterlab.protocols.failover import FailoverManager
+from clusterlab.protocols.shared_storage import Fenced, Storage
 from clusterlab.workspace.progress import VARIABLE, add_record
 
 
 def generated(name):
     return [check for check in find_exercise(name).checks if isinstance(check, GeneratedTests)]
+
+
+def small_models(name):
+    return [check for check in find_exercise(name).checks if isinstance(check, SmallModelCheck)]
 
 
 def runs_check(name):
@@ -24,7 +34,7 @@ def runs_check(name):
 
 
 def without_searches(name):
-    return find_exercise(name)._replace(checks=tuple(generated(name)))
+    return find_exercise(name)._replace(checks=(*generated(name), *small_models(name)))
 
 
 def mistake(name, words):
@@ -38,8 +48,8 @@ def checked_steps(name):
         for _, steps in histories(test.run, test.rule, find_exercise(name).base):
             events = [step.event for step in steps]
             for number, step in enumerate(steps):
-                if step.before is not None:
-                    yield step.before, step.event, events[:number]
+                if step.checked is not None:
+                    yield step.checked.before, step.event, events[:number]
 
 
 SITUATIONS = {
@@ -88,6 +98,81 @@ def test_correct_answers_may_make_other_choices_than_the_reference(name):
         assert result.ok, result.explanation
 
 
+def in_small_models(name, answer):
+    (check,) = small_models(name)
+    return check_in_place(find_exercise(name)._replace(checks=(check,)), answer)
+
+
+@pytest.mark.parametrize(
+    ("name", "words", "expected"),
+    [
+        ("01/deadline", "result is empty", "should send the client the response"),
+        ("09/fencing", "beyond a gap", "it is empty. After n2's write to block 2 with token 1"),
+        ("14/acceptor", "value of None", "should report None in ballot 1.p1"),
+        ("15/request-vote", "free again", "follows n3 in term 1 and has voted for n3"),
+        ("15/election-restriction", "whole log is committed", "(commit index 2)"),
+    ],
+)
+def test_a_small_model_finds_a_mistake_that_needs_a_rare_state(name, words, expected):
+    verdict = in_small_models(name, mistake(name, words).answer)
+    assert expected in verdict["sentence"]
+
+
+def test_an_error_in_a_small_model_comes_with_the_nodes_state():
+    class PromotesASilentServer(FailoverManager):
+        def has_enough_replies(self):
+            return len(self.ends) >= len(self.complete) - 1
+
+        def pick(self):
+            return max(self.complete[::-1], key=lambda node: self.ends.get(node, (0, 0)))
+
+    verdict = in_small_models("05/manager", PromotesASilentServer)
+    assert "`self.ends`={'n1': (0, 0)}" in verdict["sentence"]
+
+
+class Disk(Storage):
+    """Has state of its own, on which a subclass's mistake can depend."""
+
+    starts: int = durable(0)
+    last_write: object = volatile(None)
+
+    def on_start(self):
+        self.starts += 1
+
+    def is_careless(self, m):
+        return False
+
+    def on_write_block(self, src, m):
+        if m.token >= self.newest or self.is_careless(m):
+            self.write(src, m)
+        else:
+            self.send(src, Fenced(self.newest))
+        self.last_write = m
+
+
+@pytest.mark.parametrize(
+    ("is_careless", "expected"),
+    [
+        (lambda disk, _: disk.starts > 1, "which restarted earlier"),
+        (lambda disk, m: disk.last_write == m, "which is a duplicate"),
+    ],
+    ids=["restart", "duplicate"],
+)
+def test_a_small_model_follows_an_answers_own_state_in_its_deepest_states(is_careless, expected):
+    class Careless(Disk):
+        def is_careless(self, m):
+            is_deep = [record and record.epoch for record in self.blocks] == [10, 9]
+            return is_deep and is_careless(self, m)
+
+    (check,) = small_models("09/fencing")
+    assert expected in check(Careless, lambda _: None).explanation
+
+
+def test_a_small_model_ends_although_an_answers_own_state_keeps_growing():
+    (check,) = small_models("09/fencing")
+    assert replace(check, models=check.models[:1])(Disk, lambda _: None).ok
+
+
 KEEPS_THE_OLD_LEADER = """
 from clusterlab import Raft, check_exercise
 
@@ -103,13 +188,15 @@ check_exercise("15/step-down", MyFollower)
 
 
 def test_the_sandbox_gives_the_same_message():
-    check = runs_check("15/step-down")
+    checks = runs_check("15/step-down"), *small_models("15/step-down")
     (attempt,) = attempts_in("answer.py", KEEPS_THE_OLD_LEADER)["15/step-down"]
     with AnswerSandbox.for_exercise(find_exercise("15/step-down"), attempt.source) as sandbox:
-        graded = check(sandbox.class_proxy(Raft), lambda _: None)
-    local = check(mistake("15/step-down", "only if it wasn't a follower").answer, lambda _: None)
-    assert not graded.ok
-    assert graded.explanation == local.explanation
+        proxy = sandbox.class_proxy(Raft)
+        graded = [check(proxy, lambda _: None) for check in checks]
+    answer = mistake("15/step-down", "only if it wasn't a follower").answer
+    local = [check(answer, lambda _: None) for check in checks]
+    assert not any(result.ok for result in graded)
+    assert [result.explanation for result in graded] == [result.explanation for result in local]
 
 
 def test_an_exercise_stays_solved_when_its_answer_fails_a_stricter_check(tmp_path, monkeypatch):

@@ -6,27 +6,27 @@ from itertools import combinations
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.effects import Effect, Send
+from clusterlab.core.effects import CancelTimer, Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node
+from clusterlab.course.lab_01_how_a_cluster_works.models import DEADLINE_MODELS, HEDGE_MODELS
 from clusterlab.course.lab_01_how_a_cluster_works.search import search_nodes
 from clusterlab.exercises.assertions import (
+    Assertion,
     AssertionsFromReference,
     all_of,
-    keeps,
     same,
     same_result,
 )
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
-    Crash,
     GeneratedTests,
     UnitTest,
     in_every_case,
-    in_every_order,
 )
 from clusterlab.protocols.load_balancing import Coordinator, Done, Server, Users, Work
 from clusterlab.protocols.load_balancing.fan_out import DeadlineOver, HedgeDue
@@ -41,7 +41,6 @@ They catch answers that assume there are three workers, or that the workers are 
 EVENT_LABELS = {
     Done: "part {m.request.key} of request {m.request.number} from {src}",
     DeadlineOver: "the deadline for request {m.number}",
-    Crash: "a restart",
     HedgeDue: "the hedging delay for request {m.number}",
 }
 
@@ -107,17 +106,22 @@ def _describe_leader(leader: Any) -> str:
     return f"has the workers {join_with_and(leader.workers)}, and {state}"
 
 
-# --- scatter-gather with a deadline --------------------------------------------------------------
+def _keeps_open_requests(reference: Any, _: Sequence[Effect]) -> Iterator[Assertion]:
+    """Require that each open request stays open, and that its timers are left alone."""
 
-PARTS_AND_DEADLINES = (
-    *(
-        _part_reply(1, 0, "n2"),
-        _part_reply(1, 1),
-        _part_reply(1, 2),
-        _part_reply(2, 0),
-    ),  # n2 computes n1's part
-    *(Fire(DeadlineOver(1)), Fire(DeadlineOver(2))),
-)
+    def assertion(node: Any, effects: Sequence[Effect]) -> str:
+        for number in reference.origins:
+            if number not in node.origins:
+                return f"request {number} should still be open, but {node.id} has forgotten it"
+            canceled = CancelTimer(HedgeDue(number)), CancelTimer(DeadlineOver(number))
+            if any(effect in canceled for effect in effects):
+                return f"request {number} is still open, but {node.id} cancels its timer"
+        return ""
+
+    yield assertion
+
+
+# --- scatter-gather with a deadline --------------------------------------------------------------
 
 
 def _other_sizes() -> Iterator[UnitTest]:
@@ -132,13 +136,6 @@ def _other_sizes() -> Iterator[UnitTest]:
             )
 
 
-def _after_a_restart() -> Iterator[Case]:
-    """Yield cases in which the parts of a request arrive after a crash has erased the request."""
-    parts = [_part_reply(1, part) for part in range(len(WORKERS))]
-    for arrived in range(len(parts)):
-        yield (*_scatter_events(1), *parts[:arrived], Crash(), *parts), SAME_RESPONSES
-
-
 RESPONSE_RULE = (
     "Respond to each open request exactly once, either when all its parts have arrived or at its "
     "deadline."
@@ -149,7 +146,12 @@ def _expect_response(_: Any, event: Event) -> AssertionsFromReference | None:
     subject = getattr(event, "msg", getattr(event, "timer", None))
     if not isinstance(subject, Done | DeadlineOver):
         return None
-    return all_of(SAME_RESPONSES, same(may_send=("Work",)))
+    return all_of(SAME_RESPONSES, same(may_send=("Work",)), _keeps_open_requests)
+
+
+RESPONSE_STEPS = StepRule(
+    _expect_response, ("origins",), _describe_leader, EVENT_LABELS, RESPONSE_RULE
+)
 
 
 def _deadline_demo(answer: Answer) -> Demo:
@@ -197,25 +199,16 @@ DEADLINE = Exercise(
         ),
     ),
     checks=(
-        in_every_case(
-            "parts of two requests arrive in any order, including duplicates and late arrivals",
-            _leader(deadline_ms=50),
-            lambda: in_every_order(PARTS_AND_DEADLINES, 4, SAME_RESPONSES, _scatter_events(2)),
-            RESPONSE_RULE,
-            EVENT_LABELS,
-        ),
         GeneratedTests("the leader handles any number of workers", _other_sizes),
-        in_every_case(
-            "the leader ignores the parts of a request from before its restart",
-            _leader(deadline_ms=50),
-            _after_a_restart,
-            RESPONSE_RULE,
-            EVENT_LABELS,
-        ),
         in_simulated_runs(
             "the leader responds correctly despite hedged requests and restarts",
-            StepRule(_expect_response, ("origins",), _describe_leader, EVENT_LABELS, RESPONSE_RULE),
+            RESPONSE_STEPS,
             RUNS,
+        ),
+        SmallModelCheck(
+            "the leader responds correctly in every state of two requests",
+            RESPONSE_STEPS,
+            DEADLINE_MODELS,
         ),
     ),
 )
@@ -249,12 +242,13 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
 def _expect_hedges(_: Any, event: Event) -> AssertionsFromReference | None:
     if not isinstance(event, Fire) or not isinstance(event.timer, HedgeDue):
         return None
-    return all_of(SAME_REQUESTS, SAME_RESPONSES, lambda *_: (keeps("DeadlineOver"),))
+    return all_of(SAME_REQUESTS, SAME_RESPONSES, _keeps_open_requests)
 
 
 REPLICA_RULE = (
     "Each worker's data is replicated on the next worker, and the last worker's data on the first."
 )
+HEDGE_STEPS = StepRule(_expect_hedges, ("missing",), _describe_leader, EVENT_LABELS, REPLICA_RULE)
 
 
 def _hedge_demo(answer: Answer) -> Demo:
@@ -300,8 +294,11 @@ HEDGE = Exercise(
         ),
         in_simulated_runs(
             "the leader hedges each of many requests, with two and with four workers",
-            StepRule(_expect_hedges, ("missing",), _describe_leader, EVENT_LABELS, REPLICA_RULE),
+            HEDGE_STEPS,
             RUNS,
+        ),
+        SmallModelCheck(
+            "the leader hedges correctly in every state of two requests", HEDGE_STEPS, HEDGE_MODELS
         ),
     ),
 )

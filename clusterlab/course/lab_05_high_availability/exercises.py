@@ -11,6 +11,7 @@ from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId, restart
 from clusterlab.core.spec import Buy
+from clusterlab.course.lab_05_high_availability.models import BACKUP_MODELS, MANAGER_MODELS
 from clusterlab.exercises.assertions import (
     Assertion,
     AssertionsFromReference,
@@ -26,6 +27,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
     GeneratedTests,
@@ -72,7 +74,7 @@ def _chooses_leader(node: Any, _: Sequence[Effect]) -> str:
 
 SAME_SERVER = all_of(
     same_result("promote", "it promotes", lambda m, _: f"{m.leader or 'no server yet'}"),
-    same("leader"),
+    same("leader", "epoch", "complete", "ends"),
 )
 
 
@@ -171,6 +173,15 @@ def _describe_manager(manager: Any) -> str:
     return f"has `self.complete`={manager.complete} and `self.ends`={manager.ends}"
 
 
+MANAGER_STEPS = StepRule(
+    _expect_choice,
+    ("epoch", "leader", "complete", "ends"),
+    _describe_manager,
+    REPLIES,
+    PROMOTION_RULE,
+)
+
+
 def three_server_cluster(answer: Answer) -> list[Node]:
     """Create three semi-synchronous servers, a client and the learner's manager."""
     return [*SemiSynchronous.group(3, manager_class=answer), Client("Ada", servers=("n1",))]
@@ -233,14 +244,11 @@ MANAGER = Exercise(
         ),
         in_simulated_runs(
             "the manager promotes the correct server in one failover after another",
-            StepRule(
-                _expect_choice,
-                ("epoch", "leader", "complete", "ends"),
-                _describe_manager,
-                REPLIES,
-                PROMOTION_RULE,
-            ),
+            MANAGER_STEPS,
             (_manager_run(2, 1), _manager_run(3, 1), _manager_run(4, 1)),
+        ),
+        SmallModelCheck(
+            "the manager promotes the correct server in every state", MANAGER_STEPS, MANAGER_MODELS
         ),
     ),
 )
@@ -288,7 +296,7 @@ def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator
     The node may also acknowledge its whole log.
     """
     yield from SAME_RECORDS(kit, expected_effects)
-    yield has(log=kit.log)
+    yield has(log=kit.log, epoch=kit.epoch)
     *_, answer = (effect for effect in expected_effects if isinstance(effect, Send))
     if not isinstance(answer.msg, ReplicateAck):
         yield from (sends(*answer), sends_no("ReplicateAck"))
@@ -438,6 +446,9 @@ CATCH_UP = Exercise(
             "backups catch up despite crashes and duplicates",
             BACKUP_STEPS,
             (_backup_run(2, 1), _backup_run(2, 2), _backup_run(3, 1), _backup_run(4, 1)),
+        ),
+        SmallModelCheck(
+            "a backup handles every segment in every state", BACKUP_STEPS, BACKUP_MODELS
         ),
     ),
 )

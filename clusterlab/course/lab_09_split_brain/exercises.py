@@ -1,7 +1,7 @@
 """Exercises for lab 09: fencing tokens, and a witness that votes but stores no data."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import combinations_with_replacement, product
+from itertools import product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
@@ -15,16 +15,19 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.display.sentences import name_operation
-from clusterlab.core.effects import Effect, Send, Start
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.effects import Effect, Send
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Event, Node, NodeId
+from clusterlab.core.node import Deliver, Event, Node, NodeId, durable
 from clusterlab.core.spec import Buy
+from clusterlab.course.lab_09_split_brain.models import DISK_MODELS, WITNESS_MODELS
 from clusterlab.exercises.assertions import AssertionsFromReference, has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
@@ -93,33 +96,33 @@ def _every_token() -> Iterator[Case]:
         yield (*mounted, written, late), (*refuses, after)
 
 
-def _every_history() -> Iterator[Case]:
-    """Yield every run in which the servers mount the disk three times and write two records.
-
-    A write can be late or duplicated, so it may have the token of any earlier mount.
-    """
-    for owners, tokens in ((("n1", "n2", "n1"), (1, 2, 3)), (("n2", "n2", "n1"), (2, 9, 10))):
-        mounts = [Deliver(src, ReadAll(token)) for src, token in zip(owners, tokens, strict=True)]
-        # Each write is a number of mounts so far, the mount whose token it has, and a block.
-        writes = [(n, own, block) for n in (1, 2, 3) for own in range(n) for block in (0, 1)]
-        for pair, restarts in product(combinations_with_replacement(writes, 2), (False, True)):
-            events, blocks, mounted = list[Event | Crash](), dict[int, Record](), 0
-            for count, own, block in pair:
-                src, token = owners[own], tokens[own]
-                record = Record(token, "Ada", 1 + block, ADA)
-                events += mounts[mounted:count]
-                events += (Crash(), Start()) if restarts else ()
-                events.append(Deliver(src, WriteBlock(block, record, token)))
-                mounted, newest = count, tokens[count - 1]
-                blocks |= {block: record} if token == newest else {}
-            reply = Send(src, BlockWritten(block, token) if token == newest else Fenced(newest))
-            stored = tuple(map(blocks.get, range(max(blocks, default=-1) + 1)))
-            yield events, (sends(*reply), sends_only(reply), has(blocks=stored, newest=newest))
-
-
 FENCING_RULE = (
     "The disk performs a write only if its token is at least `self.newest`. Otherwise it replies "
     "`Fenced`, so that the old primary stops."
+)
+
+
+class _CorrectDisk(Storage):
+    def on_write_block(self, src: NodeId, m: WriteBlock) -> None:
+        if m.token < self.newest:
+            self.send(src, Fenced(self.newest))
+        else:
+            self.write(src, m)
+
+
+def _expect_write(_: Any, event: Event) -> AssertionsFromReference | None:
+    is_write = isinstance(event, Deliver) and isinstance(event.msg, WriteBlock)
+    return same("blocks", "newest") if is_write else None
+
+
+def _describe_disk(disk: Any) -> str:
+    blocks = [f"token {r.epoch} wrote block {n}" for n, r in enumerate(disk.blocks) if r]
+    written = join_with_and(blocks) if blocks else "it is empty"
+    return f"was last mounted by {disk.owner} with token {disk.newest}, and {written}"
+
+
+DISK_STEPS = StepRule(
+    _expect_write, ("blocks", "newest"), _describe_disk, DISK_EVENTS, FENCING_RULE, _CorrectDisk
 )
 
 
@@ -170,12 +173,8 @@ FENCING_TOKEN = Exercise(
             FENCING_RULE,
             DISK_EVENTS,
         ),
-        in_every_case(
-            "the disk handles late and duplicate writes while the servers take turns",
-            _disk,
-            _every_history,
-            FENCING_RULE,
-            DISK_EVENTS,
+        SmallModelCheck(
+            "the disk handles late and duplicate writes in every state", DISK_STEPS, DISK_MODELS
         ),
     ),
 )
@@ -352,20 +351,33 @@ CLAIM_RULE = (
 )
 
 
+class _CorrectWitness(Witness):
+    """Also remembers which server got the latest epoch."""
+
+    granted_to: NodeId | None = durable(None)
+
+    def on_claim(self, src: NodeId, m: Claim) -> None:
+        if m.epoch <= self.epoch:
+            self.send(src, Deposed(self.epoch))
+        elif (m.last, m.length) >= (self.last, self.length):
+            self.epoch, self.granted_to = m.epoch, src
+            self.send(src, Granted(m.epoch))
+
+
 def _expect_decision(witness: Any, event: Event) -> AssertionsFromReference | None:
     if not isinstance(event, Deliver) or not isinstance(event.msg, Claim):
         return None
     if event.msg.epoch != witness.epoch:
         return same(*WITNESS_FIELDS)
-    # An answer may remember which server got the epoch, and repeat its grant to that server. The
-    # model checker finds an answer that grants it to the other one.
-    replies = [Send(event.src, reply(witness.epoch)) for reply in (Deposed, Granted)]
+    # An answer may remember which server got the epoch, and repeat its grant to that server.
+    kinds = (Deposed, Granted) if event.src == witness.granted_to else (Deposed,)
+    replies = [Send(event.src, kind(witness.epoch)) for kind in kinds]
     unchanged = has(**{name: getattr(witness, name) for name in WITNESS_FIELDS})
     is_behind = (event.msg.last, event.msg.length) < (witness.last, witness.length)
 
     def replies_somehow(node: Node, effects: Sequence[Effect]) -> str:
-        deposed, granted = (sends(*reply)(node, effects) for reply in replies)
-        return deposed if granted and not is_behind else ""
+        problems = [sends(*reply)(node, effects) for reply in replies]
+        return problems[0] if all(problems) and not is_behind else ""
 
     return lambda *_: (replies_somehow, sends_only(*replies), unchanged)
 
@@ -380,6 +392,7 @@ WITNESS_STEPS = StepRule(
     lambda w: f"has `epoch`={w.epoch}, `last`={w.last} and `length`={w.length}",
     WITNESS_EVENTS,
     CLAIM_RULE,
+    _CorrectWitness,
 )
 
 
@@ -475,7 +488,7 @@ WITNESS = Exercise(
             lambda answer: Model(
                 pair_with_witness(answer),
                 properties=(NOTHING_IS_LOST,),
-                bounds=Bounds(after=BOTH_CLAIM, constraint=up_to(3), states_max=60_000),
+                bounds=Bounds(after=BOTH_CLAIM, constraint=up_to(3), states_max=15_000),
             ),
             allow_partial=True,
         ),
@@ -493,6 +506,11 @@ WITNESS = Exercise(
             "the witness decides correctly in one failover after another",
             WITNESS_STEPS,
             [_witness_run(seed) for seed in range(3)],
+        ),
+        SmallModelCheck(
+            "the witness decides every claim correctly in every state",
+            WITNESS_STEPS,
+            WITNESS_MODELS,
         ),
     ),
 )

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
-from itertools import combinations, product
+from itertools import chain, combinations, permutations, product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
@@ -29,7 +29,7 @@ from clusterlab.protocols.dynamo.versions import descends, latest_versions
 from clusterlab.replay.changes import abbreviate
 
 
-def _version(value: str, client: NodeId, *vector: tuple[NodeId, int]) -> Version:
+def _version(value: Any, client: NodeId, *vector: tuple[NodeId, int]) -> Version:
     return Version(value, (sum(count for _, count in vector), client, 1), vector)
 
 
@@ -43,6 +43,8 @@ It has the highest tag, although it supersedes no other version.
 """
 AFTER_A_AND_B = _version("c, after a and b", "c1", ("n1", 1), ("n2", 2))
 AFTER_A = _version("d, after a", "c2", ("n1", 2))
+BACK_TO_A = _version("a", "c3", ("n1", 2), ("n3", 2))
+"""A write that restores an earlier value. It supersedes A, the write after A, and `SAME_VALUE`."""
 
 
 NOT_SUPERSEDED = partial(latest_versions, order="vector")
@@ -93,12 +95,12 @@ def _describe(registers: Any) -> str:
     """Format a state as `x=[a | b]`. A state with an unexpected structure is shown as its repr."""
     try:
         held = {
-            key: " | ".join(version.value or "(empty)" for version in versions)
+            key: " | ".join(str(version.value) or "(empty)" for version in versions)
             for key, versions in registers
         }
     except (TypeError, ValueError, AttributeError):
         return abbreviate(registers, exact=True)
-    return " ".join(f"{key}=[{values}]" for key, values in held.items()) or "nothing"
+    return " ".join(f"{key or repr(key)}=[{values}]" for key, values in held.items()) or "nothing"
 
 
 # --- model checking ------------------------------------------------------------------------------
@@ -200,20 +202,36 @@ def siblings_model(nodes: Nodes) -> Model:
 
 
 def _every_pair() -> Iterator[MergeTest]:
-    """Yield a test for every pair of states with concurrent versions of one or two keys."""
+    """Yield a test for every pair of states with concurrent versions of one key."""
     every = sorted(
-        (VERSION_A, VERSION_B, SAME_VALUE, EMPTY_VALUE, AFTER_A_AND_B, AFTER_A),
+        (VERSION_A, VERSION_B, SAME_VALUE, EMPTY_VALUE, AFTER_A_AND_B, AFTER_A, BACK_TO_A),
         key=lambda version: version.tag,
     )
     sets = (some for size in range(5) for some in combinations(every, size))
     held = [some for some in sets if NOT_SUPERSEDED(some) == some]
     for local, remote in product(held, held):
-        for first, second in (
-            (_registers(x=local), _registers(x=remote)),
-            (_registers(x=local, y=remote), _registers(y=local)),
-            (_registers(y=local), _registers(x=remote)),
-        ):
-            yield MergeTest(MERGE_RULE, first, second)
+        yield MergeTest(MERGE_RULE, _registers(x=local), _registers(x=remote))
+
+
+def _every_relation() -> Iterator[MergeTest]:
+    """Yield a test for every way in which two replicas can differ in each of three keys."""
+    old, new, rival = (VERSION_A,), (AFTER_A,), (VERSION_B,)
+    relations = ((), ()), (old, ()), ((), old), (old, old), (old, new), (new, old), (old, rival)
+    for x, y, z in product((*relations, (rival, (*rival, *new))), repeat=3):
+        mine, theirs = (_registers(x=x[side], y=y[side], z=z[side]) for side in (0, 1))
+        yield MergeTest(MERGE_RULE, mine, theirs)
+    many = [dict(zip("abcdefg", side, strict=True)) for side in zip(*relations, strict=True)]
+    yield MergeTest(MERGE_RULE, _registers(**many[0]), _registers(**many[1]))
+
+
+def _every_value() -> Iterator[MergeTest]:
+    """Yield tests with keys and values that are false in an `if`, and with two-digit counters."""
+    values = ("a", "", 0, None)
+    vectors = ((("n1", 9),), (("n1", 10),), (("n2", 9),), (("n1", 9), ("n2", 1)))
+    pairs = product(("x", ""), product(values, values), permutations(vectors, 2))
+    for key, (one, other), (first, second) in pairs:
+        mine, theirs = _version(one, "c1", *first), _version(other, "c2", *second)
+        yield MergeTest(MERGE_RULE, ((key, (mine,)),), ((key, (theirs,)),))
 
 
 def _registers(**keys: tuple[Version, ...]) -> Registers:
@@ -317,7 +335,7 @@ MERGE = Exercise(
             no_progress_hint="Keep concurrent writes as siblings, so that a client can merge them "
             "later.",
         ),
-        GeneratedTests(MERGE_RULE, _every_pair),
+        GeneratedTests(MERGE_RULE, lambda: chain(_every_pair(), _every_relation(), _every_value())),
         in_simulated_runs(
             "one, two and four replicas merge despite crashes and duplicates",
             REPLICA_STEPS,

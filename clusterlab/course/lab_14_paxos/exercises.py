@@ -19,6 +19,7 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, restart
+from clusterlab.course.lab_14_paxos.models import ACCEPTOR_MODELS, PROPOSER_MODELS
 from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import learner_agreement
 from clusterlab.exercises.assertions import (
@@ -45,6 +46,7 @@ from clusterlab.exercises.exercise import (
 )
 from clusterlab.exercises.searches import STATES_MAX, ModelCheck, to_check_result, without_messages
 from clusterlab.exercises.simulated_runs import UNRELIABLE, Run, StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import Case, Crash, EventDescriptions, GeneratedTests, UnitTest
 from clusterlab.experiments.paxos.models import duel, has_no_votes
 from clusterlab.protocols.paxos import (
@@ -53,6 +55,7 @@ from clusterlab.protocols.paxos import (
     Acceptor,
     Ballot,
     Learner,
+    Nack,
     Prepare,
     Promise,
     Proposal,
@@ -196,27 +199,16 @@ SAME_VOTE = same_result("have accepted", "it has accepted", lambda a, _: _propos
 def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Assertion]:
     """Require the same state and replies as the reference acceptor.
 
-    The acceptor may also send Accepted to the proposer, and may repeat its latest Promise.
+    The acceptor may also send Accepted to the proposer, and may repeat its latest Promise. A Nack
+    is optional.
     """
-    sent = [effect for effect in expected_effects if isinstance(effect, Send)]
+    sent = [e for e in expected_effects if isinstance(e, Send) and not isinstance(e.msg, Nack)]
     yield from SAME_VOTE(kit, expected_effects)
     yield has(promised=kit.promised, accepted=kit.accepted)
     yield _reports(kit.accepted)
     yield from (sends(*message) for message in sent)
     more = (Promise(kit.promised, kit.accepted), *(message.msg for message in sent))
     yield sends_only(*sent, *(Send(kit.promised.proposer, msg) for msg in more), may_send=("Nack",))
-
-
-def _every_request() -> Iterator[UnitTest]:
-    """Yield a test for every sequence of up to three requests, using four ballots."""
-    # Rounds 9 and 10 catch answers that compare ballots as strings. Each value appears under two
-    # ballots, to check that the acceptor stores the later one.
-    ballots = (BALLOT_1, Ballot(1, "p2"), Ballot(9, "p1"), Ballot(10, "p2"))
-    requests: list[Any] = [Prepare(ballot) for ballot in ballots]
-    requests += map(Accept, ballots, ("Ada", "Bob", "Bob", "Ada"))
-    for length in (1, 2, 3):
-        for sequence in product(requests, repeat=length):
-            yield _acceptor_test("", sequence, same_state_and_replies)
 
 
 def _run(size: int, seed: int) -> Run:
@@ -326,8 +318,10 @@ ACCEPTOR = Exercise(
             crashes=1,
             crashable=("a1",),
         ),
-        GeneratedTests("the acceptor handles requests in any order", _every_request),
         in_simulated_runs("acceptors serve three competing proposers", ACCEPTOR_STEPS, RUNS),
+        SmallModelCheck(
+            "the acceptor handles every request in every state", ACCEPTOR_STEPS, ACCEPTOR_MODELS
+        ),
     ),
 )
 
@@ -560,6 +554,9 @@ PROPOSER = RuleToInvent(
             "proposers handle late and duplicate promises from one to four acceptors",
             PROPOSER_STEPS,
             RUNS,
+        ),
+        SmallModelCheck(
+            "the proposer handles every promise in every state", PROPOSER_STEPS, PROPOSER_MODELS
         ),
     ),
 )

@@ -15,11 +15,13 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node, restart
 from clusterlab.core.spec import Buy
+from clusterlab.course.lab_14_paxos.models import SLOT_MODELS
 from clusterlab.exercises.assertions import AssertionsFromReference, same_result, sends, sends_no
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, after_searches
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
@@ -97,18 +99,24 @@ def _describe_report(report: Promise) -> str:
 
 
 def _every_slot() -> Iterator[MethodTest]:
-    """Yield a test of the command for slot 2, for every combination of three reports."""
-    # None is also a valid command. It is the no-op that a later leader may have put in the slot.
-    for values in (("Ada", "Bob", "Cy"), ("Cy", "Bob", "Ada"), ("Ada", None, None)):
-        one, two, three = map(Proposal, (BALLOT_1, BALLOT_2, Ballot(2, "n3")), values)
-        other = Proposal(Ballot(2, "n9"), "Dee")
-        possible = (
-            *((1, ()), (1, (other,)), (1, (other, None)), (3, (other,)), (2, ())),
-            *((1, (None, one)), (2, (one, other)), (1, (other, two, other)), (2, (three,))),
-        )
-        for combination in product(possible, repeat=3):
-            reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
-            yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
+    """Yield a test for every combination of three reports, by their shapes and by their values."""
+    one, two, three = map(Proposal, (BALLOT_1, BALLOT_2, Ballot(2, "n3")), ("Bob", "Cy", "Ada"))
+    other = Proposal(Ballot(2, "n9"), "Dee")
+    shapes = (
+        *((1, ()), (1, (other,)), (1, (other, None)), (3, (other,)), (2, ())),
+        *((1, (None, one)), (2, (one, other)), (1, (other, two, other)), (2, (three,))),
+    )
+    for combination in product(shapes, repeat=3):
+        reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
+        yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
+    # None is also a valid command. It is the no-op that a leader may have put in the slot.
+    ballots = (BALLOT_1, Ballot(2, "n1"), BALLOT_2)
+    for size, values in product((2, 3), product(("Ada", "Bob", None), repeat=3)):
+        for chosen in permutations(map(Proposal, ballots, values), size):
+            reports = [Promise(BALLOT_3, 1, (proposal,)) for proposal in chosen]
+            yield _SlotTest(
+                SLOT_RULE, _first_server, "pick_command", (1, reports), SLOT_EXPLANATION
+            )
     # Clusters of one to seven replicas have majorities of one to four. As strings, 10 is below 9.
     proposals = map(Proposal, (Ballot(n, "n2") for n in (10, 9, 2, 1)), ("Bob", "Cy", "Ada", "Ada"))
     late = [Promise(Ballot(11, "n1"), 7, (None, proposal)) for proposal in proposals]
@@ -220,6 +228,9 @@ SLOTS = Exercise(
             "new leaders of one to four replicas fill their slots",
             LEADER_STEPS,
             (_run(1, 1), _run(2, 1), _run(3, 1), _run(4, 1)),
+        ),
+        SmallModelCheck(
+            "a new leader fills its slots correctly in every state", LEADER_STEPS, SLOT_MODELS
         ),
         FuzzCheck(
             "random faults on three replicas with three clients",

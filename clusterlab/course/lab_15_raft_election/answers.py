@@ -1,6 +1,6 @@
 """Correct answers to the exercises in lab 15. `answers.toml` derives known mistakes from them."""
 
-from clusterlab.core.node import volatile
+from clusterlab.core.node import durable, volatile
 from clusterlab.protocols.raft import FOLLOWER, ElectionTimeout, Raft, VoteReply
 from clusterlab.protocols.raft.snapshots import Snapshots
 
@@ -65,6 +65,25 @@ class KeepsAllVotes(Raft):
         self.send(src, VoteReply(self.current_term, granted))
 
 
+class RepeatsReplies(Raft):
+    """Answers a duplicate from memory, because a candidate's log is fixed during its election."""
+
+    replies: dict[str, VoteReply] = durable({})
+
+    def on_request_vote(self, src, m):
+        if m.term < self.current_term:
+            self.send(src, VoteReply(self.current_term, False))
+            return
+        self.replies = {name: r for name, r in self.replies.items() if r.term == m.term}
+        if src not in self.replies:
+            granted = self.voted_for in (None, src) and self.is_up_to_date(m)
+            self.replies[src] = VoteReply(m.term, granted)
+            if granted:
+                self.voted_for = src
+                self.reset_election_timer()
+        self.send(src, self.replies[src])
+
+
 # --- the election restriction --------------------------------------------------------------------
 
 
@@ -87,6 +106,12 @@ class WithSnapshots(Snapshots):
 
 RIGHT = {
     "15/step-down": (StepDownSolution,),
-    "15/request-vote": (RequestVoteSolution, RepliesFirst, UsesLongestTimeout, KeepsAllVotes),
+    "15/request-vote": (
+        RequestVoteSolution,
+        RepliesFirst,
+        UsesLongestTimeout,
+        KeepsAllVotes,
+        RepeatsReplies,
+    ),
     "15/election-restriction": (RestrictionSolution, WithSnapshots),
 }

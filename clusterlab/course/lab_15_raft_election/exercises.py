@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from itertools import product
+from itertools import combinations_with_replacement, product
 from typing import Any
 
 from clusterlab.check.invariants import raft as invariants
@@ -14,6 +14,11 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId
 from clusterlab.core.spec import Buy
+from clusterlab.course.lab_15_raft_election.models import (
+    COMPARING_MODELS,
+    STEP_DOWN_MODELS,
+    VOTING_MODELS,
+)
 from clusterlab.course.lab_15_raft_election.runs import describe_log, raft_run
 from clusterlab.course.planted_bugs.raft_election import COMPLETENESS_PROPERTIES
 from clusterlab.exercises.assertions import (
@@ -25,12 +30,14 @@ from clusterlab.exercises.assertions import (
     same,
     same_result,
     sends,
+    sends_only,
     sets,
 )
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, RuleToInvent
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.simulated_runs import StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
@@ -176,10 +183,10 @@ def _every_request() -> Iterator[Case]:
 
 
 def _every_log() -> Iterator[MethodTest]:
-    """Yield a test for every pair of logs, described by their last terms and lengths."""
-    ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1)]
-    for (term, length), (last, index) in product(ends, (*ends, (1, 2_000_000))):
-        log = (1,) * (length - 1) + (term,) if length else ()
+    """Yield a test for every log of up to three entries, with every end of the candidate's log."""
+    logs = [terms for size in range(4) for terms in combinations_with_replacement((1, 2, 3), size)]
+    ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1), (1, 2_000_000)]
+    for log, (last, index) in product((*logs, (1,) * 200, (1000,)), ends):
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
         yield MethodTest(
@@ -216,9 +223,9 @@ def _every_role() -> Iterator[Case]:
             yield (*events, Deliver("n3", RequestVote(4, 9, 3))), follows
 
 
-# --- the steps of simulated runs -----------------------------------------------------------------
+# --- the steps of running nodes ------------------------------------------------------------------
 
-RUNS = (raft_run(2, 1), raft_run(3, 1), raft_run(3, 2), raft_run(4, 1), raft_run(5, 1))
+RUNS = (raft_run(2, 1), raft_run(3, 1), raft_run(4, 1), raft_run(5, 1))
 STATE_FIELDS = (*VOTE_FIELDS, "log", "commit_index")
 
 
@@ -256,27 +263,38 @@ def _late_vote(
         grants = may_grant and _describe_vote(node, effects) == "yes"
         reply = sends(candidate, VoteReply(reference.current_term, grants))
         vote = has(voted_for=candidate if grants else voted_for)
-        return reply(node, effects) or vote(node, effects)
+        one_reply = sends_only(Send(candidate, VoteReply(reference.current_term, grants)))
+        return reply(node, effects) or one_reply(node, effects) or vote(node, effects)
 
     yield assertion
-    yield has(role=reference.role, leader_id=reference.leader_id, log=reference.log)
-    yield keeps("ElectionTimeout")
+    yield has(**{name: getattr(reference, name) for name in STATE_FIELDS if name != "voted_for"})
 
 
 def _expect_vote(server: Any, event: Event) -> AssertionsFromReference | None:
     if not isinstance(event, Deliver) or not isinstance(event.msg, RequestVote):
         return None
+    vote = all_of(SAME_VOTE, same(*STATE_FIELDS, timers=("ElectionTimeout",)))
     if event.msg.term == server.current_term:
-        if server.leader_id is not None and server.voted_for in (None, event.src):
-            return partial(_late_vote, server.voted_for, event.src)
-        if server.voted_for == event.src:  # resetting the timer again is optional
-            return all_of(SAME_VOTE, same(*STATE_FIELDS, also=(keeps("ElectionTimeout"),)))
-    return all_of(SAME_VOTE, same(*STATE_FIELDS, timers=("ElectionTimeout",)))
+        # After a restart, only the log still shows that the term has a leader.
+        has_leader = server.leader_id or server.term_at(server.last_log_index) == event.msg.term
+        if has_leader and server.voted_for in (None, event.src):
+            vote = partial(_late_vote, server.voted_for, event.src)
+        elif server.voted_for == event.src:  # resetting the timer again is optional
+            vote = all_of(SAME_VOTE, same(*STATE_FIELDS))
+    return all_of(vote, _nothing_else_changes)
+
+
+def _nothing_else_changes(reference: Any, _: Sequence[Effect]) -> Iterator[Assertion]:
+    yield keeps("HeartbeatDue" if reference.role == LEADER else "ElectionTimeout")
+    others = ("votes", "match_index", "last_applied", "machine", "sessions")
+    yield has(**{name: getattr(reference, name) for name in others})
 
 
 def _expect_comparison(_: Any, event: Event) -> AssertionsFromReference | None:
     is_request = isinstance(event, Deliver) and isinstance(event.msg, RequestVote)
-    return SAME_VOTE if is_request else None
+    return (
+        all_of(SAME_VOTE, same(*STATE_FIELDS, timers=("ElectionTimeout",))) if is_request else None
+    )
 
 
 STEP_DOWN_EXPLANATION = (
@@ -284,7 +302,15 @@ STEP_DOWN_EXPLANATION = (
     "Nothing else changes, and a follower's election timer must be running."
 )
 VOTE_EXPLANATION = (
-    "Granting a vote records it and resets the election timer. Rejecting a request changes nothing."
+    "A server votes for at most one candidate in a term. Granting a vote records it and resets the "
+    "election timer. Rejecting a request changes nothing."
+)
+STEP_DOWN_STEPS = StepRule(
+    _expect_step_down, STATE_FIELDS, _describe_server, EVENTS, STEP_DOWN_EXPLANATION
+)
+VOTING_STEPS = StepRule(_expect_vote, STATE_FIELDS, _describe_server, WITH_LOGS, VOTE_EXPLANATION)
+COMPARING_STEPS = StepRule(
+    _expect_comparison, STATE_FIELDS, _describe_server, WITH_LOGS, UP_TO_DATE_EXPLANATION
 )
 
 
@@ -320,7 +346,7 @@ STEP_DOWN = Exercise(
             lambda answer: Model(
                 answer.group(3),
                 properties=ELECTION_PROPERTIES,
-                bounds=Bounds(constraint=up_to(2, 1), timers=timer_limits(2), states_max=40_000),
+                bounds=Bounds(constraint=up_to(2, 1), timers=timer_limits(2), states_max=15_000),
             ),
             no_progress_hint=IDLE_HINT,
             allow_partial=True,
@@ -333,12 +359,9 @@ STEP_DOWN = Exercise(
             EVENTS,
         ),
         in_simulated_runs(
-            "servers step down despite crashes and duplicates",
-            StepRule(
-                _expect_step_down, STATE_FIELDS, _describe_server, EVENTS, STEP_DOWN_EXPLANATION
-            ),
-            RUNS,
+            "servers step down despite crashes and duplicates", STEP_DOWN_STEPS, RUNS
         ),
+        SmallModelCheck("a server steps down in every state", STEP_DOWN_STEPS, STEP_DOWN_MODELS),
     ),
 )
 
@@ -447,10 +470,9 @@ REQUEST_VOTE = Exercise(
             ),
         ),
         in_simulated_runs(
-            "servers vote correctly despite crashes and duplicates",
-            StepRule(_expect_vote, STATE_FIELDS, _describe_server, WITH_LOGS, VOTE_EXPLANATION),
-            RUNS,
+            "servers vote correctly despite crashes and duplicates", VOTING_STEPS, RUNS
         ),
+        SmallModelCheck("a server votes correctly in every state", VOTING_STEPS, VOTING_MODELS),
     ),
 )
 
@@ -505,15 +527,10 @@ RESTRICTION = RuleToInvent(
         ),
         GeneratedTests(UP_TO_DATE_RULE, _every_log),
         in_simulated_runs(
-            "servers compare logs correctly despite crashes and duplicates",
-            StepRule(
-                _expect_comparison,
-                STATE_FIELDS,
-                _describe_server,
-                WITH_LOGS,
-                UP_TO_DATE_EXPLANATION,
-            ),
-            RUNS,
+            "servers compare logs correctly despite crashes and duplicates", COMPARING_STEPS, RUNS
+        ),
+        SmallModelCheck(
+            "a server compares logs correctly in every state", COMPARING_STEPS, COMPARING_MODELS
         ),
     ),
 )

@@ -21,11 +21,13 @@ from clusterlab.core.node import Deliver, Event, Fire, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Buy
 from clusterlab.course.lab_15_raft_election.runs import describe_log, format_terms, raft_run
+from clusterlab.course.lab_16_raft_replication.models import FOLLOWER_MODELS, LEADER_MODELS
 from clusterlab.exercises.assertions import (
     Assertion,
     AssertionsFromReference,
     all_of,
     has,
+    keeps,
     same,
     same_result,
 )
@@ -33,6 +35,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, RuleToInvent
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.simulated_runs import StepRule, in_simulated_runs
+from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
 from clusterlab.experiments.raft.models import (
     append_exchange,
@@ -44,6 +47,7 @@ from clusterlab.experiments.raft.models import (
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import (
+    CANDIDATE,
     LEADER,
     AppendEntries,
     AppendReply,
@@ -177,7 +181,10 @@ STATE_FIELDS = ("current_term", "role", "log", "commit_index")
 def _expect_merge(server: Any, event: Event) -> AssertionsFromReference | None:
     if not isinstance(event, Deliver) or not isinstance(event.msg, AppendEntries):
         return None
-    return SAME_LOG if event.msg.term >= server.current_term else None
+    if event.msg.term < server.current_term:
+        return None
+    others = ("voted_for", "leader_id", "last_applied", "machine", "sessions")
+    return all_of(SAME_LOG, same(*STATE_FIELDS, *others, also=(keeps("ElectionTimeout"),)))
 
 
 FOLLOWER_STEPS = StepRule(
@@ -243,6 +250,9 @@ APPEND_ENTRIES = Exercise(
             "followers handle AppendEntries despite crashes and duplicates",
             FOLLOWER_STEPS,
             (raft_run(2, 1), raft_run(3, 1), raft_run(3, 2, entries_max=2), raft_run(4, 1)),
+        ),
+        SmallModelCheck(
+            "a follower handles every AppendEntries in every state", FOLLOWER_STEPS, FOLLOWER_MODELS
         ),
         ModelCheck(
             "runs in which Ada's order conflicts with Bob's in an old leader's log",
@@ -324,6 +334,7 @@ def _safe_commit(reference: Any, _: Sequence[Effect]) -> Iterator[Assertion]:
         return has(commit_index=index)(node, effects) or has(last_applied=index)(node, effects)
 
     yield assertion
+    yield has(log=reference.log, role=reference.role, current_term=reference.current_term)
 
 
 def _same_messages(reference: Any, effects: Sequence[Effect]) -> Iterator[Assertion]:
@@ -368,14 +379,18 @@ COMMIT_EXPLANATION = (
 
 def _expect_commit(server: Any, event: Event) -> AssertionsFromReference | None:
     """Check each step in which a leader appends entries, or a follower acknowledges them."""
-    if isinstance(event, Deliver) and isinstance(event.msg, AppendReply):
+    if isinstance(event, Deliver) and isinstance(event.msg, AppendReply | Request):
         return _safe_commit if server.role == LEADER else None
+    if isinstance(event, Deliver) and isinstance(event.msg, VoteReply):
+        return _safe_commit if server.role == CANDIDATE else None
     return None if server.peers else _safe_commit
 
 
 def _describe_leader(server: Any) -> str:
     if not server.peers:
         return f"is the only server in its cluster, and {describe_log(server)}"
+    if server.role == CANDIDATE:
+        return f"is a candidate in term {server.current_term}, and {describe_log(server)}"
     matches = join_with_and(f"{index} for {peer}" for peer, index in server.match_index.items())
     role = f"leads term {server.current_term} with the match indexes {matches}"
     return f"{role}, and {describe_log(server)}"
@@ -387,6 +402,8 @@ LEADER_STEPS = StepRule(
     _describe_leader,
     {
         AppendReply: "{src}'s acknowledgment up to index {m.match_index}",
+        VoteReply: "{src}'s vote",
+        Request: "a customer's order",
         ElectionTimeout: "it elects itself and appends a no-op",
     },
     COMMIT_EXPLANATION,
@@ -451,6 +468,7 @@ COMMIT_RULE = RuleToInvent(
                 raft_run(4, 1),
             ),
         ),
+        SmallModelCheck("a leader commits correctly in every state", LEADER_STEPS, LEADER_MODELS),
         ModelCheck(
             "runs in which Ada's order has reached a majority (Figure 8)",
             lambda answer: Model(
