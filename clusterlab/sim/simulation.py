@@ -24,7 +24,7 @@ import math
 import weakref
 from bisect import bisect_right
 from collections.abc import Callable, Iterable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from heapq import heappop, heappush
 from operator import attrgetter
 from random import Random
@@ -401,8 +401,9 @@ class Simulation(BaseCluster):
 
     def stop(self) -> None:
         """End the simulation. Its trace and history remain readable."""
-        self.halt()
-        self._stopped = True
+        with nullcontext() if self._pacer is None else self._lock:  # not in the middle of a tick
+            self._stopped = True  # first, or a waiter would go on without playback
+            self.halt()
         self._run_stop_callbacks()
 
     def _wait_during_playback(self, is_done: Callable[[], bool], wait: Wait) -> bool:
@@ -410,20 +411,25 @@ class Simulation(BaseCluster):
 
         If an event raises an exception, playback stops and the exception is raised here.
         """
-        pace = self._pacer
-        if pace is None:
-            return False
 
         def poll() -> None:
             self._used_at_count = len(self._records)
             wait.poll()
 
-        try:
-            return pace.wait(is_done, poll)
-        except Exception:
-            if self._pacer is pace and pace.failed:
-                self.halt()
-            raise
+        ended = None
+        while True:
+            with self._lock:  # a change of speed replaces the pacer
+                pace = self._pacer
+            if pace is None or pace is ended:
+                return False
+            try:
+                if pace.wait(is_done, poll):
+                    return True
+            except Exception:
+                if self._pacer is pace and pace.failed:
+                    self.halt()
+                raise
+            ended = pace
 
     # --- manual stepping ---
     # These methods ignore due times and, except for `step`, don't advance virtual time.

@@ -256,6 +256,29 @@ def test_stopping_a_cluster_raises_in_waiting_threads() -> None:
         sim.run_until(lambda: False)
 
 
+def test_a_waiter_that_sees_playback_end_also_sees_that_the_cluster_has_stopped(monkeypatch):
+    sim, seen, stop = counting(), list[bool](), Pacer.stop
+    sim.play()
+    monkeypatch.setattr(Pacer, "stop", lambda pacer: (stop(pacer), seen.append(sim.is_running)))
+    sim.stop()
+    assert seen == [False]
+
+
+def test_a_wait_stays_at_the_pace_of_playback_when_the_speed_changes() -> None:
+    sim, polls = counting(), list[float]()
+
+    def change_speed_once() -> bool:
+        polls.append(sim.now_ms)
+        if len(polls) == 1:
+            sim.play(speed=1e-6)
+        return len(polls) == 3
+
+    sim.play(speed=1e-6)
+    sim.run_until(change_speed_once)
+    sim.stop()
+    assert sim.now_ms < 10, "the first event isn't due yet"
+
+
 def run(monkeypatch: pytest.MonkeyPatch, seconds_a_part: float) -> str:
     clock = [0.0]
 

@@ -209,10 +209,12 @@ class SlowToRestart(FakeCluster):
     def _apply(self, fault: Fault) -> bool:
         if isinstance(fault, Restart):
             assert self.go_on.wait(60)
+        changed = super()._apply(fault)  # first, because the next command waits for the health
+        if isinstance(fault, Restart):
             self.dead.remove(fault.node)
         elif isinstance(fault, Kill):
             self.dead.add(fault.node)
-        return super()._apply(fault)
+        return changed
 
 
 def wait_until(condition: Callable[[], object]) -> None:
