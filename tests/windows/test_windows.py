@@ -199,8 +199,10 @@ def without_timers(monkeypatch):
 
 @timeouts.must_terminate
 def loops():
+    """Makes no calls, or the signal could arrive inside a profiler's hook instead of here."""
+    count = 0
     while True:
-        time.monotonic()
+        count += 1
 
 
 def test_a_loop_is_stopped_without_the_kernels_timers(without_timers):
@@ -216,20 +218,12 @@ def test_a_loop_is_stopped_without_the_kernels_timers(without_timers):
         pass
 
 
-@timeouts.must_terminate
-def loops_without_calls():
-    """A call would enter the profiler's hook, where a signal's handler goes unobserved."""
-    count = 0
-    while True:
-        count += 1
-
-
 @pytest.mark.parametrize("cpu_time_only", [False, True])
 def test_the_timers_clocks_are_not_blamed_on_the_learners_code(without_timers, cpu_time_only):
     timeouts.start_watchdog(cpu_time_only=cpu_time_only)
     timeouts.limit_cpu_time(1000)
     with record_impure_calls(frozenset()) as calls, pytest.raises(timeouts.HandlerTimeout):
-        loops_without_calls()
+        loops()
     assert not calls
 
 
