@@ -52,12 +52,13 @@ def ask_number(console: Console, prompt: str, highest: int, advice: str) -> int 
     return ask(console, prompt, parse)
 
 
-def ask_yes_or_no(console: Console, question: str) -> bool:
-    """Return whether the user answers yes. An empty reply means no."""
+def ask_yes_or_no(console: Console, question: str, *, default: bool = False) -> bool:
+    """Return whether the user answers yes. An empty reply means `default`."""
 
     def parse(reply: str) -> bool:
         if reply[0] in "yYnN":
             return reply[0] in "yY"
-        raise ScenarioError("Type y for yes, or Enter for no.")
+        raise ScenarioError(f"Type y for yes, or {'n' if default else 'Enter'} for no.")
 
-    return bool(ask(console, f"{question} [y/N] ", parse))
+    reply = ask(console, f"{question} {'[Y/n]' if default else '[y/N]'} ", parse)
+    return default if reply is None else reply

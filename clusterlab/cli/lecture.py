@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from contextlib import ExitStack
+from functools import partial
 
 from rich.console import Console
 
+from clusterlab._runtime.prompts import ask_yes_or_no
 from clusterlab.cli.share import add_address_arguments
 
 SUMMARY = "give a 50-minute lecture, with polls and a cluster to attack"
+RETURN_S = 6.0
+"""How long the private page has to reconnect after a restart, before another one is opened."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -21,6 +26,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--no-browser", action="store_true", help="print the URL instead of opening a browser"
     )
+    parser.add_argument(
+        "--resume",
+        action=argparse.BooleanOptionalAction,
+        help="continue where the lecture stopped, with its votes and links (default: ask, if that "
+        "was within three hours; without a terminal, continue unless the notebook has changed)",
+    )
     add_address_arguments(parser)
 
 
@@ -30,8 +41,9 @@ def run(options: argparse.Namespace) -> int:
     import webbrowser
 
     from clusterlab.classroom.sharing import Address, codes, lecture_file, open_room, terminal
+    from clusterlab.classroom.sharing.bookmark import Bookmark
     from clusterlab.classroom.sharing.lecture import Lecture
-    from clusterlab.classroom.sharing.room import stage_of
+    from clusterlab.classroom.sharing.room import Room, stage_of
     from clusterlab.workspace.my_labs import open_lab
 
     if options.edit:
@@ -40,16 +52,40 @@ def run(options: argparse.Namespace) -> int:
     console = Console(highlight=False, markup=False)
     path = lecture_file.find_lecture(options.name)
     address = Address(options.host, options.port, options.code, options.public_url)
+    say = partial(console.print, soft_wrap=True)
+    bookmark, resumes = Bookmark(path, say), options.resume
+    if resumes is None and bookmark.is_recent:
+        if sys.stdin and sys.stdin.isatty() and console.is_terminal:
+            resumes = ask_yes_or_no(console, f"Resume at {bookmark.summary}?", default=True)
+        else:
+            resumes = not bookmark.is_edited
+    resumes = bool(resumes and bookmark.summary)
     with ExitStack() as cleanup:
-        room = open_room(address, default_code=codes.short_code())
-        cleanup.callback(room.close)
-        console.print(f"Preparing {path}", soft_wrap=True)
+        say(f"Preparing {path}")
         with console.status("Recording the runs"):
-            lecture = Lecture(lecture_file.load_slides(path), room)
-        cleanup.callback(lecture.stop)
-        terminal.invite(console, room, with_qr_code=False)
-        console.print("To end the lecture, press Ctrl-C. If you want the votes, save them first.")
+            lecture = Lecture(lecture_file.load_slides(path), Room())
+            cleanup.callback(lecture.stop)
+            screens = stage_of(lecture.room).screens
+            screens.warnings += lecture.try_attacks()
+        for warning in screens.warnings:
+            say(warning)
+        if bookmark.is_edited or not resumes:
+            bookmark.keep_votes()
+        earlier = bookmark.resume(lecture) if resumes else codes.Access(codes.short_code())
+        cleanup.callback(open_room(address, lecture.room, earlier).close)
+        cleanup.callback(bookmark.save, lecture, is_final=True)
+        if resumes:
+            pages = "reconnect by themselves" if screens.access == earlier else "need the new links"
+            say(f"Resumed at slide {lecture.route.place.slide + 1}. Open pages {pages}.")
+        terminal.invite(console, lecture.room, with_qr_code=False)
+        say("To end the lecture, press Ctrl-C. The same command resumes it, with the votes.")
+
+        def open_private_page() -> None:
+            if not any(screen.is_private for screen in list(screens.open.values())):
+                webbrowser.open(screens.teacher_link)
+
         if not options.no_browser:  # some browsers block the call until they are closed
-            link = stage_of(room).screens.teacher_link
-            threading.Thread(target=webbrowser.open, args=[link], daemon=True).start()
-        lecture.serve()
+            opener = threading.Timer(RETURN_S if resumes else 0, open_private_page)
+            opener.daemon = True
+            opener.start()
+        lecture.serve(partial(bookmark.save, lecture))

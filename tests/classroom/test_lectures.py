@@ -3,7 +3,6 @@
 import json
 from functools import cache
 from itertools import accumulate, pairwise
-from random import Random
 
 import pytest
 from playwright.sync_api import expect
@@ -106,28 +105,6 @@ def test_the_class_sees_the_run_of_its_own_choice(give, by_hands):
         assert option.outcome in desk.state["slide"]["caption"]
 
 
-def test_going_back_reopens_a_vote_until_its_answer_is_known(give):
-    desk = give("raft")
-    open_vote(desk, "The leader crashes")
-    phone = Tab(desk.room, "a")
-    phone.send("vote", option=1)
-    for kind, is_open in (("results", True), ("answer", False)):
-        advance_to(desk, kind)
-        open_vote(desk, "The leader crashes")
-        seen = phone.last("room")["question"]
-        assert (seen["open"], seen["chosen"]) == (is_open, 1)
-
-
-def test_stray_commands_never_stop_a_lecture(give):
-    desk, random = give("failover"), Random(1)
-    phone = Tab(desk.room, "a")
-    for _ in range(300):
-        action = random.choice(["next"] * 4 + ["back", "back", "jump", "choose", "discuss", "save"])
-        desk.send(action, slide=random.randint(-1, 16), option=random.randint(-1, 4))
-        phone.send("vote", option=random.randint(0, 5))
-        assert "failed" not in desk.state["slide"].get("caption", "")
-
-
 def test_the_lecturers_own_copy_is_used_and_never_replaced(tmp_path, monkeypatch):
     monkeypatch.setattr(my_labs, "_workspace_locations", lambda _: [tmp_path / "my-labs"])
     copy = lecture_file.copy_lecture("raft")
@@ -179,7 +156,12 @@ def test_a_clicker_leads_the_class_and_a_phone_survives_a_restart(give):
         expect(projector.locator(".cl-votes").last).to_be_in_viewport(ratio=0.99)
         expect(phone.locator(".cl-node")).to_have_count(0)
         phone.get_by_text("Show the cluster").click()
-        for key in ("b", "PageDown", "PageDown"):
+        # A clicker's blank button and the key D, on a Russian keyboard.
+        for key, code in (("и", "KeyB"), ("ю", "Period"), ("в", "KeyD")):
+            projector.dispatch_event("body", "keydown", {"key": key, "code": code})
+            expect(projector.locator('[data-blank="true"]')).to_have_count(int(code == "KeyB"))
+        expect(phone.get_by_text("Convince a neighbor")).to_be_visible()
+        for key in ("PageDown", "PageDown"):
             projector.keyboard.press(key)
         for page in opened:
             expect(page.locator('.cl-node[data-health="dead"]')).to_have_count(1)

@@ -233,7 +233,12 @@ def test_only_the_teacher_sees_the_first_vote_before_the_second_is_closed(room):
 
 @pytest.mark.parametrize(
     ("name", "cell"),
-    [("Zoë", "Zoë"), ("=1+1", "'=1+1"), ("007", "'007"), ("a;=1", "a;'=1"), ("a\ud800", "a")],
+    [
+        *((text, text) for text in ("Zoë", "3", "-0.5", "3 servers")),
+        *((text, f"'{text}") for text in ("=1+1", "-1+1", "007", "1/2", "3 May", "1e5")),
+        ("a;=1", "a;'=1"),
+        ("a\ud800", "a"),
+    ],
 )
 def test_saved_votes_have_both_rounds_and_names_stay_text(room, tmp_path, name, cell):
     tab = Tab(room, "a")
@@ -424,6 +429,8 @@ def test_the_teacher_picks_the_player_from_a_menu_until_the_next_game(lesson):
     assert room.player is second.guest
     room.show(puzzles.raft())
     assert (room.player, choice.menu.value) == (None, 0)
+    room.close()
+    assert not room.has_game
 
 
 def test_the_player_must_be_exactly_one_guest(lesson):

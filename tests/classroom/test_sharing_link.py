@@ -95,6 +95,30 @@ def test_a_guesser_is_stopped_but_not_the_class_at_the_same_address(cluster, mon
     assert get(f"/otter-47?{urlsplit(stage_of(room).screens.qr_link).query}").status == 200
 
 
+def test_guests_behind_a_proxy_have_separate_limits_within_a_common_one(cluster, monkeypatch):
+    for name, limit in (("GUESSES_MAX", 1), ("ALL_GUESSES_MAX", 2), ("WINDOW_S", 1e12)):
+        monkeypatch.setattr(codes, name, limit)
+    share(cluster, code="otter-47", public_url="https://example.edu")
+    visits = ("wrong", 1), ("otter-47", 1), ("otter-47", 2), ("wrong", 3), ("otter-47", 2)
+    answers = [get(f"/{code}", **{"X-Forwarded-For": f"192.0.2.{n}"}) for code, n in visits]
+    assert [answer.status for answer in answers] == [404, 429, 200, 404, 429]
+
+
+def test_the_teacher_learns_that_a_proxy_passes_no_websockets(cluster):
+    screens = stage_of(share(cluster, code="otter-47", public_url="https://example.edu")).screens
+    assert (get("/otter-47").status, screens.warnings) == (200, [])
+    assert [get("/otter-47/socket").status for _ in range(2)] == [400, 400]
+    assert ["WebSockets" in warning for warning in screens.warnings] == [True]
+
+
+def test_a_room_gets_its_earlier_links_again_unless_the_ports_are_taken(cluster):
+    first = sharing.open_room(sharing.Address(), access=codes.Access("otter-47"))
+    access = stage_of(first).screens.access
+    assert sharing.open_room(sharing.Address(), access=access).link != first.link
+    first.close()
+    assert stage_of(sharing.open_room(sharing.Address(), access=access)).screens.access == access
+
+
 def test_the_limit_applies_to_one_address_for_one_minute():
     check = codes.CodeCheck("otter-47")
     for guess in range(codes.GUESSES_MAX):

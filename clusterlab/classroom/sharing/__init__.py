@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
+from clusterlab.classroom.sharing.codes import Access
 from clusterlab.classroom.sharing.room import Permission, Room
 from clusterlab.classroom.sharing.scene import Shareable
 from clusterlab.core.errors import EngineUnavailable
@@ -76,7 +77,7 @@ def share(
     """
     address = Address(host, port, code, public_url)
     known = next((room for room, at in reversed(_open_rooms.items()) if address.fits(at)), None)
-    room = known or open_room(address, may)
+    room = known or open_room(address, Room(may))
     try:
         room.show(cluster, speed, layout, hide=hide)
     except BaseException:
@@ -88,16 +89,17 @@ def share(
     return room
 
 
-def open_room(address: Address, may: Permission = "vote", default_code: str | None = None) -> Room:
-    """Start the server of a new room, which shows nothing yet."""
+def open_room(address: Address, room: Room | None = None, access: Access | None = None) -> Room:
+    """Start the server of a room, by default a new one. `access` fills the gaps in `address`."""
     if IN_BROWSER:
         raise EngineUnavailable(f"Can't share a cluster. {NO_PROCESSES}")
     from clusterlab.classroom.sharing.server import RoomServer  # noqa: PLC0415 - loads Tornado
 
     host, port, code, public_url = address
     port = port or (LASTING_PORT if code or public_url else 0)
-    room = Room(may)
-    server = RoomServer(room, host, port, default_code if code is None else code, public_url)
+    room, access = room or Room(), access or Access()
+    access = access if code is None else access._replace(code=code)
+    server = RoomServer(room, host, port, access, public_url)
 
     def on_close() -> None:
         _open_rooms.pop(room, None)

@@ -8,11 +8,14 @@ long key, which always works, and a browser that has joined keeps that key in a 
 import re
 import secrets
 from http import HTTPStatus
+from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 
 GUESSES_MAX, WINDOW_S = 60, 60.0
 """How many different wrong codes one address may try, and in what time."""
+ALL_GUESSES_MAX = 1_200
+"""The limit for all addresses together, because a tunnel may pass on a forged address."""
 CODE = "[A-Za-z0-9-]{6,32}"
 _READABLE = "abcdefghjkmnpqrstuvwxyz23456789"
 
@@ -22,17 +25,27 @@ def short_code() -> str:
     return "".join(secrets.choice(_READABLE) for _ in range(6))
 
 
+class Access(NamedTuple):
+    """The parts of a room's links that are chosen at random, unless an earlier room had them."""
+
+    code: str | None = None
+    key: str = ""
+    port: int = 0
+    teacher_token: str = ""
+    teacher_port: int = 0
+
+
 class CodeCheck:
     """Decides who may enter a room. Without a `code`, it makes one that is too long to guess."""
 
-    def __init__(self, code: str | None) -> None:
+    def __init__(self, code: str | None, key: str = "") -> None:
         if code is not None and not re.fullmatch(CODE, code := str(code)):
             raise ScenarioError(
                 f"{code!r} can't be a room's code. Use 6 to 32 letters, digits or hyphens, "
                 'such as "otter-4721".'
             )
         self.code = code or secrets.token_urlsafe(9)
-        self.key = secrets.token_urlsafe(6) if code else ""
+        self.key = (key or secrets.token_urlsafe(6)) if code else ""
         self._guesses: dict[str, set[str]] = {}
         self._window = 0.0
 
@@ -43,12 +56,13 @@ class CodeCheck:
             return HTTPStatus.OK if is_correct else HTTPStatus.NOT_FOUND
         if now_s // WINDOW_S != self._window:
             self._window, self._guesses = now_s // WINDOW_S, {}
-        guesses = self._guesses.setdefault(address, set())
-        if len(guesses) >= GUESSES_MAX:
+        guesses = self._guesses.get(address, set())
+        if len(guesses) >= GUESSES_MAX or sum(map(len, self._guesses.values())) >= ALL_GUESSES_MAX:
             return HTTPStatus.TOO_MANY_REQUESTS
         if is_correct:
             return HTTPStatus.OK
-        guesses.add(code.lower())  # phones that keep retrying last week's link count only once
+        # Phones that keep retrying last week's link count only once.
+        self._guesses[address] = guesses | {code.lower()}
         return HTTPStatus.NOT_FOUND
 
 

@@ -10,6 +10,7 @@ from clusterlab.core.errors import ClusterlabError
 
 PUBLIC_SCREENS_MAX = 10
 """The number of projector pages that can be opened with the guests' link."""
+STEP_COMMANDS = ("next", "back", "jump", "choose", "discuss", "again")
 
 
 def admit_screen(room: Room, page: Page, screen: Screen) -> bool:
@@ -33,9 +34,15 @@ def handle_request(room: Room, page: Page, content: Mapping[str, Any]) -> None:
     scene, screen = stage.scene, stage.screens.open.get(page)
     if (scene and scene.serve(page, content)) or not (screen and screen.may_control):
         return
+    action, was_blank = content.get("do"), stage.screens.is_blank
+    if action == "blank" or (was_blank and action in STEP_COMMANDS):
+        with stage.changing(()):
+            stage.screens.is_blank = not was_blank
+        if action in ("blank", "next", "back"):  # nobody could see where these would lead
+            return
     try:
-        match content.get("do"):
-            case "next" | "back" | "jump" | "choose" | "discuss" if stage.screens.on_step:
+        match action:
+            case _ if action in STEP_COMMANDS and stage.screens.on_step:
                 stage.screens.on_step(content)
             case "discuss":
                 room.discuss()

@@ -1,34 +1,35 @@
-"""Gives a lecture in a room. Each press of the clicker moves to the next or the previous step.
+"""Gives a lecture in a room: shows the step that `steps` has arrived at, and runs the attacks.
 
 All runs but an attack are recorded beforehand, so any step can be shown at any time.
 """
 
+import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from html import escape
 from queue import Empty, SimpleQueue
-from typing import Any, Literal, NamedTuple, NoReturn
+from typing import Any, NoReturn
 
 from clusterlab.classroom.sharing.lecture_file import Slide
 from clusterlab.classroom.sharing.polls import LETTERS, Poll
 from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.scene import Scene
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, view_of
+from clusterlab.classroom.sharing.slides import Attack
+from clusterlab.classroom.sharing.steps import DISCUSS, Kind, Route, Step
+from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.exercises.decisions import Decision
+from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import AUTO
 from clusterlab.views.cluster_view import ClusterView
-from clusterlab.views.plot_drawing import plot_html
 
 ACTS, ACT_GAP_S = 3, 2.0
 """Each guest's number of faults in an attack, and the time for the class to see each one."""
 SETTLE_MS = 1_000
 """How long a cluster runs after an attack, before the damage is counted."""
 
-Kind = Literal["slide", "replay", "vote", "results", "answer", "attack", "damage"]
 PREVIEWS: dict[Kind, str] = {
-    "slide": "Show the chart.",
+    "slide": "Show more of this slide.",
     "vote": "Open the vote.",
     "results": "Close the vote.",
     "answer": "Reveal the answer.",
@@ -36,173 +37,75 @@ PREVIEWS: dict[Kind, str] = {
 }
 
 
-class Step(NamedTuple):
-    """What the class sees after one press of the clicker."""
-
-    kind: Kind
-    view: ClusterView | None = None
-    chapter: int | None = None
-    body: str = ""
-    heading: str = ""
-    """A replacement for the slide's heading."""
-
-    @property
-    def caption(self) -> str:
-        """The text of the chapter that is shown."""
-        chapters = self.view._chapters if self.view else None
-        return chapters[self.chapter].text if chapters and self.chapter is not None else ""
-
-
-def _replay_steps(view: ClusterView, heading: str = "") -> list[Step]:
-    chapters = range(len(view._chapters)) if view._chapters else [None]
-    return [Step("replay", view, chapter, heading=heading) for chapter in chapters]
-
-
-class _Part:
-    """A slide's steps, and the state of its poll."""
-
-    def __init__(self, slide: Slide) -> None:
-        self.slide, content = slide, slide.content
-        self.poll: Poll | None = None
-        self.choice: int | None = None
-        """The option whose run the lecturer has asked for."""
-        self._before: list[Step] = []
-        self._after: list[Step] = []
-        if isinstance(content, Decision):
-            self.poll = _decision_poll(content)
-            self._before = _replay_steps(content.before.show())
-            self._runs = [option.run.show() for option in content.options]
-        elif isinstance(content, Vote):
-            self.poll, run = contents_of(content)
-            if isinstance(run, Demo):
-                self._before = _replay_steps(view_of(run, 0))
-                self._after = _replay_steps(view_of(run))[1:]
-            elif run is not None:
-                chart = f"{plot_html(run)}<p>{escape(run.caption)}</p>"
-                self._after = [Step("slide", body=chart)]
-        elif isinstance(content, Attack):
-            self._before = [Step("attack"), Step("damage")]
-        elif content is not None:
-            self._before = _replay_steps(content)
-
-    @property
-    def steps(self) -> list[Step]:
-        body, poll = self.slide.body, self.poll
-        if poll is None:
-            opening = [Step("slide", body=body)] if body or not self._before else []
-            return [*opening, *self._before]
-        # A slide's own text or figure introduces the question, and then the whole run waits.
-        before, story = ([Step("slide", body=body)], self._before) if body else (self._before, [])
-        beside = before[-1] if before else Step("slide")
-        after = self._after
-        if (option := self.shown_option) is not None:
-            letter = LETTERS[option]
-            has_won = any(poll.counts) and poll.counts[option] > sorted(poll.counts)[-2]
-            heading = f"The class chose {letter}" if has_won else f"What if we choose {letter}?"
-            after = _replay_steps(self._runs[option], heading)
-        voting = [beside._replace(kind="vote"), beside._replace(kind="results")]
-        answer = [] if poll.answer is None else [Step("answer")]
-        return [*before, *voting, *story, *after, *answer]
-
-    @property
-    def shown_option(self) -> int | None:
-        """The option of a node's decision whose run is shown. In a tie, a mistake teaches more."""
-        poll = self.poll
-        if poll is None or not isinstance(self.slide.content, Decision):
-            return None
-        counts = poll.counts or [0] * len(poll.options)
-        popular = max(range(len(counts)), key=lambda i: (counts[i], i != poll.answer))
-        return popular if self.choice is None else self.choice
-
-
-def _decision_poll(decision: Decision) -> Poll:
-    question = decision.question
-    return Poll(
-        question.question,
-        tuple(question.options),
-        answer=question.answer,
-        explanation=question.because,
-        hints={i: o.explanation for i, o in enumerate(decision.options) if not o.is_correct},
-        situation=("\n".join(decision.state), decision.message),
-    )
-
-
 class Lecture:
     """Shows slides in a room, and follows the commands from the lecturer's pages."""
 
     def __init__(self, slides: Sequence[Slide], room: Room) -> None:
-        self._parts, self._room = [_Part(slide) for slide in slides], room
+        self.route, self.room = Route(slides), room
+        self.began_s: float | None = None
         self._stage = stage_of(room)
-        self._slide = self._step = 0
         self._view: ClusterView | None = None
         self._cluster: BaseCluster | None = None
-        self._began_s: float | None = None
+        self._attacked_slide, self._damage = 0, ""
         self._commands: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
         room.acts, self._stage.act_gap_s = ACTS, ACT_GAP_S
         self._stage.screens.on_step = self._commands.put
-        self._show()
+        self.show()
 
-    def serve(self) -> NoReturn:
+    def try_attacks(self) -> list[str]:
+        """Start each attack once, so that Ray is up if one needs it. Return what has failed."""
+        failures = []
+        for slide in (part.slide for part in self.route.parts):
+            if isinstance(slide.content, Attack):
+                try:
+                    cluster = _start(slide.content)
+                    cluster.stop()
+                    if cluster.engine == "live":
+                        from clusterlab.live.session import connect  # noqa: PLC0415 - loads Ray
+
+                        connect()  # or Ray would stop after a minute
+                except Exception as error:  # noqa: BLE001 - the other slides can still be shown
+                    failures.append(f"The attack on the slide {slide.heading!r} fails. {error}")
+        return failures
+
+    def serve(self, save: Callable[[], None]) -> NoReturn:
         """Carry out commands until the program is interrupted. Ray needs the main thread."""
         while True:
+            save()
             with suppress(Empty):  # without a timeout, Ctrl-C wouldn't work on Windows
                 self.command(self._commands.get(timeout=0.5))
 
     def command(self, content: Mapping[str, Any]) -> None:
         """Carry out one command, or ignore it if it doesn't apply to this step."""
-        part, before = self._parts[self._slide], (self._slide, self._step)
-        kinds, poll = [step.kind for step in part.steps], part.poll
-        match content:
-            case {"do": "next" | "back" as action}:
-                self._move(1 if action == "next" else -1)
-                if (self._slide, self._step) == before:
-                    return
-            case {"do": "jump", "slide": int(slide)} if 0 <= slide < len(self._parts):
-                self._slide, self._step = slide, 0
-            case {"do": "discuss"} if poll and poll is self._stage.poll and _may_discuss(poll):
-                part.poll, self._step = poll.second_round(), kinds.index("vote")
-            case {"do": "choose", "option": int(option)} if (
-                poll and part.shown_option is not None and 0 <= option < len(poll.options)
-            ):
-                part.choice, self._step = option, kinds.index("results") + 1
-            case _:
-                return
-        self._began_s = (self._began_s or time.time()) if self._slide else None
-        self._show()
+        if self.route.press(content):
+            self.began_s = (self.began_s or time.time()) if self.route.place.slide else None
+            self.show(has_jumped=content["do"] == "jump")
 
-    def _move(self, by: int) -> None:
-        steps = self._parts[self._slide].steps
-        if 0 <= self._step + by < len(steps):
-            self._step += by
-        elif 0 <= self._slide + by < len(self._parts):
-            self._slide += by
-            steps = self._parts[self._slide].steps
-            is_attack = steps[-1].kind == "damage"  # its cluster has stopped
-            self._step = 0 if by > 0 or is_attack else len(steps) - 1
-        else:
-            return
-        poll = self._parts[self._slide].poll
-        is_by_hands = poll and not (self._room.voted or any(poll.counts + poll.earlier_counts))
-        if steps[self._step].kind == "results" and is_by_hands:
-            self._move(by)
-
-    def _show(self) -> None:
-        room, part = self._room, self._parts[self._slide]
-        step, slide = part.steps[self._step], part.slide
-        room.let("vote")
-        if step.kind != "damage":
-            self._show_replay(step)
+    def show(self, *, has_jumped: bool = False) -> None:
+        """Put the present step on all pages."""
+        route, part = self.route, self.route.part
+        if route.step_at(route.place).kind == "damage" and self._cluster is None:
+            route.place = route.place._replace(step=route.place.step - 1)
+        place, step = route.place, route.step_at(route.place)
+        self.room.let("vote")
+        self._show_replay(step)
+        # An attack survives one press too many in either direction.
+        if has_jumped or abs(place.slide - self._attacked_slide) > 1:
             self.stop()
-        self._show_poll(part, step)
-        self._stage.screens.lecture = self._notes(part)
-        shown = {"heading": step.heading or slide.heading, "kind": step.kind, "body": step.body}
-        if step.kind == "answer" and part.poll and part.shown_option in part.poll.hints:
-            option = part.shown_option or 0
-            shown["remark"] = f"Why not {LETTERS[option]}? {part.poll.hints[option]}"
-        if isinstance(slide.content, Attack) and step.kind != "slide":
-            self._run_attack(slide.content, shown)
+        elif isinstance(self._cluster, Simulation):
+            self._cluster.halt()
+        poll = part.poll(place.round) if place.step >= part.vote_step else None
+        self._show_poll(poll, step)
+        self._stage.screens.lecture = self._notes()
+        heading = part.heading_at(place) or part.slide.heading
+        shown = {"heading": heading, "kind": step.kind, "body": step.body}
+        if step.kind == "answer" and poll and place.choice in poll.hints:
+            option = place.choice or 0
+            shown["remark"] = f"Why not {LETTERS[option]}? {poll.hints[option]}"
+        if isinstance(part.slide.content, Attack) and step.kind != "slide":
+            self._run_attack(part.slide.content, shown)
         else:
-            self._stage.set_slide(**shown, caption=step.caption, invites=self._slide == 0)
+            self._stage.set_slide(**shown, caption=step.caption, invites=place.slide == 0)
 
     def _show_replay(self, step: Step) -> None:
         position = None if step.chapter is None else {"chapter": step.chapter}
@@ -212,57 +115,72 @@ class Lecture:
             self._stage.set_scene(step.view and Scene(step.view, None, AUTO, ()), position)
         self._view = step.view
 
-    def _show_poll(self, part: _Part, step: Step) -> None:
-        is_asked = any(earlier.kind == "vote" for earlier in part.steps[: self._step + 1])
-        poll = part.poll if is_asked else None
+    def _show_poll(self, poll: Poll | None, step: Step) -> None:
         with self._stage.changing():
-            self._stage.set_poll(poll)
             self._stage.close_poll()
-            if poll is not None and step.kind == "vote":
-                poll.open = poll.revealed is None
-            elif poll is not None and step.kind == "answer":
-                poll.revealed = poll.answer
+            if poll is not None:
+                poll.open, poll.counts = step.kind == "vote", poll.tally()
+                poll.revealed = poll.answer if step.kind == "answer" else None
+                if step.kind == "answer" and poll.at_reveals[-1:] != [poll.choices]:
+                    poll.at_reveals = [*poll.at_reveals, dict(poll.choices)]
+            self._stage.set_poll(poll)
+            if poll is not None:
+                poll.earlier_counts = self._earlier_counts(poll)
+
+    def _earlier_counts(self, poll: Poll) -> list[int]:
+        """Return the votes before the discussion, or on the previous question if it is the same."""
+        place, part = self.route.place, self.route.part
+        if place.round.endswith(DISCUSS):
+            return part.poll(place.round.removesuffix(DISCUSS)).tally()
+        asked = [each for each in self.route.parts[: place.slide] if each.question]
+        last = asked[-1].poll(asked[-1].latest_round) if asked else None
+        is_same = last and last.content == poll.content and last.answer in (None, poll.answer)
+        return last.tally() if last and is_same else []
 
     def _run_attack(self, attack: Attack, shown: dict[str, Any]) -> None:
-        room = self._room
         try:
-            if shown["kind"] == "attack":
-                self._stage.set_slide(**shown, caption="The cluster is starting …")
-                self._cluster = attack.start()
-                room.show(self._cluster, hide=attack.hide)
-                room.let("act")
-                self._stage.set_slide(**shown)
-            elif self._cluster is not None:
-                self._stage.set_slide(**shown, caption="Repairing all faults …")
-                self._cluster.recover()
-                self._cluster.run(SETTLE_MS)
-                report = str(attack.report(self._cluster))
-                self._stage.set_scene(None)
-                lines = "".join(f"<p>{escape(line)}</p>" for line in report.splitlines())
-                self._stage.set_slide(heading="The damage", kind="damage", body=lines)
+            if self._cluster is None or self._attacked_slide != self.route.place.slide:
                 self.stop()
+                self._stage.set_slide(**shown, caption="The cluster is starting …")
+                self._cluster, self._attacked_slide = _start(attack), self.route.place.slide
+                self._damage = ""
+            if shown["kind"] == "attack":
+                self._damage = ""
+                self.room.show(self._cluster, hide=attack.hide)
+                self.room.let("act")
+                self._stage.set_slide(**shown)
+            else:
+                if not self._damage:
+                    self._stage.set_slide(**shown, caption="Repairing all faults …")
+                    self._cluster.recover()
+                    self._cluster.run(SETTLE_MS)
+                    report = str(attack.report(self._cluster)).splitlines()
+                    self._damage = "".join(f"<p>{escape(line)}</p>" for line in report)
+                self._stage.set_slide(heading="The damage", kind="damage", body=self._damage)
         except Exception as error:  # noqa: BLE001 - the lecture must go on, and keep its votes
             self._stage.set_slide(**shown, caption=f"This step failed, but you can go on. {error}")
-        while not self._commands.empty():  # impatient presses would skip this step
-            self._commands.get()
+        while not isinstance(self._cluster, Simulation) and not self._commands.empty():
+            self._commands.get()  # real processes take a while, and impatient presses would skip
 
-    def _notes(self, part: _Part) -> dict[str, Any]:
+    def _notes(self) -> dict[str, Any]:
         """Return what only the lecturer sees."""
-        slides = [each.slide for each in self._parts]
-        previews = [
-            *(PREVIEWS.get(s.kind) or s.caption or "Start the run." for s in part.steps),
-            *(slide.heading for slide in slides[self._slide + 1 :]),
-            "",
-        ]
+        route, place = self.route, self.route.place
+        slides, preview = [part.slide for part in route.parts], ""
+        if (following := route.target({"do": "next"})) and following.slide == place.slide:
+            step = route.step_at(following)
+            preview = PREVIEWS.get(step.kind) or step.caption or "Start the run."
+        elif following:
+            preview = slides[following.slide].heading or "The next slide."
         return {
             "headings": [slide.heading for slide in slides],
             "minutes": [slide.minutes for slide in slides],
-            "slide": self._slide,
-            "step": self._step,
-            "notes": part.slide.notes,
-            "next": previews[self._step + 1],
-            "began_s": self._began_s,
-            "has_runs": part.shown_option is not None,
+            "slide": place.slide,
+            "step": place.step,
+            "notes": route.part.slide.notes,
+            "next": preview,
+            "began_s": self.began_s,
+            "has_runs": bool(route.part.runs),
+            "may_go_back": route.target({"do": "back"}) != place,
         }
 
     def stop(self) -> None:
@@ -272,5 +190,12 @@ class Lecture:
             cluster.stop()
 
 
-def _may_discuss(poll: Poll) -> bool:
-    return poll.revealed is None and not poll.is_discussed
+def _start(attack: Attack) -> BaseCluster:
+    """Start an attack's cluster. The default engine is the simulator, for which nobody waits."""
+    if os.environ.get(ENGINE_VARIABLE):
+        return attack.start()
+    os.environ[ENGINE_VARIABLE] = "sim"
+    try:
+        return attack.start()
+    finally:
+        del os.environ[ENGINE_VARIABLE]

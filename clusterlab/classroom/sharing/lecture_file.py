@@ -50,7 +50,7 @@ def built_in() -> dict[str, Path]:
 
 def find_lecture(name: str) -> Path:
     """Return the notebook with this path, or a built-in lecture, preferring the lecturer's copy."""
-    if name.endswith(".ipynb"):
+    if name.lower().endswith(".ipynb"):
         if not Path(name).is_file():
             raise ScenarioError(f"There is no file {name}. Check the path.")
         return Path(name).resolve()

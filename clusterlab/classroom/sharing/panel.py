@@ -29,6 +29,7 @@ QR_STYLE = """<style>
 .cl-qr-large small { font-size: 14px; }
 </style>"""
 LOCAL_ONLY = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
+OTHER_LINKS = "If phones can't connect, try these links, and pass the address as the host:"
 
 
 def qr_code(link: str) -> str:
@@ -49,7 +50,7 @@ def vote_chart(vote: Poll, voted: int) -> str:
     While the poll is open, only the total number of votes is shown. The panel may be on a
     projector, so the correct option isn't marked until it is revealed.
     """
-    question = f"<p><b>{escape(vote.question)}</b></p>"
+    question = f'<p style="white-space: pre-wrap"><b>{escape(vote.question)}</b></p>'
     if vote.open:
         options = "".join(f"<li>{escape(option)}</li>" for option in vote.options)
         listed = f'<ol style="list-style: upper-alpha">{options}</ol>'
@@ -104,11 +105,12 @@ def panel(room: Room) -> widgets.Widget:
     """A widget with the room's link as a QR code, and buttons to control the room."""
     screens = stage_of(room).screens
     link, own = escape(room.link), escape(screens.teacher_link)
+    others = "".join(f"<br>{escape(other)}" for other in screens.other_links)
     code = widgets.HTML(
         f'{qr_code(screens.qr_link)}<p><a href="{link}" target="_blank">{link}</a></p>'
         f'<p>Open <a href="{own}?screen" target="_blank"><u>the projector page</u></a>, or '
         f'<a href="{own}" target="_blank"><u>your private page</u></a> with the live votes.</p>'
-        f"<p>{LOCAL_ONLY if room.is_local_only else ''}</p>"
+        f"<p>{LOCAL_ONLY if room.is_local_only else ''}{others and OTHER_LINKS + others}</p>"
     )
     may = widgets.ToggleButtons(
         options=[("watch", "look"), ("vote", "vote"), ("inject faults", "act")],

@@ -5,6 +5,7 @@ import io
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import groupby
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError
@@ -14,6 +15,12 @@ from clusterlab.notebook.questions import find_question, observed_option, option
 LETTERS = "ABCDEFGHIJKL"
 OPTIONS_MAX = len(LETTERS)
 NOT_SHOWN = "This is the usual result. The run on the screen hasn't shown it."
+_QUANTITY = re.compile(
+    r"-?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]+)?%?\Z"
+    r"|[0-9][0-9.,]*%? (?!(?:[ap]m?\b|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec))[a-z]",
+    re.IGNORECASE,
+)
+"""Matches a number, or text such as "3 servers" that can't be taken for a date or a time."""
 
 
 @dataclass(eq=False)
@@ -44,11 +51,20 @@ class Poll:
     """Whether the guests are asked to talk to each other before they vote."""
     choices: dict[int, int] = field(default_factory=dict)
     """Each voter's option by guest number."""
+    slide: str = ""
+    """In a lecture, the number and the heading of the question's slide."""
+    at_reveals: list[dict[int, int]] = field(default_factory=list)
+    """The choices each time that a lecture showed the answer. Going back reopens the vote."""
 
     @property
     def content(self) -> tuple[str, ...]:
         """What the rounds of one question have in common."""
         return self.question, *self.situation, *self.options
+
+    def tally(self) -> list[int]:
+        """Return the number of votes for each option."""
+        chosen = list(self.choices.values())
+        return [chosen.count(position) for position in range(len(self.options))]
 
     def for_guests(self, chosen: int | None = None) -> dict[str, Any]:
         """The poll as guests may see it. This never includes an answer that isn't revealed."""
@@ -124,26 +140,40 @@ def votes_csv(polls: Sequence[Poll], names: Mapping[int, str]) -> str:
         raise ScenarioError("There are no votes to save yet. Ask a question first.")
     rounds: dict[object, list[Poll]] = {}
     for poll in polls:
-        rounds.setdefault(poll.content, []).append(poll)
+        if poll.choices or not poll.slide:  # a rehearsal asks every question
+            rounds.setdefault((poll.slide, poll.content), []).append(poll)
     text = io.StringIO(newline="")
     table = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
-    table.writerow(["poll", "question", "round", "guest", "name", "letter", "option", "correct"])
-    for number, asked in enumerate(rounds.values(), 1):
-        correct = next((p.revealed for p in reversed(asked) if p.revealed is not None), None)
-        for round_number, poll in enumerate(asked, 1):
-            for guest, option in poll.choices.items():
-                voter = guest, _as_text(names[guest])
-                choice = LETTERS[option], _as_text(poll.options[option])
+    header = ["poll", "question", "round", "guest", "name", "letter", "option", "correct"]
+    table.writerow([*header, "slide"] if polls[0].slide else header)
+    for number, (key, asked) in enumerate(rounds.items(), 1):
+        marks = (
+            poll.answer if poll.at_reveals else poll.revealed
+            for poll in reversed(polls)
+            if (poll.slide, poll.content) == key
+        )
+        correct = next((mark for mark in marks if mark is not None), None)
+        question = _cell(" ".join([*" ".join(asked[0].situation).split(), asked[0].question]))
+        slide = [_cell(asked[0].slide)] if asked[0].slide else []
+        for round_number, choices in enumerate((c for p in asked for c in _ballots(p)), 1):
+            for guest, option in choices.items():
+                voter = guest, _cell(names.get(guest, ""))
+                choice = LETTERS[option], _cell(asked[0].options[option])
                 mark = "" if correct is None else int(option == correct)
-                question = _as_text(poll.question)
-                table.writerow([number, question, round_number, *voter, *choice, mark])
+                table.writerow([number, question, round_number, *voter, *choice, mark, *slide])
     return text.getvalue()
 
 
-def _as_text(cell: str) -> str:
-    """Keep a spreadsheet from reading a cell as a formula, a number or a date.
+def _ballots(poll: Poll) -> list[dict[int, int]]:
+    """Return a poll's choices. Any that were changed after a reveal count as another round."""
+    return [choices for choices, _ in groupby([*filter(None, poll.at_reveals), poll.choices])]
+
+
+def _cell(text: str) -> str:
+    """Keep a spreadsheet from reading text as a formula or a date, or from changing its digits.
 
     Where a semicolon separates the columns, a new cell may start after each one.
     """
-    is_plain = not cell or (cell[0].isalpha() and cell.lower() not in ("true", "false"))
-    return re.sub(r";(?=[\s\"]*[-=+@])", ";'", cell if is_plain else f"'{cell}")
+    is_word = text[:1].isalpha() and text.lower() not in ("true", "false")
+    is_plain = not text or is_word or _QUANTITY.match(text)
+    return re.sub(r";(?=[\s\"]*[-=+@])", ";'", text if is_plain else f"'{text}")

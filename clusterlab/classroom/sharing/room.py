@@ -242,7 +242,8 @@ class Room:
     @property
     def has_game(self) -> bool:
         """Whether the room shows a game, rather than a running cluster."""
-        return self._stage.scene is not None and isinstance(self._stage.scene.feed, GameFeed)
+        scene = None if self._stage.is_closed else self._stage.scene
+        return scene is not None and isinstance(scene.feed, GameFeed)
 
     @property
     def player(self) -> Guest | None:
@@ -406,8 +407,7 @@ class Stage:
             poll.choices = {
                 g.number: g.vote for g in self._room.guests.values() if g.vote is not None
             }
-        chosen = list(poll.choices.values())
-        return [chosen.count(position) for position in range(len(poll.options))]
+        return poll.tally()
 
     def close_poll(self) -> None:
         """Count the votes, and accept no more."""

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from clusterlab.classroom.sharing.codes import Access
 from clusterlab.classroom.sharing.scene import Page, encode
 
 
@@ -33,6 +34,12 @@ class Screens:
     def __init__(self) -> None:
         self.open: dict[Page, Screen] = {}
         self.teacher_link = self.qr_link = ""
+        self.access = Access()
+        self.other_links: list[str] = []
+        """The guests' link with this machine's other addresses, each with its adapter's name."""
+        self.warnings: list[str] = []
+        """What the private page tells the teacher about the room or the lecture."""
+        self.is_blank = False
         self.join: dict[str, Any] = {}
         """The guests' link and its QR code."""
         self.slide: dict[str, Any] = {}
@@ -45,13 +52,15 @@ class Screens:
     def update(self, public: Mapping[str, Any], tally: object) -> None:
         """Send each page whatever has changed. Only private pages get the tally and the notes."""
         for page, screen in self.open.items():
+            private = {"lecture": self.lecture, "tally": tally, "warnings": list(self.warnings)}
             state = {
                 **public,
                 "slide": self.slide,
                 "join": self.join,
                 "controls": screen.may_control,
                 "steps": self.on_step is not None,
-                **({"lecture": self.lecture, "tally": tally} if screen.is_private else {}),
+                "blank": self.is_blank,
+                **(private if screen.is_private else {}),
             }
             changes = {key: new for key, new in state.items() if screen.state.get(key, ...) != new}
             if changes:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import gzip
-import ipaddress
 import json
 import re
 import secrets
@@ -27,13 +26,13 @@ from http import HTTPStatus
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
-import psutil
 from tornado.httpserver import HTTPServer
 from tornado.web import Application, RequestHandler
 from tornado.websocket import WebSocketClosedError, WebSocketHandler
 
 from clusterlab._runtime.open_files import allow_open_files
-from clusterlab.classroom.sharing.codes import CodeCheck, is_same
+from clusterlab.classroom.sharing.addresses import guest_address, own_addresses
+from clusterlab.classroom.sharing.codes import Access, CodeCheck, is_same
 from clusterlab.classroom.sharing.controls import PUBLIC_SCREENS_MAX, admit_screen, handle_request
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.classroom.sharing.scene import encode
@@ -56,34 +55,39 @@ REFUSALS = {
         "This link is mistyped or old. Scan the QR code, or ask your teacher for the link again.",
     ),
     HTTPStatus.TOO_MANY_REQUESTS: (
-        "Please scan the QR code",
-        "Your network has sent too many wrong codes. Use the QR code, or try again in a minute.",
+        "Please try again in a minute",
+        "There were too many wrong codes. If you can see the QR code, it works right away.",
     ),
 }
+NO_WEBSOCKETS = (
+    "Your proxy doesn't pass WebSockets on, so guests can't join. Make it forward the headers "
+    "Upgrade and Connection."
+)
 
 
 class RoomServer:
     """The web server of a room. The arguments and errors are those of `share`."""
 
     def __init__(
-        self,
-        room: Room,
-        host: str,
-        port: int,
-        code: str | None = None,
-        public_url: str | None = None,
+        self, room: Room, host: str, port: int, access: Access, public_url: str | None = None
     ) -> None:
-        self.room, self.check = room, CodeCheck(code)
+        self.room, self.check = room, CodeCheck(access.code, access.key)
         self.public = _parse_public_url(public_url)
-        self.teacher_token = secrets.token_urlsafe(16)
+        self.teacher_token = access.teacher_token or secrets.token_urlsafe(16)
         allow_open_files()
-        self._socket, self._teacher_socket = _listen(host, port), _listen("127.0.0.1", 0)
-        own_url = f"http://{_address(host)}:{self._socket.getsockname()[1]}"
-        room.link = self.link = f"{self.public.geturl() or own_url}/{self.check.code}"
-        screens = stage_of(room).screens
-        screens.qr_link = f"{self.link}?k={self.check.key}" if self.check.key else self.link
-        teacher_port = self._teacher_socket.getsockname()[1]
+        self._socket = _listen(host, port, access.port)
+        self._teacher_socket = _listen("127.0.0.1", 0, access.teacher_port)
+        port, teacher_port = self._socket.getsockname()[1], self._teacher_socket.getsockname()[1]
+        code, key, screens = self.check.code, self.check.key, stage_of(room).screens
+        if public_url:
+            room.link = f"{self.public.geturl()}/{code}"
+        else:
+            (best, _), *others = own_addresses(host).items()
+            room.link = f"http://{best}:{port}/{code}"
+            screens.other_links = [f"http://{at}:{port}/{code} ({name})" for at, name in others]
+        screens.qr_link = f"{room.link}?k={key}" if key else room.link
         screens.teacher_link = f"http://127.0.0.1:{teacher_port}/{self.teacher_token}"
+        screens.access = Access(code, key, port, self.teacher_token, teacher_port)
         self.sockets: set[PageSocket] = set()
         self._worker = ThreadPoolExecutor(1, "clusterlab-room")
         self._guests_turn = asyncio.Lock()
@@ -157,7 +161,11 @@ class RoomHandler(RequestHandler):
             status = HTTPStatus.OK if is_correct else HTTPStatus.NOT_FOUND
         else:
             keys = [self.get_query_argument("k", ""), self.get_cookie(KEY_COOKIE) or ""]
-            status = check.status(str(self.request.remote_ip), code, keys, time.monotonic())
+            forwarded = self.request.headers.get("X-Forwarded-For", "")
+            guest = guest_address(
+                str(self.request.remote_ip), forwarded, self.server.public.hostname
+            )
+            status = check.status(guest, code, keys, time.monotonic())
         if status != HTTPStatus.OK:
             title, advice = REFUSALS[status]
             body = f"<main><h1>{title}</h1><p>{advice}</p></main>"
@@ -204,6 +212,16 @@ def _encoded_page(reader: str, *, is_zipped: bool) -> bytes:
 
 class PageSocket(RoomHandler, WebSocketHandler):
     """The WebSocket connection to one page."""
+
+    async def get(self, *args: Any, **kwargs: Any) -> None:
+        """Open the WebSocket, or tell the teacher that a proxy has made it an ordinary request."""
+        stage, headers = stage_of(self.server.room), self.request.headers
+        is_upgrade = "Upgrade" in headers and "upgrade" in headers.get("Connection", "").lower()
+        is_known = NO_WEBSOCKETS in stage.screens.warnings
+        if self.server.public.hostname and not (is_upgrade or is_known):
+            with stage.changing(()):
+                stage.screens.warnings.append(NO_WEBSOCKETS)
+        await super().get(*args, **kwargs)
 
     def check_origin(self, origin: str) -> bool:
         """Accept the public URL too, because a proxy may have replaced the Host header."""
@@ -304,7 +322,11 @@ class PageSocket(RoomHandler, WebSocketHandler):
             done.exception()  # retrieve the error, or asyncio would log it
 
 
-def _listen(host: str, port: int) -> socket.socket:
+def _listen(host: str, port: int, preferred: int = 0) -> socket.socket:
+    """Listen on `port`. If that is 0, use the preferred port, or else any that is free."""
+    if preferred and not port:
+        with suppress(EngineUnavailable):
+            return _listen(host, preferred)
     try:
         listener = socket.create_server((host, port), backlog=2 * GUESTS_MAX)
     except (OSError, OverflowError) as error:
@@ -323,24 +345,3 @@ def _parse_public_url(url: str | None) -> SplitResult:
             'such as "https://example.edu/class".'
         )
     return urlsplit((url or "").rstrip("/"))
-
-
-_VIRTUAL = ("lo", "docker", "br-", "veth", "virbr", "bridge", "utun", "vmnet")
-"""The prefixes of interfaces that phones can't reach. The last three are from macOS."""
-
-
-def _address(host: str) -> str:
-    """The address to put in the link. For a wildcard host, this is an external address."""
-    if not ipaddress.ip_address(socket.gethostbyname(host)).is_unspecified:
-        return host
-    down = {name for name, stats in psutil.net_if_stats().items() if not stats.isup}
-    for name, entries in psutil.net_if_addrs().items():
-        # Skip loopback interfaces by name: on WSL, `lo` also has the address 10.255.255.254.
-        if name in down or name.startswith(_VIRTUAL):
-            continue
-        for entry in entries:
-            if entry.family == socket.AF_INET:
-                address = ipaddress.ip_address(entry.address)
-                if not (address.is_loopback or address.is_link_local):
-                    return entry.address
-    return socket.gethostname()

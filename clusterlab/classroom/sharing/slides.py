@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import dataclass, replace
+from html import escape
 from typing import Any
 
 from clusterlab.classroom.sharing.polls import LETTERS, Poll, make_poll
@@ -14,6 +15,7 @@ from clusterlab.views.chapters import Chapter
 from clusterlab.views.claims import check_claims
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.page import trace_snapshot
+from clusterlab.views.plot_drawing import plot_html
 
 __all__ = ["Attack", "Demo", "Vote"]
 
@@ -115,7 +117,8 @@ class Attack:
     """A running cluster in which the class injects faults.
 
     Args:
-        start: Creates the cluster, each time that the lecture arrives at this slide.
+        start: Creates the cluster, once as a trial before the lecture, and again for this slide.
+            Unless it names an engine, or `CLUSTERLAB_ENGINE` does, the cluster is simulated.
         report: Describes the damage, after the faults have been repaired.
         hide: Words to leave out of the view, as in `watch`.
     """
@@ -130,6 +133,11 @@ def view_of(demo: Demo, index: int = -1) -> ClusterView:
     if not demo._views:
         raise ScenarioError('This demo has no steps. Add one with demo.caption("...").')
     return demo._views[index]
+
+
+def figure_of(plot: Plot) -> str:
+    """Return a plot and its caption as HTML."""
+    return f"{plot_html(plot)}<p>{escape(plot.caption)}</p>"
 
 
 def contents_of(vote: Vote) -> tuple[Poll, Demo | Plot | None]:

@@ -9,7 +9,7 @@ import segno
 from rich.console import Console
 
 from clusterlab.classroom.sharing import Address, open_room
-from clusterlab.classroom.sharing.codes import short_code
+from clusterlab.classroom.sharing.codes import Access, short_code
 from clusterlab.classroom.sharing.polls import LETTERS
 from clusterlab.classroom.sharing.room import Permission, Room, stage_of
 from clusterlab.cluster import on_engine
@@ -59,7 +59,7 @@ def run(
     if any(map(_is_recorded, _parts(known()[name](), "sim"))):
         engine = "sim"  # any other engine would start the real servers
     engine = on_engine(engine or selected.engine, try_engine)
-    room = open_room(Address(host, port, code, public_url), may, short_code())
+    room = open_room(Address(host, port, code, public_url), Room(may), Access(short_code()))
     demo = _Demo(room, console, selected)
     try:
         stage_of(room).set_slide(heading="What will happen?")
@@ -239,6 +239,9 @@ def invite(console: Console, room: Room, *, with_qr_code: bool = True) -> None:
         # The normal form is twice as large as the compact one, with two characters per square.
         code.terminal(compact=console.width < 2 * width or console.height < height + 3)
     console.print(f"Join at {room.link}", soft_wrap=True)
+    if screens.other_links:
+        console.print("If phones can't connect, try these links, and pass the address to --host:")
+        console.print("\n".join(f"  {link}" for link in screens.other_links), soft_wrap=True)
     console.print(f"Projector page: {screens.teacher_link}?screen", soft_wrap=True)
     console.print(f"Your private page: {screens.teacher_link}", soft_wrap=True)
 

@@ -6,8 +6,11 @@ import { Presenter } from "./room/presenter.js";
 import { Screen } from "./room/screen.js";
 
 const RECONNECT_MS = 1500;
-const REOPEN_MS = 5000; // after the room was closed, because it may open again with the same code
+const REOPEN_MS = 2500; // after the room was closed, because it may open again with the same code
 const PROBE_MS = 10000;
+const NO_WEBSOCKETS =
+  "This page has loaded, but its WebSocket can't connect. A proxy or a firewall may block WebSockets, so tell your " +
+  "teacher, or try another network.";
 
 const main = document.getElementById("clusterlab");
 const isProjector = new URLSearchParams(location.search).has("screen");
@@ -16,6 +19,7 @@ document.body.dataset.page = kind;
 
 let socket = null;
 let ending = "";
+let hasConnected = false;
 function send(content) {
   if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(content));
 }
@@ -36,6 +40,7 @@ function connect() {
   socket = new WebSocket(`${location.origin.replace(/^http/, "ws")}${path}${location.search}`);
   socket.onopen = () => {
     ending = "";
+    hasConnected = true;
     page.greet();
   };
   socket.onmessage = (event) => {
@@ -47,7 +52,7 @@ function connect() {
   };
   socket.onclose = () => {
     if (ending && ending !== "closed") return;
-    if (!ending) page.disconnected("The room isn't responding. Reconnecting …");
+    if (!ending) page.disconnected(hasConnected ? "The room isn't responding. Reconnecting …" : NO_WEBSOCKETS);
     setTimeout(connect, (ending ? REOPEN_MS : RECONNECT_MS) * (0.5 + Math.random()));
   };
 }

@@ -24,18 +24,20 @@ export class Presenter {
     this.next = control("Next ›", () => this.screen.command("next"));
     put(this.next, "data-primary", true);
     this.discuss = control("Discuss (D)", () => send({ do: "discuss" }));
+    this.again = control("Ask again (R)", () => send({ do: "again" }));
     this.close = control("Show votes", () => send({ do: "close_vote" }));
     const save = control("Save votes", () => send({ do: "save" }));
     const project = control("Open projector", () => window.open("?screen", "projector", "width=1024,height=768"));
     this.slides = html("select", { "aria-label": "Go to a slide", onchange: () => this.jump() });
     this.status = html("p", { role: "alert", class: "cl-discuss" });
+    this.warnings = html("div", { role: "status" });
     [this.upNext, this.clock, this.notes, this.tally] = ["next", "clock", "notes", "tally"].map((part) =>
       html("div", { class: `cl-desk-${part}` }),
     );
-    const buttons = html("nav", {}, this.back, this.next, this.discuss, this.close, save, project);
+    const buttons = html("nav", {}, this.back, this.next, this.discuss, this.again, this.close, save, project);
     // After a click, the space bar should still move on, and not press that button again.
     buttons.addEventListener("click", (event) => event.detail && event.target.blur());
-    left.append(buttons, this.upNext, this.status);
+    left.append(buttons, this.upNext, this.status, this.warnings);
     main.append(left, html("aside", {}, this.clock, this.slides, this.notes, this.tally));
     setInterval(() => this.drawClock(), 1000);
   }
@@ -61,12 +63,14 @@ export class Presenter {
   }
 
   draw(changes) {
-    const { lecture, question, tally } = this.screen.state;
-    putText(this.status, "");
+    const { lecture, question, tally, blank, warnings } = this.screen.state;
+    putText(this.status, blank ? "The projector is blank. Press B to show it again." : "");
+    if (changes.warnings) this.warnings.replaceChildren(...paragraphs("cl-discuss", ...warnings));
+    this.again.disabled = !question;
     this.discuss.disabled = !question || question.discuss || question.correct !== null;
     this.close.disabled = !question?.open;
     this.close.hidden = Boolean(lecture);
-    for (const part of [this.back, this.next, this.slides]) part.hidden = !lecture;
+    for (const part of [this.back, this.next, this.again, this.slides]) part.hidden = !lecture;
     if (changes.lecture) this.drawLecture(lecture);
     if (!question) return this.tally.replaceChildren();
     const runs = question.options.map((_, option) =>
@@ -80,12 +84,12 @@ export class Presenter {
     );
   }
 
-  drawLecture({ headings, slide, step, notes, next }) {
+  drawLecture({ headings, slide, notes, next, may_go_back }) {
     this.slides.replaceChildren(...headings.map((heading, i) => html("option", { text: `${i + 1}. ${heading}` })));
     this.slides.selectedIndex = slide;
     this.notes.innerHTML = notes; // from the lecturer's own notebook
-    putText(this.upNext, next ? `Next: ${next}` : "This is the end. Save the votes if you want to keep them.");
-    this.back.disabled = slide + step === 0;
+    putText(this.upNext, next ? `Next: ${next}` : "This is the end. Save the votes if you want a spreadsheet with names.");
+    this.back.disabled = !may_go_back;
     this.next.disabled = !next;
     this.drawClock();
   }

@@ -13,8 +13,23 @@ const SIZE_BESIDE_POLL = [480, 540];
 const KEYS = {
   next: ["pagedown", "arrowright", "arrowdown", " "],
   back: ["pageup", "arrowleft", "arrowup"],
-  discuss: ["d", "b", "."],
+  blank: ["b", "."],
+  discuss: ["d"],
+  again: ["r"],
+  fill: ["f", "f5"],
+  qr: ["q"],
+  choose: [..."123456789"],
 };
+const actionOf = (key) => Object.keys(KEYS).find((name) => KEYS[name].includes(key));
+
+// The key as an American keyboard would name it, unless the user's own layout has put a Latin letter or one of our keys
+// there. A clicker knows no layout, so its blank button is always recognized by its position.
+function keyOf({ key, code }) {
+  const typed = key.toLowerCase();
+  const position = code === "Period" ? "." : /^(?:Key|Digit)(.)$/.exec(code)?.[1].toLowerCase();
+  const isMeant = actionOf(typed) || (/^[a-z]$/.test(typed) && actionOf(position) !== "blank");
+  return isMeant ? typed : position;
+}
 
 // Reduce an element's type until its contents fit.
 function fitText(element) {
@@ -73,22 +88,25 @@ export class Screen {
   }
 
   key(event) {
-    if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input:not([type=range]), select"))
-      return;
-    const key = event.key.toLowerCase();
-    if (key === " " && event.target.matches("button, a, .cl-node")) return;
-    const action = Object.keys(KEYS).find((name) => KEYS[name].includes(key));
-    if (key === "f" || key === "f5") document.documentElement.requestFullscreen?.();
-    else if (key === "q") this.toggleQr();
-    else if (/^[1-9]$/.test(key) && this.state.steps) this.send({ do: "choose", option: key - 1 });
-    else if (!action) return;
-    else if (!event.repeat) this.command(action);
+    if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input:not([type=range])")) return;
+    const key = keyOf(event);
+    const action = actionOf(key);
+    if (!action || (key === " " && event.target.matches("button, a, summary, .cl-node"))) return;
+    // A menu that still has the focus mustn't take the clicker's presses.
+    if (event.target.matches("select") && [" ", "arrowup", "arrowdown"].includes(key)) return;
+    if (["choose", "again"].includes(action) && !this.state.steps) return;
     consumeEvent(event);
+    if (event.repeat) return;
+    if (action === "fill") document.documentElement.requestFullscreen?.();
+    else if (action === "qr") this.toggleQr();
+    else if (action === "choose") this.send({ do: action, option: key - 1 });
+    else this.command(action);
   }
 
   command(action) {
-    if (!this.state.controls) return;
-    if (this.state.steps || action === "discuss") return this.send({ do: action });
+    const { controls, steps, blank } = this.state;
+    if (!controls) return;
+    if (steps || blank || !["next", "back"].includes(action)) return this.send({ do: action });
     this.lead();
     this.cluster.view?.chapters?.step(action === "next" ? 1 : -1);
   }
@@ -106,11 +124,13 @@ export class Screen {
   }
 
   draw(changes) {
-    const { slide, scene, question, join, present, voted } = Object.assign(this.state, changes);
+    const { slide, scene, question, join, present, voted, blank } = Object.assign(this.state, changes);
     const hasPhones = !join.local || present > 0;
     putText(this.link, hasPhones ? `Join at ${join.link.replace(/^http:\/\//, "")}` : "");
     const turnout = question?.open ? `${voted} of ${Math.max(voted, present)} voted` : `${present} joined`;
-    putText(this.count, hasPhones ? turnout : question?.open ? "Show of hands" : "");
+    const byHands = question?.open ? "Show of hands" : "";
+    putText(this.count, slide.kind === "results" ? "The vote is closed" : hasPhones ? turnout : byHands);
+    put(this.element, "data-blank", blank);
     // The server has made this HTML from the room's link and from the lecturer's own notebook.
     if (changes.join) this.qr.innerHTML = this.largeQr.innerHTML = join.qr;
     if (changes.slide) this.body.innerHTML = slide.body ?? "";

@@ -1,0 +1,163 @@
+"""Keeps a lecture's place, votes and links in a file, from which the same command resumes it.
+
+The file has no names. A slide is found again by its question or else its heading, so the notebook
+may be corrected before the restart.
+"""
+
+import json
+import time
+from collections import Counter
+from collections.abc import Callable
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+from clusterlab.classroom.sharing.codes import Access
+from clusterlab.classroom.sharing.lecture import Lecture
+from clusterlab.classroom.sharing.polls import Poll, votes_csv
+from clusterlab.classroom.sharing.room import Guest, stage_of
+from clusterlab.classroom.sharing.steps import Place, Route
+from clusterlab.core.display.words import pluralize
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.text import explain_write_errors, file_name, read_text, save_text
+from clusterlab.workspace.progress import progress_path
+
+RECENT_S = 3 * 3600
+"""For how long the command offers to resume a lecture."""
+BREAK_S = 600
+"""The lecture's clock doesn't count an interruption that is longer than this."""
+
+
+class Bookmark:
+    """The saved state of the lecture in a notebook. `say` prints a message for the lecturer."""
+
+    def __init__(self, notebook: Path, say: Callable[[str], None]) -> None:
+        name = f"{file_name(notebook.stem)}-{sha256(bytes(notebook)).hexdigest()[:8]}.json"
+        self.path = progress_path().absolute().parent / ".lectures" / name
+        self._digest, self._say = sha256(notebook.read_bytes()).hexdigest(), say
+        self._saved: dict[str, Any] = {}
+        self._saved_s, self._has_failed = 0.0, False
+        try:
+            text = read_text(self.path)
+            saved, checksum = json.loads(text)
+            if checksum != _checksum(saved):
+                raise ValueError("it is damaged")  # noqa: TRY301 - like any other unreadable file
+            self._saved, self._saved_s = saved, self.path.stat().st_mtime
+        except (FileNotFoundError, NotADirectoryError):
+            pass
+        except (OSError, ValueError, TypeError) as error:
+            say(f"Can't resume from {self.path} ({error}), so the lecture starts over.")
+
+    @property
+    def summary(self) -> str:
+        """Where and when the lecture has stopped, or "" if there is nothing to resume."""
+        when = time.strftime("%H:%M on %B %d", time.localtime(self._saved_s))
+        return f"{self._saved['summary']}, where you stopped at {when}" if self._saved else ""
+
+    @property
+    def is_recent(self) -> bool:
+        """Whether the same class may still be in the room."""
+        return time.time() - self._saved_s < RECENT_S
+
+    @property
+    def is_edited(self) -> bool:
+        """Whether the notebook has changed since the lecture stopped."""
+        return self._saved.get("digest") != self._digest
+
+    def keep_votes(self) -> None:
+        """Move the saved votes to a spreadsheet, because the next save may replace them."""
+        if votes := self._saved.get("votes"):
+            when = time.strftime("%Y-%m-%d-%H%M%S", time.localtime(self._saved_s))
+            path = self.path.with_name(f"{self.path.stem}-{when}.csv")
+            save_text("the earlier votes", path, [votes], encoding="utf-8-sig")
+            self._say(f"The earlier votes are in {path}, without names.")
+
+    def resume(self, lecture: Lecture) -> Access:
+        """Return a new lecture to the saved state, and return the links that it had."""
+        saved, route, room = self._saved, lecture.route, lecture.room
+        numbers = {key: number for number, key in enumerate(_keys(route))}
+        stage_of(room).set_poll(None)
+        room.guests.update({key: Guest(number) for key, number in saved["guests"].items()})
+        for key in (key for key in saved["questions"] if key in numbers):
+            part = route.parts[numbers[key]]
+            part.latest_round, rounds = saved["questions"][key]
+            for name, ballots in rounds.items():
+                poll = part.poll(name)
+                *poll.at_reveals, poll.choices = map(dict, ballots)
+                poll.open = False
+                room.votes += [] if poll in room.votes else [poll]
+        places = [Place()]
+        for old, (kind, is_past_vote) in ((Place(*at), mark) for at, mark in saved["places"]):
+            if (slide := numbers.get(saved["keys"][old.slide])) is not None:
+                place = old._replace(slide=slide)
+                fits = place.step < len(route.parts[slide].steps(place.choice))
+                is_same = fits and _mark(route, place) == (kind, is_past_vote)
+                place = place if is_same else Place(slide, 0, place.round)
+                places += [] if place == places[-1] else [place]
+        *route.history, route.place = places
+        pause_s = time.time() - self._saved_s
+        lecture.began_s = saved["began_s"] and saved["began_s"] + pause_s * (pause_s > BREAK_S)
+        lecture.show()
+        return Access(*saved["access"])
+
+    def save(self, lecture: Lecture, *, is_final: bool = False) -> None:
+        """Write the file if anything has changed. A failure is reported, and stops nothing."""
+        with stage_of(lecture.room).lock:
+            state = self._state(lecture)
+        if state == self._saved and not is_final:
+            return
+        self._saved = state
+        try:
+            with explain_write_errors("the lecture's place and votes", self.path):
+                self.path.parent.parent.mkdir(parents=True, exist_ok=True)
+                self.path.parent.mkdir(0o700, exist_ok=True)  # the file has the private link
+            text = json.dumps([state, _checksum(state)])
+            save_text("the lecture's place and votes", self.path, [text])
+        except ScenarioError as error:
+            if not self._has_failed:
+                self._say(f"{error} Until then, press Save votes before you end the lecture.")
+            self._has_failed = True
+
+    def _state(self, lecture: Lecture) -> dict[str, Any]:
+        route, room = lecture.route, lecture.room
+        keys, count = _keys(route), sum(len(poll.choices) for poll in room.votes)
+        questions = {
+            key: (part.latest_round, {name: _pairs(poll) for name, poll in part.rounds.items()})
+            for key, part in zip(keys, route.parts, strict=True)
+            if part.has_votes
+        }
+        return {
+            "digest": self._digest,
+            "summary": f"slide {route.place.slide + 1} with {pluralize(count, 'vote')}",
+            "access": stage_of(room).screens.access,
+            "began_s": lecture.began_s,
+            "guests": {browser: guest.number for browser, guest in room.guests.items()},
+            "keys": keys,
+            "places": [(place, _mark(route, place)) for place in (*route.history, route.place)],
+            "questions": questions,
+            "votes": votes_csv(room.votes, {}) if count else "",
+        }
+
+
+def _keys(route: Route) -> list[str]:
+    """Return a name for each slide that doesn't change when other slides are added."""
+    seen, keys = Counter[str](), []
+    for part in route.parts:
+        name = json.dumps(part.question.content if part.question else part.slide.heading)
+        seen[name] += 1
+        keys.append(f"{name} {seen[name]}")
+    return keys
+
+
+def _pairs(poll: Poll) -> list[list[tuple[int, int]]]:
+    """Return a poll's votes in a form that JSON keeps, whose keys can't be numbers."""
+    return [list(choices.items()) for choices in (*poll.at_reveals, poll.choices)]
+
+
+def _mark(route: Route, place: Place) -> tuple[str, bool]:
+    """Describe a step well enough to notice that an edit has moved it."""
+    return route.step_at(place).kind, route.is_past_vote(place)
+
+
+def _checksum(state: object) -> str:
+    return sha256(json.dumps(state).encode()).hexdigest()

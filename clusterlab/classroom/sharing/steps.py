@@ -1,0 +1,224 @@
+"""The steps of a lecture, and the keys that move through them. This module knows no room.
+
+What the class sees follows from a `Place` and the votes, and no key changes a vote. So Back can
+undo any key by returning to the previous place.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Literal, NamedTuple
+
+from clusterlab.classroom.sharing.lecture_file import Slide
+from clusterlab.classroom.sharing.polls import LETTERS, Poll
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, figure_of, view_of
+from clusterlab.exercises.decisions import Decision
+from clusterlab.views.cluster_view import ClusterView
+
+Kind = Literal["slide", "replay", "vote", "results", "answer", "attack", "damage"]
+DISCUSS, AGAIN = "d", "r"
+
+
+class Place(NamedTuple):
+    """A position in a lecture."""
+
+    slide: int = 0
+    step: int = 0
+    round: str = ""
+    """Which round of the slide's question is shown: a `DISCUSS` or `AGAIN` for each such key."""
+    choice: int | None = None
+    """The option of a node's decision whose run is shown."""
+
+
+class Step(NamedTuple):
+    """What the class sees after one press of the clicker."""
+
+    kind: Kind
+    view: ClusterView | None = None
+    chapter: int | None = None
+    body: str = ""
+
+    @property
+    def caption(self) -> str:
+        """The text of the chapter that is shown."""
+        chapters = self.view._chapters if self.view else None
+        return chapters[self.chapter].text if chapters and self.chapter is not None else ""
+
+
+class Part:
+    """A slide's steps, and the rounds of its question."""
+
+    def __init__(self, slide: Slide, number: int) -> None:
+        self.slide, content = slide, slide.content
+        self.question: Poll | None = None
+        """The question without any votes."""
+        self.rounds: dict[str, Poll] = {}
+        self.latest_round = ""
+        self.runs: list[list[Step]] = []
+        """For a node's decision, the run of each option."""
+        story: list[Step] = []
+        self._after: list[Step] = []
+        if isinstance(content, Decision):
+            self.question = _decision_poll(content)
+            story = _replay_steps(content.before.show())
+            self.runs = [_replay_steps(option.run.show()) for option in content.options]
+        elif isinstance(content, Vote):
+            self.question, run = contents_of(content)
+            if isinstance(run, Demo):
+                story = _replay_steps(view_of(run, 0))
+                self._after = _replay_steps(view_of(run))[1:]
+            elif run is not None:
+                self._after = [Step("slide", body=figure_of(run))]
+        elif isinstance(content, Attack):
+            story = [Step("attack"), Step("damage")]
+        elif content is not None:
+            story = _replay_steps(content)
+        opening = [Step("slide", body=slide.body)] if slide.body else []
+        if self.question is None:
+            self._before = [*opening, *story] or [Step("slide")]
+            return
+        self.question.slide = f"Slide {number}: {slide.heading}"
+        if opening:  # the slide's own text or figure introduces the question, so the run waits
+            self._before, self._after = opening, [*story, *self._after]
+        else:
+            self._before = story
+
+    @property
+    def vote_step(self) -> int:
+        """The step at which the vote is open. Without a question, this is beyond the last step."""
+        return len(self._before)
+
+    def steps(self, choice: int | None = None) -> list[Step]:
+        """Return the steps, with the run of this option if the class plays a node."""
+        if self.question is None:
+            return self._before
+        beside = self._before[-1] if self._before else Step("slide")
+        # Closing is a step even without phones, so that a double press can't start the run.
+        voting = [beside._replace(kind="vote"), beside._replace(kind="results")]
+        run = self.runs[choice or 0] if self.runs else []
+        answer = [] if self.question.answer is None else [Step("answer")]
+        return [*self._before, *voting, *self._after, *run, *answer]
+
+    def poll(self, name: str) -> Poll:
+        """Return a round of the question, and create it if it is new."""
+        assert self.question is not None
+        fresh = replace(self.question, counts=[], choices={}, is_discussed=name.endswith(DISCUSS))
+        return self.rounds.setdefault(name, fresh)
+
+    @property
+    def has_votes(self) -> bool:
+        """Whether anybody has voted in any round."""
+        return any(poll.choices for poll in self.rounds.values())
+
+    def option_at(self, place: Place) -> int | None:
+        """Return the option whose run is shown or comes next. In a tie, a mistake teaches more."""
+        if not self.runs or place.choice is not None:
+            return place.choice
+        poll = self.poll(place.round)
+        counts = poll.tally()
+        return max(range(len(counts)), key=lambda i: (counts[i], i != poll.answer))
+
+    def heading_at(self, place: Place) -> str:
+        """Return a replacement for the slide's heading during an option's run, or else ""."""
+        first = self.vote_step + 2 + len(self._after)
+        if place.choice is None or not 0 <= place.step - first < len(self.runs[place.choice]):
+            return ""
+        counts, letter = self.poll(place.round).tally(), LETTERS[place.choice]
+        has_won = counts[place.choice] > sorted(counts)[-2]
+        return f"The class chose {letter}" if has_won else f"What if we choose {letter}?"
+
+
+def _replay_steps(view: ClusterView) -> list[Step]:
+    chapters = range(len(view._chapters)) if view._chapters else [None]
+    return [Step("replay", view, chapter) for chapter in chapters]
+
+
+def _decision_poll(decision: Decision) -> Poll:
+    question = decision.question
+    return Poll(
+        question.question,
+        tuple(question.options),
+        answer=question.answer,
+        explanation=question.because,
+        hints={i: o.explanation for i, o in enumerate(decision.options) if not o.is_correct},
+        situation=("\n".join(decision.state), decision.message),
+    )
+
+
+class Route:
+    """Where a lecture is, and the places to which Back returns."""
+
+    def __init__(self, slides: Sequence[Slide]) -> None:
+        self.parts = [Part(slide, number) for number, slide in enumerate(slides, 1)]
+        self.place = Place()
+        self.history: list[Place] = []
+
+    @property
+    def part(self) -> Part:
+        """The part that is shown."""
+        return self.parts[self.place.slide]
+
+    def step_at(self, place: Place) -> Step:
+        """Return what the class sees at a place."""
+        return self.parts[place.slide].steps(place.choice)[place.step]
+
+    def is_past_vote(self, place: Place) -> bool:
+        """Whether the slide's vote is closed at this place."""
+        return place.step > self.parts[place.slide].vote_step
+
+    def press(self, command: Mapping[str, Any]) -> bool:
+        """Carry out a command, and return whether it has led to another place."""
+        target = self.target(command)
+        if target is None or target == self.place:
+            return False
+        if command["do"] == "back":
+            del self.history[-1:]
+        elif command["do"] == "jump" and target.slide <= self.place.slide:
+            self._rewind_history(target.slide)
+        else:
+            self.history.append(self.place)
+        self.place = target
+        self.part.latest_round = target.round
+        return True
+
+    def _rewind_history(self, slide: int) -> None:
+        """Note a jump to an earlier slide, after which the later answers must be secret again."""
+        origin = self.place
+        if self.is_past_vote(origin) and not self.part.has_votes:
+            origin = Place(origin.slide, self.part.vote_step)
+        kept = [p for p in self.history if p.slide < slide or not self.is_past_vote(p)]
+        kept += [] if kept[-1:] == [origin] else [origin]
+        self.history = kept if slide else []
+
+    def target(self, command: Mapping[str, Any]) -> Place | None:
+        """Return the place to which a command leads, or None if it doesn't apply here."""
+        place, part = self.place, self.part
+        poll = part.poll(place.round) if place.step >= part.vote_step else None
+        match command:
+            case {"do": "next"} if place.step + 1 < len(part.steps(place.choice)):
+                choice = part.option_at(place) if self.is_past_vote(place) else None
+                return place._replace(step=place.step + 1, choice=choice)
+            case {"do": "next"}:
+                return self._start_of(place.slide + 1)
+            case {"do": "back"}:
+                return self.history[-1] if self.history else self._start_of(0)
+            case {"do": "jump", "slide": int(slide)}:
+                return self._start_of(int(slide))
+            case {"do": "discuss"} if poll and not poll.is_discussed:
+                is_known = self.step_at(place).kind == "answer"
+                return None if is_known else self._vote_in(place.round + DISCUSS)
+            case {"do": "again"} if poll:
+                is_used = poll.choices or poll.is_discussed
+                return self._vote_in(place.round + AGAIN if is_used else place.round)
+            case {"do": "choose", "option": int(option)} if poll and 0 <= option < len(part.runs):
+                step = part.vote_step + (2 if self.is_past_vote(place) else 1)
+                return place._replace(step=step, choice=option)
+        return None
+
+    def _start_of(self, slide: int) -> Place | None:
+        if not 0 <= slide < len(self.parts):
+            return None
+        part = self.parts[slide]
+        return Place(slide, 0, part.latest_round if part.has_votes else "")
+
+    def _vote_in(self, name: str) -> Place:
+        return Place(self.place.slide, self.part.vote_step, name)

@@ -1,0 +1,269 @@
+"""No key, jump, reload or restart spoils a lecture's questions or loses its votes."""
+
+import csv
+import tempfile
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+
+import pytest
+from hypothesis import settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
+
+from clusterlab import Cluster, Raft
+from clusterlab.classroom.sharing.bookmark import Bookmark
+from clusterlab.classroom.sharing.lecture import Lecture
+from clusterlab.classroom.sharing.lecture_file import Slide
+from clusterlab.classroom.sharing.room import Room, stage_of
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote
+from clusterlab.course.decisions import decision
+from clusterlab.sim import Simulation
+from tests.classroom.pages import ScreenTab, Tab
+
+TITLE, NODE, CRASH, OPINION, END = range(5)
+
+
+@cache
+def slides():
+    cluster = Cluster(Raft.group(3), engine="sim")
+    demo = Demo(cluster).caption("Before.")
+    cluster.run(1)
+    crash = Vote("What happens?", demo.caption("SPOILER"), options=["3", "4"], answer="B")
+    return [
+        Slide("Title", "Hello", "", 0),
+        Slide("Node", "Decide", "", 0, decision("14/late-accept")),
+        Slide("Crash", "", "", 0, crash),
+        Slide("Opinion", "", "", 0, Vote("Why?", options=["a", "b"])),
+        Slide("End", "Bye", "", 0),
+    ]
+
+
+class Hall:
+    """A lecture with a private page, a projector and two phones."""
+
+    def __init__(self, folder, given=None):
+        self.notebook, self.said = folder / "talk.ipynb", []
+        self.notebook.touch()
+        self.start(given or slides())
+
+    def start(self, given):
+        self.room = Room()
+        self.lecture = Lecture(given, self.room)
+        self.bookmark = Bookmark(self.notebook, self.said.append)
+        if self.bookmark.summary:
+            self.bookmark.resume(self.lecture)
+        stage_of(self.room).screens.on_step = self.lecture.command
+        self.desk, self.projector = ScreenTab(self.room, is_private=True), ScreenTab(self.room)
+        self.phones = {name: Tab(self.room, name) for name in "ab"}
+
+    def restart(self, given=None):
+        self.bookmark.save(self.lecture)
+        self.start(given or slides())
+
+    def press(self, *keys, **content):
+        for key in keys:
+            self.desk.send(key, **content)
+
+    @property
+    def kind(self):
+        return self.projector.state["slide"]["kind"]
+
+    @property
+    def shown(self):
+        """What the class sees, and the live tally."""
+        screen = self.projector.state
+        phones = [phone.last("room") for phone in self.phones.values()]
+        asked = [phone["question"] and {**phone["question"], "number": 0} for phone in phones]
+        return screen["slide"], screen["question"], asked, self.desk.state["tally"]
+
+    @property
+    def votes(self):
+        return sorted((p.slide, *vote) for p in self.room.votes for vote in p.choices.items())
+
+    @property
+    def rows(self):
+        return list(csv.DictReader(stage_of(self.room).votes_csv().splitlines()))
+
+
+class Slips(RuleBasedStateMachine):
+    def __init__(self):
+        super().__init__()
+        self.folder = tempfile.TemporaryDirectory()
+        self.hall = Hall(Path(self.folder.name))
+        self.closed = set()
+        """The slides whose vote has been closed, and hasn't become fresh since."""
+
+    def teardown(self):
+        self.folder.cleanup()
+
+    @property
+    def slide(self):
+        return self.hall.desk.state["lecture"]["slide"]
+
+    def press(self, key, **content):
+        hall, votes = self.hall, self.hall.votes
+        phone, was_open = hall.phones["a"], hall.kind == "vote"
+        old, seen = phone.last("room"), len(phone.received)
+        hall.press(key, **content)
+        assert hall.votes == votes
+        if hall.kind == "results":
+            self.closed.add(self.slide)
+        if self.slide not in self.closed or (was_open and key != "back"):
+            for state in phone.received[seen:]:  # not even for an instant
+                question = state.get("question")
+                assert state.get("caption") == old["caption"] or "SPOILER" not in str(state)
+                assert question in (None, old["question"]) or question["correct"] is None
+
+    @rule(times=st.integers(1, 6), key=st.sampled_from(["next", "next", "back"]))
+    def click(self, times, key):
+        for _ in range(times):
+            self.press(key)
+
+    @rule(
+        key=st.sampled_from(["next", "discuss", "again", "choose", "blank"]),
+        option=st.integers(-1, 2),
+        undo=st.booleans(),
+    )
+    def slip(self, key, option, undo):
+        before = self.hall.shown, self.hall.lecture.route.place
+        self.press(key, option=option)
+        if key == "blank" or (undo and self.hall.lecture.route.place != before[1]):
+            assert self.hall.projector.state["blank"] == (key == "blank")
+            self.press("back")
+            assert (self.hall.shown, self.hall.projector.state["blank"]) == (before[0], False)
+
+    @rule(slide=st.integers(-1, END + 1), undo=st.booleans())
+    def jump(self, slide, undo):
+        origin, before = self.slide, self.hall.shown
+        if 0 <= slide <= origin:
+            voted = {int(name.split()[1][:-1]) - 1 for name, *_ in self.hall.votes}
+            self.closed = {n for n in self.closed if n < slide or n in voted}
+        self.press("jump", slide=slide)
+        if undo and origin < self.slide:
+            self.press("back")
+            assert self.hall.shown == before
+
+    @rule(name=st.sampled_from("ab"), option=st.integers(0, 1))
+    def vote(self, name, option):
+        votes, phone = self.hall.votes, self.hall.phones[name]
+        phone.send("vote", option=option)
+        if self.hall.kind == "vote":
+            assert phone.last("room")["question"]["chosen"] == option
+        else:
+            assert self.hall.votes == votes
+
+    @rule(restarts=st.booleans())
+    def reload(self, restarts):
+        hall = self.hall
+        before = hall.shown, hall.votes
+        if restarts:
+            hall.restart()
+        else:
+            hall.projector, hall.phones["b"] = ScreenTab(hall.room), Tab(hall.room, "b")
+        assert (hall.shown, hall.votes) == before
+
+    @invariant()
+    def only_the_step_decides_what_the_poll_shows(self):
+        if question := self.hall.projector.state["question"]:
+            assert question["open"] == (self.hall.kind == "vote")
+            assert (question["correct"] is not None) == (self.hall.kind == "answer")
+            assert question["open"] or self.slide in self.closed
+
+
+TestSlips = pytest.mark.long(Slips.TestCase)
+TestSlips.settings = settings(max_examples=settings().max_examples // 8, stateful_step_count=25)
+
+
+@pytest.fixture
+def hall(tmp_path):
+    return Hall(tmp_path)
+
+
+def test_a_rehearsal_leaves_every_question_fresh(hall):
+    hall.press("next", "next", "discuss", *["next"] * 30)
+    hall.press("jump", slide=TITLE)
+    hall.press("back", "next", "next")
+    question = hall.projector.state["question"]
+    assert (question["open"], question["discuss"], question["correct"]) == (True, False, None)
+
+
+def test_a_double_press_only_closes_the_vote(hall):
+    hall.press("jump", slide=NODE)
+    hall.press("choose", "next", "choose", option=1)
+    assert hall.kind == "results"
+    hall.press("jump", slide=CRASH)
+    hall.press("next", "next")
+    assert hall.kind == "results"
+
+
+def test_every_round_is_saved_and_names_its_question(hall):
+    phone = hall.phones["a"]
+    hall.press("jump", slide=CRASH)
+    hall.press("next")
+    phone.send("vote", option=0)
+    hall.press(*["next"] * 3, *["back"] * 3)  # after seeing the answer, the student corrects it
+    phone.send("vote", option=1)
+    hall.press("again")
+    assert (phone.last("room")["question"]["chosen"], hall.room.voted) == (None, 0)
+    phone.send("vote", option=0)
+    hall.press("jump", "next", slide=NODE)
+    phone.send("vote", option=0)
+    *crash, node = hall.rows
+    found = [(row["slide"], row["round"], row["option"], row["correct"]) for row in crash]
+    assert found == [("Slide 3: Crash", *row) for row in ("130", "241", "330")]
+    assert slides()[NODE].content.message in node["question"]
+
+
+def test_a_restart_stores_no_name_and_survives_an_edit(hall):
+    hall.phones["b"].send("name", name="Zoe")
+    hall.press("jump", "next", slide=CRASH)
+    hall.phones["b"].send("vote", option=1)
+    edited = [Slide("New", "", "", 0), *slides()]
+    edited[CRASH + 1] = replace(slides()[CRASH], heading="Renamed")
+    hall.restart(edited)
+    assert "Zoe" not in hall.bookmark.path.read_text("utf-8")
+    assert (hall.kind, hall.desk.state["tally"]["counts"]) == ("vote", [0, 1])
+    hall.restart(slides()[:CRASH])
+    assert hall.projector.state["slide"]["heading"] == "Title"
+    hall.bookmark.keep_votes()
+    (kept,) = hall.bookmark.path.parent.glob("*.csv")
+    assert str(kept) in hall.said[0]
+    assert "Renamed" in kept.read_text("utf-8-sig")
+
+
+@pytest.mark.parametrize("damage", ["", "null", "[{}, 1]", "[1, 2, 3]"])
+def test_a_damaged_bookmark_starts_the_lecture_over(hall, damage):
+    hall.bookmark.save(hall.lecture)
+    hall.bookmark.path.write_text(damage, "utf-8")
+    hall.start(slides())
+    assert "starts over" in hall.said[0]
+
+
+def test_a_bookmark_that_cannot_be_written_is_reported_once(hall):
+    hall.bookmark.path.parent.touch()
+    for _ in range(2):
+        hall.press("next")
+        hall.bookmark.save(hall.lecture)
+    assert ["Save votes" in line for line in hall.said] == [True]
+
+
+def test_an_attack_starts_at_once_and_survives_a_slip(tmp_path, monkeypatch):
+    monkeypatch.delenv("CLUSTERLAB_ENGINE", raising=False)
+    monkeypatch.setattr(Simulation, "play", lambda *_: None)
+    started = []
+
+    def start():
+        started.append(Cluster(Raft.group(1)))
+        return started[-1]
+
+    broken = Slide("Broken", "", "", 0, Attack(lambda: 1 / 0, str))
+    given = [*slides()[:1], Slide("Attack", "", "", 0, Attack(start, lambda _: "None")), broken]
+    hall = Hall(tmp_path, given)
+    assert "'Broken' fails" in hall.lecture.try_attacks()[0]
+    hall.press("next", "next", "back", "back", "next", "next")
+    assert [(c.engine, c.is_running) for c in started] == [("sim", False), ("sim", True)]
+    hall.lecture.stop()
+    hall.restart(given)
+    assert hall.kind == "attack"
+    hall.lecture.stop()
