@@ -34,6 +34,7 @@ USES_DEPENDENCIES = (
     "tests/classroom/test_class_lists.py",
     "tests/classroom/test_lectures.py",
     "tests/classroom/test_sharing.py",
+    "tests/classroom/test_slides.py",
     "tests/classroom/test_submissions.py",
     "tests/interviews/test_review_history.py",
     "tests/cli/test_doctor.py",

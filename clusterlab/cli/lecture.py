@@ -42,6 +42,7 @@ def run(options: argparse.Namespace) -> int:
 
     from clusterlab.classroom.sharing import Address, codes, lecture_file, open_room, terminal
     from clusterlab.classroom.sharing.bookmark import Bookmark
+    from clusterlab.classroom.sharing.cells import in_folder
     from clusterlab.classroom.sharing.lecture import Lecture
     from clusterlab.classroom.sharing.room import Room, stage_of
     from clusterlab.workspace.my_labs import open_lab
@@ -49,7 +50,7 @@ def run(options: argparse.Namespace) -> int:
     if options.edit:
         copy = lecture_file.copy_lecture(options.name)
         open_lab(copy, port=options.port or None, browser=not options.no_browser)
-    console = Console(highlight=False, markup=False)
+    console = Console(file=sys.stdout, highlight=False, markup=False)  # cells get another stdout
     path = lecture_file.find_lecture(options.name)
     address = Address(options.host, options.port, options.code, options.public_url)
     say = partial(console.print, soft_wrap=True)
@@ -62,22 +63,24 @@ def run(options: argparse.Namespace) -> int:
     resumes = bool(resumes and bookmark.summary)
     with ExitStack() as cleanup:
         say(f"Preparing {path}")
+        room = Room()
+        screens = stage_of(room).screens
         with console.status("Recording the runs"):
-            lecture = Lecture(lecture_file.load_slides(path), Room())
+            lecture = Lecture(lecture_file.load_slides(path, screens.warnings.append), room)
+            cleanup.enter_context(in_folder(path.parent))  # for the attacks
             cleanup.callback(lecture.stop)
-            screens = stage_of(lecture.room).screens
             screens.warnings += lecture.try_attacks()
         for warning in screens.warnings:
             say(warning)
         if bookmark.is_edited or not resumes:
             bookmark.keep_votes()
         earlier = bookmark.resume(lecture) if resumes else codes.Access(codes.short_code())
-        cleanup.callback(open_room(address, lecture.room, earlier).close)
+        cleanup.callback(open_room(address, room, earlier).close)
         cleanup.callback(bookmark.save, lecture, is_final=True)
         if resumes:
             pages = "reconnect by themselves" if screens.access == earlier else "need the new links"
             say(f"Resumed at slide {lecture.route.place.slide + 1}. Open pages {pages}.")
-        terminal.invite(console, lecture.room, with_qr_code=False)
+        terminal.invite(console, room, with_qr_code=False)
         say("To end the lecture, press Ctrl-C. The same command resumes it, with the votes.")
 
         def open_private_page() -> None:

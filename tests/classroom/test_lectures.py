@@ -23,7 +23,7 @@ from tests.classroom.pages import ScreenTab, Tab
 
 @cache
 def slides_of(name):
-    return lecture_file.load_slides(lecture_file.built_in()[name])
+    return lecture_file.load_slides(lecture_file.built_in()[name], pytest.fail)
 
 
 @pytest.fixture
@@ -116,7 +116,8 @@ def test_the_lecturers_own_copy_is_used_and_never_replaced(tmp_path, monkeypatch
 @pytest.mark.parametrize(
     ("kind", "source", "message"),
     [
-        ("markdown", "# Next\n![](missing.png)", "Can't show missing.png"),
+        ("code", "shop", "use a Demo or an Attack"),
+        ("code", "input()", "EOFError"),
         ("code", "Vote('Why?', options=['a', 'b'], answer='C')", "letters A, B"),
         ("code", "Vote('09/partition', Demo(shop).caption('Hi'))", "doesn't show an answer"),
         ("code", "Demo(shop).caption('Down', 'n1: crashed')", "which is false"),

@@ -97,8 +97,9 @@ class Lecture:
         poll = part.poll(place.round) if place.step >= part.vote_step else None
         self._show_poll(poll, step)
         self._stage.screens.lecture = self._notes()
-        heading = part.heading_at(place) or part.slide.heading
-        shown = {"heading": heading, "kind": step.kind, "body": step.body}
+        shown = {"heading": part.heading_at(place), "kind": step.kind, "body": step.body}
+        if not shown["heading"]:
+            shown |= {"heading": part.slide.heading, "heading_html": part.slide.heading_html}
         if step.kind == "answer" and poll and place.choice in poll.hints:
             option = place.choice or 0
             shown["remark"] = f"Why not {LETTERS[option]}? {poll.hints[option]}"

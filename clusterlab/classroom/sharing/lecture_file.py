@@ -1,22 +1,22 @@
 """Finds a lecture's notebook, runs its cells, and turns them into slides.
 
-A Markdown cell that starts with a heading is a slide, and its block quotes are the lecturer's
-notes. If a code cell ends in something that can be shown, that goes on the slide before it.
+A Markdown cell that starts with a heading begins a slide, and its block quotes are the lecturer's
+notes. The cells below it, or their outputs, go on the same slide. Jupyter's slide types override
+these rules.
 """
 
-import ast
 import json
 import re
-from base64 import b64encode
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
-from urllib.parse import unquote
 
-from markdown_it import MarkdownIt
-
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, view_of
+from clusterlab.classroom.sharing.cells import in_folder, kernel
+from clusterlab.classroom.sharing.slide_html import Piece, Typesetter
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, figure_of, view_of
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text, save_text
 from clusterlab.core.naming.lookup import check_name
@@ -28,8 +28,10 @@ from clusterlab.workspace import my_labs
 
 FOLDER = "lectures"
 """The folder of the lectures, both in the course and in `my-labs`."""
-IMAGE_TYPES = {".svg": "svg+xml", ".png": "png", ".jpg": "jpeg", ".jpeg": "jpeg", ".gif": "gif"}
-IMAGE_BYTES_MAX = 5_000_000
+_OWN_OUTPUTS = (Demo, Vote, Attack, Decision, ClusterView, Plot, Game, BaseCluster)
+_MINUTES = re.compile(
+    r"\A((?:\s|<\w+>)*)(\d+(?:[.,]\d+)?)\s*min(?:s|ut\w*)?\b[.:,]?", re.IGNORECASE
+)
 
 
 @dataclass
@@ -39,8 +41,11 @@ class Slide:
     heading: str
     body: str
     notes: str
-    minutes: int
+    minutes: float
     content: ClusterView | Vote | Decision | Attack | None = None
+    heading_html: str = ""
+    fragments: list[str] = field(default_factory=list)
+    """The body as it is at each step before the whole of it is shown."""
 
 
 def built_in() -> dict[str, Path]:
@@ -71,85 +76,121 @@ def copy_lecture(name: str) -> Path:
     return copy
 
 
-def load_slides(path: Path) -> list[Slide]:
-    """Run a notebook, and return its slides.
+def load_slides(path: Path, warn: Callable[[str], None] = lambda _: None) -> list[Slide]:
+    """Run a notebook, and return its slides. `warn` is told about everything that they lack.
 
     Raises:
         ScenarioError: The file isn't a lecture, or one of its cells fails.
     """
     try:
         listed = json.loads(read_text(path))["cells"]
-        cells = [(cell["cell_type"], "".join(cell["source"]).strip()) for cell in listed]
-    except (ValueError, KeyError, TypeError) as error:
+        cells = [(c["cell_type"], "".join(c["source"]), _slide_type(c), c) for c in listed]
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise ScenarioError(f"{path} isn't a notebook. Save it again in JupyterLab.") from error
-    slides: list[Slide] = []
-    names: dict[str, Any] = {"__name__": "__main__"}
-    for number, (kind, source) in enumerate(cells, 1):
-        try:
-            if kind == "markdown" and source.startswith("#"):
-                slides.append(_parse_slide(source, path.parent))
-            elif kind == "code":
-                _attach(_evaluate(source, names), slides)
-        except Exception as error:
-            after = f", after the heading {slides[-1].heading!r}," if slides else ""
-            raise ScenarioError(
-                f"Please correct cell {number}{after} in {path}. {type(error).__name__}: {error}"
-            ) from error
-    if not slides:
+    folder = path.absolute().parent
+    deck = _Deck(Typesetter(folder))
+    with in_folder(folder), kernel(_OWN_OUTPUTS) as run:
+        for number, (kind, source, slide_type, cell) in enumerate(cells, 1):
+            try:
+                if kind == "code":
+                    deck.add_outputs(run(source), slide_type)
+                elif kind == "markdown" and slide_type != "skip":
+                    deck.add_markdown(source, cell.get("attachments"), slide_type)
+                elif source.strip() and slide_type != "skip":
+                    deck.problems.append("A raw cell is left out.")
+            except (Exception, SystemExit) as error:
+                after = f", after the heading {deck.slides[-1].heading!r}," if deck.slides else ""
+                raise ScenarioError(
+                    f"Please correct cell {number}{after} in {path}. "
+                    f"{type(error).__name__}: {error}"
+                ) from error
+            for problem in dict.fromkeys(deck.problems):
+                warn(f"Cell {number}: {problem}")
+            deck.problems.clear()
+    if not deck.slides:
         raise ScenarioError(f"{path} has no slides. Start a Markdown cell with a heading.")
-    return slides
+    return deck.slides
 
 
-def _evaluate(source: str, names: dict[str, Any]) -> object:
-    """Run a cell, and return the value of its last line."""
-    cell, last = ast.parse(source, "<cell>"), ast.Expression(ast.parse("None", mode="eval").body)
-    if cell.body and isinstance(statement := cell.body[-1], ast.Expr):
-        last.body = statement.value
-        cell.body.pop()
-    exec(compile(cell, "<cell>", "exec"), names)  # noqa: S102 - the lecturer's own notebook
-    return eval(compile(last, "<cell>", "eval"), names)
+def _slide_type(cell: Mapping[str, Any]) -> str:
+    return str(((cell.get("metadata") or {}).get("slideshow") or {}).get("slide_type") or "")
 
 
-def _attach(value: object, slides: list[Slide]) -> None:
-    if isinstance(value, Game | BaseCluster):
-        raise ScenarioError("To put a cluster or a puzzle on a slide, use a Demo or an Attack.")
-    if isinstance(value, Demo):
-        value = view_of(value)
-    if isinstance(value, ClusterView | Vote | Decision | Attack):
-        if not slides or slides[-1].content is not None:
+class _Deck:
+    """Builds the slides, one cell at a time."""
+
+    def __init__(self, typesetter: Typesetter) -> None:
+        self.slides: list[Slide] = []
+        self.problems: list[str] = []
+        self._typesetter = typesetter
+
+    def add_markdown(self, source: str, attachments: object, slide_type: str) -> None:
+        source = re.sub(r"\A\s*(#{1,6})(?=[^#\s])", r"\1 ", source)  # a heading without its space
+        may_head = slide_type not in (("fragment", "-", "notes") if self.slides else ("notes",))
+        piece = self._typesetter.markdown(source, attachments, may_head=may_head)
+        if piece.title is not None:
+            heading = " ".join(piece.title.split())
+            self.slides.append(Slide(heading, "", "", 0, heading_html=piece.html["heading"]))
+        else:
+            self._begin(slide_type)
+        self._add_piece(piece, slide_type)
+
+    def add_outputs(self, outputs: list[object], slide_type: str) -> None:
+        self._begin(slide_type)
+        for output in outputs if slide_type != "skip" else ():
+            if isinstance(output, dict):
+                piece = self._typesetter.output(output, shows_text=bool(slide_type))
+                self._add_piece(piece, slide_type)
+            elif isinstance(output, Plot):
+                self._add_html(figure_of(output), "", slide_type)
+            elif slide_type == "notes":
+                self.problems.append("A run or a question is left out of the notes.")
+            else:
+                self._add_content(output)
+            slide_type = "-" if slide_type == "fragment" else slide_type
+
+    def _begin(self, slide_type: str) -> None:
+        if slide_type == "subslide" and self.slides:
+            self._continue()
+        elif slide_type in ("slide", "subslide"):
+            self.slides.append(Slide("", "", "", 0))
+
+    def _continue(self) -> None:
+        """Add a slide with the same heading."""
+        last = self.slides[-1]
+        heading = last.heading and f"{last.heading.removesuffix(' (continued)')} (continued)"
+        self.slides.append(Slide(heading, "", "", 0, heading_html=last.heading_html))
+
+    def _add_piece(self, piece: Piece, slide_type: str) -> None:
+        self.problems += piece.problems
+        self._add_html(piece.html["body"], piece.html["notes"], slide_type)
+
+    def _add_html(self, body: str, notes: str, slide_type: str) -> None:
+        if slide_type == "notes":
+            body, notes = "", body + notes
+        if not self.slides:
+            if body or notes:
+                self.problems.append("It is left out, because no heading is above it.")
+            return
+        if body and self.slides[-1].content is not None:  # it may explain a question's answer
+            self._continue()
+        elif body and slide_type == "fragment":
+            self.slides[-1].fragments.append(self.slides[-1].body)
+        slide = self.slides[-1]
+        if planned := _MINUTES.match(notes):
+            slide.minutes += float(planned[2].replace(",", "."))
+        slide.body += body
+        slide.notes += _MINUTES.sub(r"\1", notes)
+
+    def _add_content(self, value: Any) -> None:
+        if isinstance(value, Game | BaseCluster):
+            raise ScenarioError("To put a cluster or a puzzle on a slide, use a Demo or an Attack.")
+        if not self.slides:
             raise ScenarioError("This cell needs its own slide. Add a heading above it.")
-        slides[-1].content = value
-
-
-def _parse_slide(source: str, folder: Path) -> Slide:
-    heading, *lines = source.splitlines()
-    body = "\n".join(line for line in lines if not line.startswith(">"))
-    notes = "\n".join(line[1:].removeprefix(" ") for line in lines if line.startswith(">"))
-    minutes = re.match(r"(\d+) min\w*\.?", notes)
-    return Slide(
-        heading.strip("# "),
-        _to_html(body, folder),
-        _to_html(notes[minutes.end() :] if minutes else notes, folder),
-        int(minutes[1]) if minutes else 0,
-    )
-
-
-def _to_html(text: str, folder: Path) -> str:
-    markdown = MarkdownIt("js-default")  # with tables, and without raw HTML
-    blocks = markdown.parse(text)
-    for token in (child for block in blocks for child in block.children or ()):
-        if token.type == "image":
-            token.attrs["src"] = _image_url(unquote(str(token.attrs["src"])), folder)
-    return str(markdown.renderer.render(blocks, markdown.options, {}))
-
-
-def _image_url(link: str, folder: Path) -> str:
-    """Embed an image. The figure of a lab is found wherever the notebook is."""
-    kind = IMAGE_TYPES.get(Path(link).suffix.lower())
-    for path in (folder / link, my_labs.labs_folder() / link.removeprefix("../")):
-        if kind and path.is_file() and path.stat().st_size <= IMAGE_BYTES_MAX:
-            return f"data:image/{kind};base64,{b64encode(path.read_bytes()).decode()}"
-    raise ScenarioError(
-        f"Can't show {link[:100]}. Link to an SVG, PNG, JPEG or GIF file of at most "
-        f"{IMAGE_BYTES_MAX // 10**6} MB, with a path relative to the notebook."
-    )
+        earlier = self.slides[-1].content
+        run = contents_of(value)[1] if isinstance(value, Vote) else None
+        if isinstance(run, Demo) and earlier in run._views:
+            self.problems.append("The demo above is shown only as this vote's run.")
+        elif earlier is not None:
+            self._continue()
+        self.slides[-1].content = view_of(value) if isinstance(value, Demo) else value

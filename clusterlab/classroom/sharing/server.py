@@ -18,10 +18,12 @@ import secrets
 import socket
 import threading
 import time
+from base64 import b64encode
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from functools import cache
+from hashlib import sha256
 from http import HTTPStatus
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
@@ -182,7 +184,7 @@ class PageHandler(RoomHandler):
         """Send the page, with headers that forbid other connections and caching."""
         hosts = filter(None, (self.request.host, self.server.public.netloc))
         sockets = " ".join(f"ws://{host} wss://{host}" for host in hosts)
-        policy = f"{SELF_CONTAINED}; img-src data:; connect-src 'self' {sockets}"
+        policy = f"{_own_script_only()}; img-src data:; connect-src 'self' {sockets}"
         self.set_header("Content-Security-Policy", policy)
         self.set_header("Referrer-Policy", "no-referrer")  # the address contains the code
         self.set_header("Cache-Control", "no-store")
@@ -197,11 +199,16 @@ def page(reader: str = "guest") -> str:
     body = f"""<main id="clusterlab" data-reader="{reader}">
 <h1 class="cl-spoken">Shared cluster</h1></main>
 <noscript>This page needs JavaScript to draw the running cluster.</noscript>
-<script type="module">
-{script("guest")}
-</script>"""
+<script type="module">{script("guest")}</script>"""
     css = style() + style("guest", "screen")
     return html_document("clusterlab: shared cluster", body, css, policy=None)
+
+
+@cache
+def _own_script_only() -> str:
+    """Return a content security policy under which nothing in a slide can run as a script."""
+    digest = b64encode(sha256(script("guest").encode()).digest()).decode()
+    return SELF_CONTAINED.replace("script-src 'unsafe-inline'", f"script-src 'sha256-{digest}'")
 
 
 @cache

@@ -72,7 +72,8 @@ class Part:
             story = [Step("attack"), Step("damage")]
         elif content is not None:
             story = _replay_steps(content)
-        opening = [Step("slide", body=slide.body)] if slide.body else []
+        bodies = [*slide.fragments, slide.body] if slide.body else []
+        opening = [Step("slide", body=body) for body in bodies]
         if self.question is None:
             self._before = [*opening, *story] or [Step("slide")]
             return

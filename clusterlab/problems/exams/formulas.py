@@ -3,10 +3,11 @@
 CommonMark reads the stars in `2*f+1 or 3*f+1` as emphasis, and drops the backslashes of LaTeX. So
 `hide` replaces each punctuation character that isn't clearly meant as Markdown with a stand-in, and
 `reveal` puts it back after parsing. The stand-ins are Unicode's noncharacters, which are reserved
-for such internal use.
+for such internal use. A slide typesets its formulas instead, with `replace_formulas`.
 """
 
 import re
+from collections.abc import Callable
 from string import punctuation
 
 _STAND_INS = "".join(chr(0xFDD0 + number) for number in range(len(punctuation)))
@@ -15,14 +16,25 @@ _HIDE, _REVEAL = str.maketrans(punctuation, _STAND_INS), str.maketrans(_STAND_IN
 _IN_PARAGRAPH = r"(?:(?!\n[ \t]*\n).)"
 _URL = r"(?:https?://|mailto:|www\.)"
 _MARKER = r"[ \t]*(?:[-+*>]|\d+[.)])[ \t]"
+_FENCE = r"^[ \t]*(?P<bars>`{3,}(?![^\n]*`)|~{3,}).*?(?:^[ \t]*(?P=bars)[`~]*[ \t]*$|\Z)"
+_CODE = rf"(?P<ticks>`+)(?!`){_IN_PARAGRAPH}+?(?<!`)(?P=ticks)(?!`)"
+_ENVIRONMENT = rf"\\begin\{{(?P<name>[a-zA-Z]+\*?)\}}{_IN_PARAGRAPH}*?\\end\{{(?P=name)\}}"
+_IN_JUPYTER = re.compile(
+    rf"""
+    {_FENCE} | {_CODE} | (?P<dollar>\\\\\$) | \\\$
+    | \$\$(?P<block>{_IN_PARAGRAPH}+?)\$\$ | \\\\\[(?P<block2>{_IN_PARAGRAPH}+?)\\\\\]
+    | (?P<block3>{_ENVIRONMENT}) | \\\\\((?P<inline2>{_IN_PARAGRAPH}+?)\\\\\)
+    # Unlike in JupyterLab, the dollar signs in "$5 or $6" enclose no formula.
+    | \$(?P<inline>(?:\\.|(?![$\\`]){_IN_PARAGRAPH})+?)\$(?!\d)
+    """,
+    re.VERBOSE | re.MULTILINE | re.DOTALL,
+)
 _PIECES = re.compile(
     rf"""
-    (?P<fence>^[ \t]*(?P<bars>`{{3,}}(?![^\n]*`)|~{{3,}}).*?(?:^[ \t]*(?P=bars)[`~]*[ \t]*$|\Z))
+    (?P<fence>{_FENCE})
     | (?P<quotation>``[^`\n]+?''(?!`))
-    | (?P<code>(?P<ticks>`+)(?!`){_IN_PARAGRAPH}+?(?<!`)(?P=ticks)(?!`))
-    | (?P<display>
-        \$\${_IN_PARAGRAPH}+?\$\$ | \\\[{_IN_PARAGRAPH}+?\\\]
-        | \\begin\{{(?P<name>[a-zA-Z]+\*?)\}}{_IN_PARAGRAPH}*?\\end\{{(?P=name)\}})
+    | (?P<code>{_CODE})
+    | (?P<display>\$\${_IN_PARAGRAPH}+?\$\$ | \\\[{_IN_PARAGRAPH}+?\\\] | {_ENVIRONMENT})
     # As in Pandoc, the dollar signs in "$5 or $6" enclose no formula.
     | (?P<inline>\\\({_IN_PARAGRAPH}+?\\\)
         | \$(?![\s$])(?:\\.|(?![$\\`]){_IN_PARAGRAPH})+?(?<!\s)\$(?!\d))
@@ -80,6 +92,26 @@ def hide(text: str) -> str:
 def reveal(text: str) -> str:
     """Undo `hide`."""
     return text.translate(_REVEAL)
+
+
+def replace_formulas(text: str, replacement: Callable[[str, str, bool], str]) -> str:
+    """Replace what JupyterLab would typeset, given as typed, as LaTeX, and whether it is a block.
+
+    >>> replace_formulas("$a*b$, but not `$c$`", lambda typed, latex, is_block: latex.upper())
+    'A*B, but not `$c$`'
+    """
+
+    def replace(piece: re.Match[str]) -> str:
+        kind = piece.lastgroup or ""
+        if not kind.startswith(("block", "inline")):
+            return "$" if kind == "dollar" else piece[0]
+        line = text[text.rfind("\n", 0, piece.start()) + 1 : piece.start()]
+        latex, quoted_lines = re.subn(r"\n[ \t]*>", "\n", piece[kind])
+        if quoted_lines and not line.lstrip().startswith(">"):  # it would swallow a block quote
+            return piece[0]
+        return replacement(piece[0], latex, kind.startswith("block"))
+
+    return _IN_JUPYTER.sub(replace, text)
 
 
 def _hide_wrapped_operator(paragraph: re.Match[str]) -> str:

@@ -5,12 +5,17 @@ from collections.abc import Callable, Iterator, Sequence
 from html import escape
 from typing import Any
 
-from rich.markdown import Markdown
+from markdown_it import MarkdownIt
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.exams.formulas import hide, reveal
 
 _HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
+
+
+def markdown_parser() -> MarkdownIt:
+    """Return a parser of CommonMark with tables and strikethrough, for exams and for slides."""
+    return MarkdownIt().enable(["strikethrough", "table"])
 
 
 def markdown_html(text: str, quote: Callable[[str], str] = escape) -> str:
@@ -24,7 +29,7 @@ def markdown_html(text: str, quote: Callable[[str], str] = escape) -> str:
             table has more cells than its header.
     """
     source = hide(text)
-    tokens = Markdown(source).parsed
+    tokens = markdown_parser().parse(source)
     _check_tables(tokens, source.split("\n"))
     return "".join(_render(tokens, lambda piece: quote(reveal(piece))))
 

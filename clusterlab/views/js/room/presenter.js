@@ -98,9 +98,9 @@ export class Presenter {
     const { lecture } = this.screen.state;
     if (!lecture) return;
     const seconds = lecture.began_s ? Math.max(0, Math.floor(Date.now() / 1000 - lecture.began_s)) : 0;
-    const due = total(lecture.minutes.slice(0, lecture.slide + 1));
+    const [due, all] = [lecture.minutes.slice(0, lecture.slide + 1), lecture.minutes].map(total).map(Math.round);
     const late = Math.floor(seconds / 60) - due;
-    const plan = late > 0 ? `${late} min behind` : `move on at minute ${due} of ${total(lecture.minutes)}`;
+    const plan = late > 0 ? `${late} min behind` : `move on at minute ${due} of ${all}`;
     const time = html("b", { text: `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}` });
     this.clock.replaceChildren(time, due ? plan : "");
   }

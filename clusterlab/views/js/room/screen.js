@@ -133,14 +133,15 @@ export class Screen {
     put(this.element, "data-blank", blank);
     // The server has made this HTML from the room's link and from the lecturer's own notebook.
     if (changes.join) this.qr.innerHTML = this.largeQr.innerHTML = join.qr;
-    if (changes.slide) this.body.innerHTML = slide.body ?? "";
+    if (changes.slide) this.drawBody(slide.body ?? "");
     if (changes.slide) this.wantsQr = false;
     const invites = Boolean(slide.invites) || (!scene && !slide.kind && Boolean(question?.open));
     this.largeQr.hidden = !(hasPhones && (invites || this.wantsQr));
     this.qr.hidden = !hasPhones || !this.largeQr.hidden;
     put(this.largeQr, "data-covers", Boolean(this.wantsQr));
     if (!["slide", "scene", "question"].some((key) => key in changes)) return;
-    putText(this.heading, slide.heading ?? (question ? "What do you think?" : "Watch the cluster"));
+    if (slide.heading_html) this.heading.innerHTML = slide.heading_html;
+    else this.heading.textContent = slide.heading ?? (question ? "What do you think?" : "Watch the cluster");
     putText(this.caption, slide.kind && scene && slide.kind !== "damage" ? "" : (slide.caption ?? "")); // a replay has its own
     put(this.element, "data-voting", ["vote", "results"].includes(slide.kind));
     this.place.hidden = !scene;
@@ -149,6 +150,37 @@ export class Screen {
     if (question) this.drawPoll(question, slide.remark);
     this.fit();
     this.cluster.setOpen(scene);
+  }
+
+  // A paragraph with nothing but images is a figure, which fills the free space. An image with a size keeps it, as it
+  // would be on a screen that is 1024 px wide.
+  drawBody(body) {
+    this.body.innerHTML = body;
+    let line = null; // text and images between the paragraphs stay on one line
+    for (const node of [...this.body.childNodes]) {
+      if (node.matches?.(":not(a, b, br, code, em, font, i, img, math, span, strong, sub, sup, u)")) line = null;
+      else if (line || node.nodeType !== Node.TEXT_NODE || node.data.trim()) {
+        line ??= this.body.insertBefore(html("p"), node);
+        line.append(node);
+      }
+    }
+    for (const image of this.body.querySelectorAll("img")) {
+      for (const side of ["width", "height"]) {
+        const [, px] = /^([\d.]+)(?:px)?$/.exec(image.style[side] || image.getAttribute(side)) ?? [];
+        if (px) image.style[side] = `calc(var(--cl-fit, 1) * ${px / 32} * var(--cl-type))`;
+      }
+      image.onload = () => this.fit();
+    }
+    const isSized = (image) => ["width", "height"].some((side) => image.style[side] || image.hasAttribute(side));
+    const figures = [...this.body.children].filter((part) => {
+      const images = [...part.querySelectorAll("img")];
+      return images.length && !images.some(isSized) && !part.textContent.trim() && !part.matches("table, ul, ol");
+    });
+    for (const figure of figures) {
+      figure.classList.add("cl-slide-figure");
+      figure.replaceChildren(...figure.querySelectorAll("img"));
+    }
+    this.body.style.setProperty("--cl-figures", figures.length);
   }
 
   drawPoll(vote, remark) {

@@ -1,0 +1,221 @@
+"""Turns a cell's Markdown or output into HTML for a slide, much as JupyterLab would show it.
+
+The HTML is parsed and written again with only harmless elements. That pass also separates the
+notes from the rest, and records what it has left out.
+"""
+
+import re
+from base64 import b64encode
+from collections.abc import Mapping
+from contextlib import suppress
+from html import escape
+from html.parser import HTMLParser
+from pathlib import Path
+from typing import Any
+from urllib.parse import unquote
+
+from math_core import LatexError, LatexToMathML
+
+from clusterlab.problems.exams.formulas import replace_formulas
+from clusterlab.problems.exams.markdown import markdown_parser
+from clusterlab.views.charts.image import chart_svg
+from clusterlab.workspace import my_labs
+
+IMAGE_TYPES = {"svg": "svg+xml", "png": "png", "jpg": "jpeg", "jpeg": "jpeg"}
+IMAGE_TYPES |= {"gif": "gif", "webp": "webp"}
+IMAGE_BYTES_MAX = 5_000_000
+PLOTLY, WIDGET = "application/vnd.plotly.v1+json", "application/vnd.jupyter.widget-view+json"
+
+_HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
+_ALLOWED = re.compile(
+    r"h[1-6]|a|abbr|b|big|br|caption|center|cite|code|col|colgroup|d[dlt]|del|details|div|em"
+    r"|figcaption|figure|font|hr|i|img|ins|kbd|li|mark|[ou]l|p|pre|q|s|samp|section|small|span"
+    r"|strike|strong|style|su[bp]|summary|table|tbody|t[dhrt]|tfoot|thead|u|var"
+    r"|svg|circle|defs|ellipse|g|line|marker|path|pattern|polygon|polyline|rect|text|tspan"
+)
+_VOID = ("br", "col", "embed", "hr", "img", "input", "link", "meta", "source", "wbr")
+_NOT_TEXT = ("audio", "iframe", "object", "script", "template", "textarea", "title", "video")
+_FORMULA = re.compile("\ufdd0([0-9]+)\ufdd1")
+"""What takes a formula's place while Markdown is parsed. Unicode reserves these characters."""
+
+
+class Typesetter:
+    """Renders the cells of one notebook, whose formulas share their macros."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.math = LatexToMathML(
+            global_group=True, fancy_error=False, allow_unreliable_rendering=True
+        )
+        self._markdown = markdown_parser()
+        self._markdown.validateLink = lambda url: True  # type: ignore[method-assign]  # noqa: ARG005
+
+    def markdown(self, source: str, attachments: Any = None, *, may_head: bool = False) -> "Piece":
+        """Render Markdown. With `may_head`, a heading at its start is the slide's."""
+        piece = Piece(self, attachments or {}, may_head=may_head)
+
+        def set_aside(typed: str, latex: str, is_block: bool) -> str:
+            piece.formulas.append((typed, latex, is_block))
+            return f"\ufdd0{len(piece.formulas) - 1}\ufdd1"
+
+        html = self._markdown.render(replace_formulas(source, set_aside))
+        if '<code class="language-mermaid">' in html:
+            piece.problems.append("A Mermaid diagram is shown as code. Use an image of it.")
+        html = re.sub(r"(<li>(?:\n<p>)?)\[ \] ", r"\1☐ ", html)
+        return piece.read(re.sub(r"(<li>(?:\n<p>)?)\[[xX]\] ", r"\1☑ ", html))
+
+    def output(self, bundle: Mapping[str, Any], *, shows_text: bool) -> "Piece":
+        """Render the richest form of an output that a slide can show."""
+        piece, text = Piece(self, {}), str(bundle.get("text/plain", "")).rstrip()
+        if PLOTLY in bundle and "image/svg+xml" not in bundle:
+            svg = chart_svg(bundle[PLOTLY], "A chart")
+            bundle = {"image/svg+xml": svg} if svg else {}
+            fate = "is redrawn in a simpler form" if svg else "is left out"
+            piece.problems.append(f"A Plotly figure {fate}. For the original, use an image of it.")
+        if WIDGET in bundle:
+            piece.problems.append("A widget's controls are left out, because they need a kernel.")
+        elif "text/html" in bundle:
+            piece.read(bundle["text/html"])
+        elif source := bundle.get("text/markdown") or bundle.get("text/latex"):
+            return self.markdown(source)
+        elif url := _bundled_image(bundle):
+            sizes = (each for each in bundle.get("metadata", {}).values() if isinstance(each, dict))
+            size = next(sizes, {})
+            given = "".join(f' {k}="{size[k]}"' for k in ("width", "height") if k in size)
+            piece.read(f'<p><img src="{url}" alt="{escape(text)}"{given}></p>')
+        elif text and shows_text:
+            piece.read(f"<pre>{escape(re.sub(chr(27) + r'.[0-9;]*m', '', text))}</pre>")
+        elif text:  # it is usually a by-product, which may give an answer away
+            piece.problems.append(
+                f"The output {text[:40]!r} is left out. To show it, give the cell a slide type."
+            )
+        return piece
+
+
+class Piece(HTMLParser):
+    """What one cell or output adds to a slide."""
+
+    def __init__(self, typesetter: Typesetter, attachments: Any, *, may_head: bool = False) -> None:
+        super().__init__()
+        self._typesetter, self._attachments, self._may_head = typesetter, attachments, may_head
+        self.formulas: list[tuple[str, str, bool]] = []
+        self.problems: list[str] = []
+        self.title: str | None = None
+        """The heading as plain text, if there is one."""
+        self.html = {"heading": "", "body": "", "notes": "", "": ""}
+        """The HTML for each destination. What goes to "" is discarded."""
+        self._is_visible = False
+        self._open: list[tuple[str, str, str]] = [("", "body", "")]
+        """For each open element: its tag, the destination of its content, and what closes it."""
+
+    def read(self, html: str) -> "Piece":
+        """Process the HTML, and return this piece."""
+        self.feed(html)
+        self.close()
+        self._close_to(1)
+        if not self._is_visible:
+            self.html["body"] = ""
+        return self
+
+    def _write(self, html: str, *, is_visible: bool = False) -> None:
+        self.html[self._open[-1][1]] += html
+        self._is_visible |= is_visible and self._open[-1][1] == "body"
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        """Copy an element, or send its content elsewhere."""
+        given = {name: _FORMULA.sub(self._typed, value or "") for name, value in attrs}
+        target, closing = self._open[-1][1], ""
+        if tag == "blockquote" or (tag == "aside" and "notes" in given.get("class", "")):
+            target = target and "notes"
+        elif tag in _HEADINGS and self._may_head and target == "body" and not self._is_visible:
+            target, self.title, self._may_head = "heading", "", False
+        elif not _ALLOWED.fullmatch(tag):
+            if target and tag != "title":
+                self.problems.append(f"The HTML element <{tag}> is left out.")
+            target = "" if tag in _NOT_TEXT else target
+        elif tag != "img" or self._embed_image(given):
+            kept = "".join(f' {k}="{escape(v)}"' for k, v in given.items() if _is_safe(tag, k, v))
+            kept += ' target="_blank"' if tag == "a" else ""
+            self._write(f"<{tag}{kept}>", is_visible=tag in ("img", "svg"))
+            closing = f"</{tag}>"
+        if tag not in _VOID:
+            self._open.append((tag, target, closing))
+
+    def handle_endtag(self, tag: str) -> None:
+        """Close an element. A stray tag in the notes doesn't end them."""
+        for depth in range(len(self._open) - 1, 0, -1):
+            if self._open[depth][0] == tag:
+                self._close_to(depth)
+            if len(self._open) == depth or self._open[depth][0] in ("blockquote", "aside"):
+                return
+
+    def _close_to(self, depth: int) -> None:
+        while len(self._open) > depth:
+            self._write(self._open[-1][2])
+            self._open.pop()
+
+    def handle_data(self, data: str) -> None:
+        """Copy text, and typeset the formulas in it."""
+        tags = [tag for tag, *_ in self._open]
+        typed = _FORMULA.sub(self._typed, data)
+        if tags[-1] == "style":  # it applies only to the element around it
+            self._write("@scope {" + typed.replace("<", r"\3c ") + "}")
+            return
+        is_literal = "code" in tags or "pre" in tags or not self._open[-1][1]
+        html = escape(typed) if is_literal else _FORMULA.sub(self._typeset, escape(data))
+        self._write(html, is_visible=bool(re.sub("<[^>]*>", "", html).strip()))
+        if self._open[-1][1] == "heading":
+            self.title = f"{self.title}{typed}"
+
+    def _typed(self, mark: re.Match[str]) -> str:
+        return self.formulas[int(mark[1])][0] if int(mark[1]) < len(self.formulas) else ""
+
+    def _typeset(self, mark: re.Match[str]) -> str:
+        try:
+            _, latex, is_block = self.formulas[int(mark[1])]
+            return self._typesetter.math.convert_with_global_state(latex, displaystyle=is_block)
+        except (LatexError, IndexError) as error:
+            self.problems.append(f"The formula {self._typed(mark)} is shown as typed. {error}")
+            return escape(self._typed(mark))
+
+    def _embed_image(self, given: dict[str, str]) -> bool:
+        """Replace an image's link with its data. The figure of a lab is found from any folder."""
+        link = unquote(given.get("src", ""))
+        if link.startswith("data:image/"):
+            return True
+        url = _bundled_image(self._attachments.get(link.removeprefix("attachment:"), {}))
+        kind = IMAGE_TYPES.get(link.rpartition(".")[2].lower())
+        paths = self._typesetter.folder / link, my_labs.labs_folder() / link.removeprefix("../")
+        for path in paths if kind and not link.startswith(("//", "\\\\")) else ():
+            with suppress(OSError, ValueError):
+                if not url and path.is_file() and path.stat().st_size <= IMAGE_BYTES_MAX:
+                    url = f"data:image/{kind};base64,{b64encode(path.read_bytes()).decode()}"
+        if not url:
+            self.problems.append(
+                f"Can't show {link[:100]}. Paste the image, or link to an SVG, PNG, JPEG, GIF or "
+                f"WebP file of at most {IMAGE_BYTES_MAX // 10**6} MB, relative to the notebook."
+            )
+            self.handle_data(given.get("alt", ""))
+        given["src"] = url
+        return bool(url)
+
+
+def _is_safe(tag: str, name: str, value: str) -> bool:
+    """Whether an attribute neither runs a script nor fetches anything."""
+    if name == "href":
+        return tag == "a" and value.startswith(("http://", "https://", "mailto:"))
+    if name == "src":
+        return tag == "img"
+    return bool(re.fullmatch(r"(?!on|srcset|background|ping|target)[a-z][a-z0-9-]*", name))
+
+
+def _bundled_image(bundle: Mapping[str, Any]) -> str:
+    """Return the URL of the image in an output or an attachment, or "" if there is none."""
+    for kind in IMAGE_TYPES.values():
+        if data := bundle.get(f"image/{kind}"):
+            data = data if isinstance(data, bytes) else "".join(data)
+            if isinstance(data, str) and "<" in data:  # SVG, which isn't encoded yet
+                data = data.encode()
+            encoded = b64encode(data).decode() if isinstance(data, bytes) else data
+            return f"data:image/{kind};base64,{''.join(encoded.split())}"
+    return ""

@@ -1,0 +1,144 @@
+"""A slide shows what JupyterLab previews, or its cell is named. Notes and scripts stay off it."""
+
+import json
+import sys
+
+import pytest
+from IPython import get_ipython
+
+from clusterlab.classroom.sharing.lecture_file import find_lecture, load_slides
+
+PNG = "iVBORw0KGgo="
+VOTE = "from clusterlab.classroom.sharing.slides import *\nVote('Why?', options=['a', 'b'])"
+
+
+def text(source, slide_type="", kind="markdown", **more):
+    metadata = {"slideshow": {"slide_type": slide_type}}
+    return {"cell_type": kind, "source": source, "metadata": metadata, **more}
+
+
+def code(source, slide_type=""):
+    return text(source, slide_type, "code")
+
+
+@pytest.fixture
+def load(tmp_path):
+    """A function that returns the slides of these cells, and the warnings."""
+
+    def load(*cells):
+        path, warnings = tmp_path / "talk.IPYNB", []
+        path.write_text(json.dumps({"cells": cells}), "utf-8")
+        return load_slides(find_lecture(str(path)), warnings.append), warnings
+
+    (tmp_path / "a b.svg").write_text("<svg/>", "utf-8")
+    return load
+
+
+NOTES = [
+    "> Ask why.\nSECRET",
+    "  > SECRET",
+    "- item\n\n  > SECRET",
+    "<blockquote>SECRET</blockquote>",
+    "<aside class='notes'>SECRET</aside>",
+    "<div>\n\n> </div> SECRET",
+    "It costs $5.\n> SECRET is $x$",
+    "> # SECRET",
+    "> ```\n> SECRET\n> ```",
+]
+
+
+def test_notes_stay_off_the_slide(load):
+    slides, _ = load(*(text(f"# Title\n\nShown\n\n{notes}") for notes in NOTES))
+    for slide, notes in zip(slides, NOTES, strict=True):
+        assert ("SECRET" in slide.body, "SECRET" in slide.notes) == (False, True), notes
+
+
+SHOWN = {
+    "$2*f+1$ or $3*f+1$": "<mn>3</mn><mo",
+    "$ a_1 < b_1 $": "<mo>&lt;</mo>",
+    "$$\na\n+ b\n$$": '<math display="block"><mi>a</mi><mo>+</mo>',
+    r"\begin{align}a &= b \\ c &= d\end{align}": "<mtable",
+    r"\\(x\\) $\newcommand{\q}{Q}$": "<mi>x</mi>",
+    r"| $\q|b$ |" + "\n|-|": "<th><math><mi>Q</mi>",
+    r"$5 or $6, \$a\$, `$b$`": "$5 or $6, $a$, <code>$b$</code>",
+    "    $a$": "<code>$a$",
+    "```\n> quoted\n```": "&gt; quoted",
+    "a<br>b  \nc": "a<br>b<br>\nc",
+    "- [x] done": "☑ done",
+    "<center><b>a</center>b": "<center><b>a</b></center>b",
+    "a<!-- SECRET -->b": "<p>ab</p>",
+    "![](attachment:1.png)": f"data:image/png;base64,{PNG}",
+    "![](a%20b.svg)": "data:image/svg+xml;base64,",
+    "<img src='a b.svg' width=200 onerror='alert(1)'>": 'width="200">',
+    "[a](javascript:alert(1))": '<a target="_blank">a</a>',
+}
+
+
+def test_markdown_is_read_as_in_jupyterlab(load):
+    pasted = {"1.png": {"image/png": PNG}}
+    slides, warnings = load(*(text(f"# Title\n\n{s}", attachments=pasted) for s in SHOWN))
+    assert warnings == []
+    for slide, html in zip(slides, SHOWN.values(), strict=True):
+        assert html in slide.body
+
+
+def test_headings_and_minutes(load):
+    sources = "# The `log`\n> 10min Go", "Two\n===\n> **1.5 min.** Go", "<h2>C#</h2>\n\n> 3 minors"
+    slides, _ = load(*map(text, (*sources, "##$f$ faults")))
+    found = [(slide.heading, slide.minutes) for slide in slides]
+    assert found == [("The log", 10), ("Two", 1.5), ("C#", 0), ("$f$ faults", 0)]
+    assert slides[0].heading_html == "The <code>log</code>"
+
+
+def test_whatever_is_left_out_is_named_with_its_cell(load):
+    cells = {
+        "no heading": text("Draft"),
+        "<script>": text("# Title\n\n<script>SECRET</script>"),
+        "<iframe>": code("from IPython.display import *\nIFrame('SECRET.html', 1, 1)"),
+        "missing.png": text("![](missing.png)"),
+        "example.org": text("![](https://example.org/a.png)"),
+        r"\oops": text(r"$\oops$"),
+        "Mermaid": text("```mermaid\ngraph\n```"),
+        "raw cell": text("SECRET", kind="raw"),
+        "slide type": code("print('SECRET')"),
+        "widget": code("import ipywidgets\nipywidgets.IntSlider()"),
+    }
+    (slide,), warnings = load(*cells.values())
+    assert "SECRET" not in slide.body
+    for number, (word, warning) in enumerate(zip(cells, warnings, strict=True), 1):
+        assert warning.startswith(f"Cell {number}: ")
+        assert word in warning
+
+
+def test_cells_run_as_in_a_kernel(load, tmp_path):
+    (tmp_path / "beside.py").write_text("WORD = 'imported'", "utf-8")
+    before = sys.modules["__main__"], list(sys.path), get_ipython()
+    (slide,), warnings = load(
+        text("# Title"),
+        code("%config InteractiveShell.cache_size = 0\nimport asyncio\nawait asyncio.sleep(0)"),
+        code("from IPython.display import *\nfrom beside import WORD\nMarkdown('hidden');"),
+        code("display(Markdown(f'*{WORD}*'), SVG('a b.svg'))"),
+        code("from clusterlab import Plot\nPlot({'p99': [(1, 5)]}, x_label='Replicas')"),
+    )
+    found = [slide.body.index(part) for part in ("<em>imported", "<img", "Replicas")]
+    assert (found, warnings, "hidden" in slide.body) == (sorted(found), [], False)
+    assert (sys.modules["__main__"], sys.path, get_ipython()) == before
+
+
+def test_slide_types_and_cells_after_a_question(load):
+    (first, sub, asked, explained), warnings = load(
+        text("# One\n\nA", "slide"),
+        text("## B", "fragment"),
+        text("# SECRET", "notes"),
+        text("# Skipped", "skip"),
+        code("x = 6 * 7\nx", "skip"),
+        code("print(x)", "subslide"),
+        text("No heading", "slide"),
+        code(VOTE),
+        text("> Wait."),
+        text("The answer is B."),
+    )
+    assert (first.fragments, first.body) == (["\n<p>A</p>\n"], "\n<p>A</p>\n<h2>B</h2>\n")
+    assert (sub.heading, sub.body, warnings) == ("One (continued)", "<pre>42</pre>", [])
+    assert ("SECRET" in first.notes, "Wait" in asked.notes) == (True, True)
+    assert ("answer" in asked.body, "answer" in explained.body) == (False, True)
