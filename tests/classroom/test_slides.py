@@ -2,11 +2,16 @@
 
 import json
 import sys
+from contextlib import closing
 
 import pytest
 from IPython import get_ipython
+from playwright.sync_api import expect
 
+from clusterlab.classroom import sharing
+from clusterlab.classroom.sharing.lecture import Lecture
 from clusterlab.classroom.sharing.lecture_file import find_lecture, load_slides
+from tests.browser import browser
 
 PNG = "iVBORw0KGgo="
 VOTE = "from clusterlab.classroom.sharing.slides import *\nVote('Why?', options=['a', 'b'])"
@@ -101,6 +106,7 @@ def test_whatever_is_left_out_is_named_with_its_cell(load):
         "Mermaid": text("```mermaid\ngraph\n```"),
         "raw cell": text("SECRET", kind="raw"),
         "slide type": code("print('SECRET')"),
+        "WebGL": code("import plotly.graph_objects as go\ngo.Figure(go.Scatter3d())"),
         "widget": code("import ipywidgets\nipywidgets.IntSlider()"),
     }
     (slide,), warnings = load(*cells.values())
@@ -142,3 +148,23 @@ def test_slide_types_and_cells_after_a_question(load):
     assert (sub.heading, sub.body, warnings) == ("One (continued)", "<pre>42</pre>", [])
     assert ("SECRET" in first.notes, "Wait" in asked.notes) == (True, True)
     assert ("answer" in asked.body, "answer" in explained.body) == (False, True)
+
+
+@pytest.mark.browser
+@pytest.mark.extra
+def test_a_projector_draws_figures_and_runs_no_script_from_a_slide(load):
+    slides, _ = load(
+        text("# Title\n\n![](a%20b.svg)\n![](a%20b.svg)"),
+        code("import plotly.graph_objects as go\ngo.Figure(go.Pie(values=[1, 2])).show()"),
+        code(VOTE.replace("Why?", r"n1: 1\nn2: 2")),
+    )
+    slides[0].body += '<img src="data:," width="1" onerror="window.hasRun = true">'
+    with closing(sharing.open_room(sharing.Address())) as room, browser() as running:
+        Lecture(slides, room).command({"do": "next"})
+        page = running.new_page(viewport={"width": 1024, "height": 768})
+        page.goto(f"{room.link}?screen")
+        expect(page.locator("img[data-plotly][src]")).to_be_visible()
+        left, right = (page.locator("img").nth(place).bounding_box() for place in (0, 1))
+        assert left["x"] + left["width"] <= right["x"]
+        assert page.locator("h3").inner_text() == "n1: 1\nn2: 2"
+        assert page.evaluate("window.hasRun") is None

@@ -1,8 +1,8 @@
 """The web server for a room: one page, and a WebSocket for each browser.
 
 The server runs in its own thread and stops when the process exits. It admits only requests that
-include the room's code. The page is self-contained, and its content security policy blocks all
-connections except the WebSocket.
+include the room's code. The page's content security policy blocks all connections to other
+servers.
 
 The teacher's pages have their own token and their own port, which listens only on the loopback
 interface. So neither the network nor a tunnel to the guests' port can reach them.
@@ -25,6 +25,7 @@ from contextlib import nullcontext, suppress
 from functools import cache
 from hashlib import sha256
 from http import HTTPStatus
+from importlib.resources import files
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
@@ -136,7 +137,11 @@ class RoomServer:
         # A proxy may or may not remove its own path.
         room = rf"(?:{re.escape(self.public.path)})?/([\w-]{{1,64}})"
         application = Application(
-            [(f"{room}/socket", PageSocket, arguments), (f"{room}/?", PageHandler, arguments)],
+            [
+                (f"{room}/socket", PageSocket, arguments),
+                (rf"{room}/plotly\.js", PlotlyHandler, arguments),
+                (f"{room}/?", PageHandler, arguments),
+            ],
             default_handler_class=RoomHandler,
             default_handler_args=arguments,
             websocket_ping_interval=20,
@@ -194,6 +199,15 @@ class PageHandler(RoomHandler):
         self.finish(_encoded_page("teacher" if self.is_teacher else "guest", is_zipped=is_zipped))
 
 
+class PlotlyHandler(RoomHandler):
+    """Serves the installed copy of Plotly's script, for a slide with a figure."""
+
+    def get(self, _: str) -> None:
+        """Send the script."""
+        self.set_header("Content-Type", "text/javascript; charset=utf-8")
+        self.finish((files("plotly") / "package_data" / "plotly.min.js").read_bytes())
+
+
 def page(reader: str = "guest") -> str:
     """The HTML page for a `guest` or the `teacher`. With `?screen`, it draws the projector."""
     body = f"""<main id="clusterlab" data-reader="{reader}">
@@ -208,7 +222,8 @@ def page(reader: str = "guest") -> str:
 def _own_script_only() -> str:
     """Return a content security policy under which nothing in a slide can run as a script."""
     digest = b64encode(sha256(script("guest").encode()).digest()).decode()
-    return SELF_CONTAINED.replace("script-src 'unsafe-inline'", f"script-src 'sha256-{digest}'")
+    allowed = f"script-src 'self' 'sha256-{digest}'"
+    return SELF_CONTAINED.replace("script-src 'unsafe-inline'", allowed)
 
 
 @cache

@@ -4,6 +4,7 @@ The HTML is parsed and written again with only harmless elements. That pass also
 notes from the rest, and records what it has left out.
 """
 
+import json
 import re
 from base64 import b64encode
 from collections.abc import Mapping
@@ -18,7 +19,6 @@ from math_core import LatexError, LatexToMathML
 
 from clusterlab.problems.exams.formulas import replace_formulas
 from clusterlab.problems.exams.markdown import markdown_parser
-from clusterlab.views.charts.image import chart_svg
 from clusterlab.workspace import my_labs
 
 IMAGE_TYPES = {"svg": "svg+xml", "png": "png", "jpg": "jpeg", "jpeg": "jpeg"}
@@ -35,6 +35,10 @@ _ALLOWED = re.compile(
 )
 _VOID = ("br", "col", "embed", "hr", "img", "input", "link", "meta", "source", "wbr")
 _NOT_TEXT = ("audio", "iframe", "object", "script", "template", "textarea", "title", "video")
+_UNDRAWN = re.compile(
+    r"gl\b|3d|geo|(?<!heat)(?<!tree)map|choropleth|surface|volume|cone|streamtube|splom|parcoords"
+)
+"""The kinds of Plotly trace that need the network, or code that a room's page may not run."""
 _FORMULA = re.compile("\ufdd0([0-9]+)\ufdd1")
 """What takes a formula's place while Markdown is parsed. Unicode reserves these characters."""
 
@@ -67,12 +71,14 @@ class Typesetter:
     def output(self, bundle: Mapping[str, Any], *, shows_text: bool) -> "Piece":
         """Render the richest form of an output that a slide can show."""
         piece, text = Piece(self, {}), str(bundle.get("text/plain", "")).rstrip()
-        if PLOTLY in bundle and "image/svg+xml" not in bundle:
-            svg = chart_svg(bundle[PLOTLY], "A chart")
-            bundle = {"image/svg+xml": svg} if svg else {}
-            fate = "is redrawn in a simpler form" if svg else "is left out"
-            piece.problems.append(f"A Plotly figure {fate}. For the original, use an image of it.")
-        if WIDGET in bundle:
+        if PLOTLY in bundle and "image/svg+xml" not in bundle:  # the page draws it
+            kinds = " ".join(series.get("type", "") for series in bundle[PLOTLY]["data"])
+            if _UNDRAWN.search(kinds):
+                piece.problems.append("A map or a WebGL chart is left out. Use an image of it.")
+            else:
+                figure = escape(json.dumps(bundle[PLOTLY]))
+                piece.html["body"] = f'<p><img alt="A chart" data-plotly="{figure}"></p>'
+        elif WIDGET in bundle:
             piece.problems.append("A widget's controls are left out, because they need a kernel.")
         elif "text/html" in bundle:
             piece.read(bundle["text/html"])

@@ -4,6 +4,7 @@ import { download } from "../diagram/svg_canvas.js";
 import { html, put, putText } from "../dom.js";
 import { letterOf, optionList, paragraphs, total } from "./poll.js";
 import { Screen } from "./screen.js";
+import { setHtml } from "./slide.js";
 
 const control = (text, onclick) => html("button", { class: "cl-room-button", text, onclick });
 
@@ -87,8 +88,11 @@ export class Presenter {
   drawLecture({ headings, slide, notes, next, may_go_back }) {
     this.slides.replaceChildren(...headings.map((heading, i) => html("option", { text: `${i + 1}. ${heading}` })));
     this.slides.selectedIndex = slide;
-    this.notes.innerHTML = notes; // from the lecturer's own notebook
-    putText(this.upNext, next ? `Next: ${next}` : "This is the end. Save the votes if you want a spreadsheet with names.");
+    setHtml(this.notes, notes);
+    putText(
+      this.upNext,
+      next ? `Next: ${next}` : "This is the end. Save the votes if you want a spreadsheet with names.",
+    );
     this.back.disabled = !may_go_back;
     this.next.disabled = !next;
     this.drawClock();

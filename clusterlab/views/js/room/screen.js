@@ -5,6 +5,7 @@ import { reportPosition } from "../position.js";
 import { figureHistoryOf } from "../topology/figure_history.js";
 import { invitation, optionList, paragraphs } from "./poll.js";
 import { SharedView } from "./shared_view.js";
+import { drawBody } from "./slide.js";
 
 const VIEW_SIZE = [640, 450]; // px; the cluster view is enlarged until one of these just fits
 const SIZE_WITH_TABLE = [790, 450]; // with a table of the nodes' votes
@@ -59,6 +60,7 @@ export class Screen {
     parent.append(html("div", { class: "cl-screen-frame" }, this.element));
     const resized = new ResizeObserver(() => this.fit());
     for (const part of [this.place, this.element]) resized.observe(part);
+    this.body.addEventListener("load", () => this.fit(), true);
     this.qr.onclick = () => this.toggleQr();
     this.cluster.element.addEventListener("pointerdown", () => this.lead(), true);
     this.cluster.element.addEventListener("keydown", () => this.lead(), true);
@@ -131,9 +133,9 @@ export class Screen {
     const byHands = question?.open ? "Show of hands" : "";
     putText(this.count, slide.kind === "results" ? "The vote is closed" : hasPhones ? turnout : byHands);
     put(this.element, "data-blank", blank);
-    // The server has made this HTML from the room's link and from the lecturer's own notebook.
+    // The server has made this HTML from the room's link.
     if (changes.join) this.qr.innerHTML = this.largeQr.innerHTML = join.qr;
-    if (changes.slide) this.drawBody(slide.body ?? "");
+    if (changes.slide) drawBody(this.body, slide.body ?? "");
     if (changes.slide) this.wantsQr = false;
     const invites = Boolean(slide.invites) || (!scene && !slide.kind && Boolean(question?.open));
     this.largeQr.hidden = !(hasPhones && (invites || this.wantsQr));
@@ -150,37 +152,6 @@ export class Screen {
     if (question) this.drawPoll(question, slide.remark);
     this.fit();
     this.cluster.setOpen(scene);
-  }
-
-  // A paragraph with nothing but images is a figure, which fills the free space. An image with a size keeps it, as it
-  // would be on a screen that is 1024 px wide.
-  drawBody(body) {
-    this.body.innerHTML = body;
-    let line = null; // text and images between the paragraphs stay on one line
-    for (const node of [...this.body.childNodes]) {
-      if (node.matches?.(":not(a, b, br, code, em, font, i, img, math, span, strong, sub, sup, u)")) line = null;
-      else if (line || node.nodeType !== Node.TEXT_NODE || node.data.trim()) {
-        line ??= this.body.insertBefore(html("p"), node);
-        line.append(node);
-      }
-    }
-    for (const image of this.body.querySelectorAll("img")) {
-      for (const side of ["width", "height"]) {
-        const [, px] = /^([\d.]+)(?:px)?$/.exec(image.style[side] || image.getAttribute(side)) ?? [];
-        if (px) image.style[side] = `calc(var(--cl-fit, 1) * ${px / 32} * var(--cl-type))`;
-      }
-      image.onload = () => this.fit();
-    }
-    const isSized = (image) => ["width", "height"].some((side) => image.style[side] || image.hasAttribute(side));
-    const figures = [...this.body.children].filter((part) => {
-      const images = [...part.querySelectorAll("img")];
-      return images.length && !images.some(isSized) && !part.textContent.trim() && !part.matches("table, ul, ol");
-    });
-    for (const figure of figures) {
-      figure.classList.add("cl-slide-figure");
-      figure.replaceChildren(...figure.querySelectorAll("img"));
-    }
-    this.body.style.setProperty("--cl-figures", figures.length);
   }
 
   drawPoll(vote, remark) {
