@@ -1,6 +1,7 @@
 """No key, jump, reload or restart spoils a lecture's questions or loses its votes."""
 
 import csv
+import json
 import tempfile
 from dataclasses import replace
 from functools import cache
@@ -230,6 +231,23 @@ def test_a_restart_stores_no_name_and_survives_an_edit(hall):
     (kept,) = hall.bookmark.path.parent.glob("*.csv")
     assert str(kept) in hall.said[0]
     assert "Renamed" in kept.read_text("utf-8-sig")
+
+
+def test_the_same_command_resumes_with_the_same_links(tmp_path, command, monkeypatch):
+    cells = [{"cell_type": "markdown", "source": f"# {n}"} for n in range(3)]
+    notebook, runs = tmp_path / "talk.ipynb", []
+    notebook.write_text(json.dumps({"cells": cells}), "utf-8")
+
+    def serve(lecture, _):
+        runs.append((lecture.route.place.slide, stage_of(lecture.room).screens.access))
+        lecture.command({"do": "next"})
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Lecture, "serve", serve)
+    for more in ([], [], ["--no-resume"]):
+        command("lecture", str(notebook), "--no-browser", *more, code=130)
+    found = [(slide, access.teacher_token == runs[0][1].teacher_token) for slide, access in runs]
+    assert found == [(0, True), (1, True), (0, False)]
 
 
 @pytest.mark.parametrize("damage", ["", "null", "[{}, 1]", "[1, 2, 3]"])

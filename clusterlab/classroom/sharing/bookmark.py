@@ -37,6 +37,8 @@ class Bookmark:
         self._digest, self._say = sha256(notebook.read_bytes()).hexdigest(), say
         self._saved: dict[str, Any] = {}
         self._saved_s, self._has_failed = 0.0, False
+        self._is_frozen = False
+        """Whether the file has the only copy of earlier votes, and must not be replaced."""
         try:
             text = read_text(self.path)
             saved, checksum = json.loads(text)
@@ -65,12 +67,16 @@ class Bookmark:
         return self._saved.get("digest") != self._digest
 
     def keep_votes(self) -> None:
-        """Move the saved votes to a spreadsheet, because the next save may replace them."""
+        """Copy the saved votes to a spreadsheet, because the next save may replace them."""
         if votes := self._saved.get("votes"):
             when = time.strftime("%Y-%m-%d-%H%M%S", time.localtime(self._saved_s))
             path = self.path.with_name(f"{self.path.stem}-{when}.csv")
-            save_text("the earlier votes", path, [votes], encoding="utf-8-sig")
-            self._say(f"The earlier votes are in {path}, without names.")
+            try:
+                save_text("the earlier votes", path, [votes], encoding="utf-8-sig")
+                self._say(f"The earlier votes are in {path}, without names.")
+            except ScenarioError as error:
+                self._say(f"{error} The lecture goes on, but can't be resumed.")
+                self._is_frozen = True
 
     def resume(self, lecture: Lecture) -> Access:
         """Return a new lecture to the saved state, and return the links that it had."""
@@ -104,7 +110,7 @@ class Bookmark:
         """Write the file if anything has changed. A failure is reported, and stops nothing."""
         with stage_of(lecture.room).lock:
             state = self._state(lecture)
-        if state == self._saved and not is_final:
+        if self._is_frozen or (state == self._saved and not is_final):
             return
         self._saved = state
         try:
