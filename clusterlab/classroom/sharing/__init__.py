@@ -52,14 +52,16 @@ def share(
 
     Guests don't need an account or any software. They see the view that `watch` shows, answer the
     questions that you ask with `room.ask`, and can inject faults if you allow it. If you share
-    another cluster later, the same link shows the new cluster instead.
+    another cluster later, the same link shows the new cluster instead. The room stays open until you
+    close it or Python exits, and up to ten other computers can show its projector page.
 
     Args:
         cluster: A cluster on any engine, a puzzle, a trace, a counterexample, or the view that
             `watch` or `show` has returned. Guests follow that view's position and hidden details.
             To let a guest play a puzzle while the others watch, call `room.let("play", name)`.
         host: The address to listen on. By default, only this machine can connect. With `"0.0.0.0"`,
-            anyone on the network who has the link can connect.
+            anyone on the network who has the link can connect. The link then has the address of the
+            default route, and the room's controls list the others.
         port: The port to listen on. The default is any free port, or 8642 with `code` or
             `public_url`.
         may: The guests' initial permission level: `"look"`, `"vote"` or `"act"`.
@@ -68,8 +70,12 @@ def share(
         layout: The arrangement of the nodes, as in `watch`.
         hide: Words to leave out of the guests' view, as in `watch`.
         code: The last part of the link, if you want to keep one link for the term. It has 6 to 32
-            letters, digits or hyphens. The default is a long random code.
-        public_url: The address of your own proxy or tunnel, which forwards to `port`.
+            letters, digits or hyphens. The default is a long random code. An address may try 60
+            wrong codes per minute, and all addresses together 1,200. Beyond that, only the QR code
+            and browsers that have already joined get in.
+        public_url: The address of your own proxy or tunnel, which forwards to `port`. Its header
+            `X-Forwarded-For` is trusted if it connects from this machine, or from the IP address in
+            this URL.
 
     Raises:
         EngineUnavailable: The server can't listen on that address, or this is JupyterLite.
