@@ -44,14 +44,14 @@ class Hall:
     """A lecture with a private page, a projector and two phones."""
 
     def __init__(self, folder, given=None):
-        self.notebook, self.said = folder / "talk.ipynb", []
+        self.notebook, self.messages = folder / "talk.ipynb", []
         self.notebook.touch()
         self.start(given or slides())
 
     def start(self, given):
         self.room = Room()
         self.lecture = Lecture(given, self.room)
-        self.bookmark = Bookmark(self.notebook, self.said.append)
+        self.bookmark = Bookmark(self.notebook, self.messages.append)
         if self.bookmark.summary:
             self.bookmark.resume(self.lecture)
         stage_of(self.room).screens.on_step = self.lecture.command
@@ -229,7 +229,7 @@ def test_a_restart_stores_no_name_and_survives_an_edit(hall):
     assert hall.projector.state["slide"]["heading"] == "Title"
     hall.bookmark.keep_votes()
     (kept,) = hall.bookmark.path.parent.glob("*.csv")
-    assert str(kept) in hall.said[0]
+    assert str(kept) in hall.messages[0]
     assert "Renamed" in kept.read_text("utf-8-sig")
 
 
@@ -255,7 +255,7 @@ def test_a_damaged_bookmark_starts_the_lecture_over(hall, damage):
     hall.bookmark.save(hall.lecture)
     hall.bookmark.path.write_text(damage, "utf-8")
     hall.start(slides())
-    assert "starts over" in hall.said[0]
+    assert "starts over" in hall.messages[0]
 
 
 def test_a_bookmark_that_cannot_be_written_is_reported_once(hall):
@@ -263,7 +263,7 @@ def test_a_bookmark_that_cannot_be_written_is_reported_once(hall):
     for _ in range(2):
         hall.press("next")
         hall.bookmark.save(hall.lecture)
-    assert ["Save votes" in line for line in hall.said] == [True]
+    assert ["Save votes" in line for line in hall.messages] == [True]
 
 
 def test_an_attack_starts_at_once_and_survives_a_slip(tmp_path, monkeypatch):

@@ -48,6 +48,7 @@ NOTES = [
     "<div>\n\n> </div> SECRET",
     "It costs $5.\n> SECRET is $x$",
     "> # SECRET",
+    "<center>Hi</center>\n> SECRET",
     "> ```\n> SECRET\n> ```",
 ]
 
@@ -104,6 +105,7 @@ def test_whatever_is_left_out_is_named_with_its_cell(load):
         "example.org": text("![](https://example.org/a.png)"),
         r"\oops": text(r"$\oops$"),
         "Mermaid": text("```mermaid\ngraph\n```"),
+        "<!--": text("<!-- SECRET"),
         "raw cell": text("SECRET", kind="raw"),
         "slide type": code("print('SECRET')"),
         "WebGL": code("import plotly.graph_objects as go\ngo.Figure(go.Scatter3d())"),

@@ -52,8 +52,8 @@ def share(
 
     Guests don't need an account or any software. They see the view that `watch` shows, answer the
     questions that you ask with `room.ask`, and can inject faults if you allow it. If you share
-    another cluster later, the same link shows the new cluster instead. The room stays open until you
-    close it or Python exits, and up to ten other computers can show its projector page.
+    another cluster later, the same link shows the new cluster instead. The room stays open until
+    you close it or Python exits, and up to ten other computers can show its projector page.
 
     Args:
         cluster: A cluster on any engine, a puzzle, a trace, a counterexample, or the view that

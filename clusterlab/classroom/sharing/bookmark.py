@@ -102,7 +102,9 @@ class Bookmark:
                 places += [] if place == places[-1] else [place]
         *route.history, route.place = places
         pause_s = time.time() - self._saved_s
-        lecture.began_s = saved["began_s"] and saved["began_s"] + pause_s * (pause_s > BREAK_S)
+        lecture.began_s = saved["began_s"]
+        if lecture.began_s and pause_s > BREAK_S:
+            lecture.began_s += pause_s
         lecture.show()
         return Access(*saved["access"])
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from clusterlab.classroom.sharing.cells import in_folder, kernel
 from clusterlab.classroom.sharing.slide_html import Piece, Typesetter
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, figure_of, view_of
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, figure_of, is_run_of, view_of
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
@@ -188,8 +188,7 @@ class _Deck:
         if not self.slides:
             raise ScenarioError("This cell needs its own slide. Add a heading above it.")
         earlier = self.slides[-1].content
-        run = contents_of(value)[1] if isinstance(value, Vote) else None
-        if isinstance(run, Demo) and earlier in run._views:
+        if isinstance(value, Vote) and is_run_of(value, earlier):
             self.problems.append("The demo above is shown only as this vote's run.")
         elif earlier is not None:
             self._continue()

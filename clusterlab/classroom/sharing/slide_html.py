@@ -62,11 +62,20 @@ class Typesetter:
             piece.formulas.append((typed, latex, is_block))
             return f"\ufdd0{len(piece.formulas) - 1}\ufdd1"
 
-        html = self._markdown.render(replace_formulas(source, set_aside))
+        html = self._markdown.render(self._free_notes(replace_formulas(source, set_aside)))
         if '<code class="language-mermaid">' in html:
             piece.problems.append("A Mermaid diagram is shown as code. Use an image of it.")
         html = re.sub(r"(<li>(?:\n<p>)?)\[ \] ", r"\1☐ ", html)
         return piece.read(re.sub(r"(<li>(?:\n<p>)?)\[[xX]\] ", r"\1☑ ", html))
+
+    def _free_notes(self, source: str) -> str:
+        """End a block of HTML where a note follows it, which CommonMark would show as text."""
+        lines = source.split("\n")
+        for block in self._markdown.parse(source):
+            for number in range(*block.map) if block.map and block.type == "html_block" else ():
+                if not block.level and re.match(r" {0,3}> *[^\s<]", lines[number]):
+                    lines[number] = f"\n{lines[number]}"
+        return "\n".join(lines)
 
     def output(self, bundle: Mapping[str, Any], *, shows_text: bool) -> "Piece":
         """Render the richest form of an output that a slide can show."""
@@ -116,7 +125,9 @@ class Piece(HTMLParser):
 
     def read(self, html: str) -> "Piece":
         """Process the HTML, and return this piece."""
-        self.feed(html)
+        if unclosed := re.search(r"<!--(?!.*-->)", html, re.DOTALL):
+            self.problems.append("Everything after <!-- is left out, because it lacks -->.")
+        self.feed(html[: unclosed.start()] if unclosed else html)
         self.close()
         self._close_to(1)
         if not self._is_visible:

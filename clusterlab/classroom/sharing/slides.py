@@ -135,6 +135,11 @@ def view_of(demo: Demo, index: int = -1) -> ClusterView:
     return demo._views[index]
 
 
+def is_run_of(vote: Vote, shown: object) -> bool:
+    """Whether `shown` is a replay of the demo that answers a vote."""
+    return isinstance(vote._run, Demo) and shown in vote._run._views
+
+
 def figure_of(plot: Plot) -> str:
     """Return a plot and its caption as HTML."""
     return f"{plot_html(plot)}<p>{escape(plot.caption)}</p>"

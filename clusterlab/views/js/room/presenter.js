@@ -25,7 +25,7 @@ export class Presenter {
     this.next = control("Next ›", () => this.screen.command("next"));
     put(this.next, "data-primary", true);
     this.discuss = control("Discuss (D)", () => send({ do: "discuss" }));
-    this.again = control("Ask again (R)", () => send({ do: "again" }));
+    this.again = control("New round (R)", () => send({ do: "again" }));
     this.close = control("Show votes", () => send({ do: "close_vote" }));
     const save = control("Save votes", () => send({ do: "save" }));
     const project = control("Open projector", () => window.open("?screen", "projector", "width=1024,height=768"));

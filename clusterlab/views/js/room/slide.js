@@ -62,7 +62,9 @@ export function drawBody(body, text) {
   const isSized = (image) => SIDES.some((side) => image.style[side] || image.hasAttribute(side));
   const figures = [...body.children].filter((part) => {
     const images = [...part.querySelectorAll("img")];
-    return images.length && !images.some(isSized) && !part.textContent.trim() && !part.matches("table, ul, ol");
+    return (
+      images.length && !images.some(isSized) && !part.textContent.trim() && !part.matches("details, table, ul, ol")
+    );
   });
   for (const figure of figures) {
     figure.classList.add("cl-slide-figure");
