@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from clusterlab import Cluster, Raft
 from clusterlab.classroom.sharing.bookmark import Bookmark
@@ -172,8 +172,10 @@ class Slips(RuleBasedStateMachine):
             assert question["open"] or self.slide in self.closed
 
 
-TestSlips = pytest.mark.long(Slips.TestCase)
-TestSlips.settings = settings(max_examples=settings().max_examples // 8, stateful_step_count=25)
+@pytest.mark.long
+def test_no_slip_reveals_an_answer_or_loses_a_vote():
+    few = settings(max_examples=settings().max_examples // 8, stateful_step_count=25)
+    run_state_machine_as_test(Slips, settings=few)
 
 
 @pytest.fixture
