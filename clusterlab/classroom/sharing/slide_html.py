@@ -15,8 +15,6 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from math_core import LatexError, LatexToMathML
-
 from clusterlab.problems.exams.formulas import replace_formulas
 from clusterlab.problems.exams.markdown import markdown_parser
 from clusterlab.workspace import my_labs
@@ -48,11 +46,21 @@ class Typesetter:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.math = LatexToMathML(
-            global_group=True, fancy_error=False, allow_unreliable_rendering=True
-        )
+        self._math: Any = None
         self._markdown = markdown_parser()
         self._markdown.validateLink = lambda url: True  # type: ignore[method-assign]  # noqa: ARG005
+
+    def mathml(self, latex: str, *, is_block: bool) -> str:
+        """Typeset a formula, or raise ValueError."""
+        from math_core import LatexError, LatexToMathML  # noqa: PLC0415 - most slides have none
+
+        self._math = self._math or LatexToMathML(
+            global_group=True, fancy_error=False, allow_unreliable_rendering=True
+        )
+        try:
+            return str(self._math.convert_with_global_state(latex, displaystyle=is_block))
+        except LatexError as error:
+            raise ValueError(re.sub(r"^\d+: ", "", str(error))) from error
 
     def markdown(self, source: str, attachments: Any = None, *, may_head: bool = False) -> "Piece":
         """Render Markdown. With `may_head`, a heading at its start is the slide's."""
@@ -190,8 +198,8 @@ class Piece(HTMLParser):
     def _typeset(self, mark: re.Match[str]) -> str:
         try:
             _, latex, is_block = self.formulas[int(mark[1])]
-            return self._typesetter.math.convert_with_global_state(latex, displaystyle=is_block)
-        except (LatexError, IndexError) as error:
+            return self._typesetter.mathml(latex, is_block=is_block)
+        except (ValueError, IndexError) as error:
             self.problems.append(f"The formula {self._typed(mark)} is shown as typed. {error}")
             return escape(self._typed(mark))
 
