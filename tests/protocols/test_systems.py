@@ -58,6 +58,15 @@ def test_an_unknown_level_gets_a_clear_error() -> None:
         CassandraNode.group(3, write="SOME")
 
 
+@pytest.mark.parametrize(
+    ("level", "replies"),
+    [("LOCAL_QUORUM", 2), ("each_quorum", 2), ("Local One", 1), ("local-quorum", 2), ("all", 3)],
+)
+def test_a_level_needs_the_replies_of_one_data_center(level: str, replies: int) -> None:
+    node = CassandraNode.group(3, write=level, read=level)[0]
+    assert (node.w, node.r) == (replies, replies)
+
+
 def test_with_an_arbiter_a_voting_majority_is_not_a_data_majority() -> None:
     members = ReplicaSetMember.group(3, arbiters=("n3",), w="majority")
     with Simulation(members, client=client) as cluster:

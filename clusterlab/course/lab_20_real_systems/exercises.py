@@ -20,10 +20,12 @@ from clusterlab.exercises.exercise import (
 )
 from clusterlab.exercises.unit_tests import with_handler_context
 from clusterlab.protocols.client import Client, counting_writes
-from clusterlab.protocols.systems.cassandra import LEVELS, CassandraNode
+from clusterlab.protocols.systems.cassandra import CassandraNode, _level_problem, required_replies
 from clusterlab.sim import Simulation
 
 TABLES = ("stock", "prices", "clicks")
+ITEMS = ("pen", "stockings", "list-of-prices", "clicks")
+"""Some items' names contain the name of a table."""
 LIMIT_MS = 1500
 """The client timeout. It is shorter than the time needed to detect a crashed replica."""
 
@@ -56,25 +58,28 @@ class ShopCluster:
             return False, None
 
 
+def _level_for(answer: Answer, key: str, *, writes: bool) -> tuple[Message, Any]:
+    """Return a write or a read of this key, and the level that the answer chooses for it."""
+    operation = Put(key, "new") if writes else Get(key)
+    return operation, with_handler_context(answer.group(3)[0]).consistency_level(operation)
+
+
 @dataclass(frozen=True)
 class KnownLevelTest:
-    """Checks that `consistency_level` returns a known level for each operation on each table."""
+    """Checks that each operation gets a valid level, which doesn't depend on the item's name."""
 
-    description: str = "every operation has a valid consistency level"
+    description: str = "every operation has a valid consistency level for its table"
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
         """Run the test. Return a description of the failure, or "" if the test passed."""
-        for table, writes in product(TABLES, (True, False)):
-            key = f"{table}/pen"
-            asked = Put(key, "new") if writes else Get(key)
-            level = with_handler_context(answer.group(3)[0]).consistency_level(asked)
-            known = LEVELS if writes else LEVELS[1:]  # ANY is valid only for writes
-            if level not in known:
-                return (
-                    f"for {asked!r}, `consistency_level` returns {level!r}. It must return "
-                    "one of these "
-                    f"strings: {', '.join(known)}."
-                )
+        for table, item, writes in product(TABLES, ITEMS, (True, False)):
+            asked, level = _level_for(answer, f"{table}/{item}", writes=writes)
+            returns = f"for {asked!r}, `consistency_level` returns {level!r}"
+            if problem := _level_problem(level, asked):
+                return f"{returns}. {problem}"
+            usual, expected = _level_for(answer, f"{table}/{ITEMS[0]}", writes=writes)
+            if required_replies(level, 3) != required_replies(expected, 3):
+                return f"{returns}, but for {usual!r} in the same table, it returns {expected!r}."
         return ""
 
 

@@ -1,9 +1,11 @@
 """A model of Cassandra, with tunable consistency, hinted handoff and last write wins.
 
 Any node can coordinate a request. The consistency level sets how many replicas must reply.
+All nodes are in one data center, so LOCAL_QUORUM and EACH_QUORUM equal QUORUM, and LOCAL_ONE equals
+ONE.
 
-Not modeled: data centers (LOCAL_QUORUM, EACH_QUORUM), columns (a row is a single value),
-tombstones, gossip (a node is considered down when it doesn't reply) and lightweight transactions.
+Not modeled: columns (a row is a single value), tombstones, gossip (a node is considered down when
+it doesn't reply) and lightweight transactions, so a SERIAL or LOCAL_SERIAL read is a QUORUM read.
 Repair sends all data, whereas Cassandra compares Merkle trees first. The tests compare this model
 with the real server, and docs/real-servers.md lists the differences.
 
@@ -45,6 +47,12 @@ from clusterlab.protocols.dynamo.versions import Version
 
 HOUR_MS = 3_600_000
 LEVELS = ("ANY", "ONE", "TWO", "THREE", "QUORUM", "ALL")
+_SERIAL_LEVELS = ("SERIAL", "LOCAL_SERIAL")
+_SAME_REPLIES = {
+    "LOCAL_ONE": "ONE",
+    **dict.fromkeys(("LOCAL_QUORUM", "EACH_QUORUM", *_SERIAL_LEVELS), "QUORUM"),
+}
+"""Cassandra's other levels, each with the level that needs as many replies in one data center."""
 
 
 class Repair(AdminOperation):
@@ -93,14 +101,17 @@ class CassandraNode(QuorumStore):
 
         Args:
             size: The number of nodes.
-            write: The consistency level for writes: ANY, ONE, TWO, THREE, QUORUM or ALL.
-            read: The consistency level for reads, which can be any of these except ANY.
+            write: The consistency level for writes: ANY, ONE, TWO, THREE, QUORUM, ALL, LOCAL_ONE,
+                LOCAL_QUORUM or EACH_QUORUM, in upper or lower case.
+            read: The consistency level for reads: any of these except ANY, or SERIAL or
+                LOCAL_SERIAL.
             **options: Other options for `CassandraNode`.
         """
         n = min(size, 3)
         levels = {"write_level": write, "read_level": read}
         counts = {"r": required_replies(read, n), "w": required_replies(write, n)}
-        return super().group(size, sloppy=write == "ANY", **levels, **counts, **options)
+        is_sloppy = _level_name(write) == "ANY"
+        return super().group(size, sloppy=is_sloppy, **levels, **counts, **options)
 
     def consistency_level(self, operation: Get | Put) -> str:
         """Return the operation's consistency level: its own `level`, or else the default."""
@@ -110,10 +121,8 @@ class CassandraNode(QuorumStore):
     def replies_needed(self, job: Job) -> int:
         """Return the number of replies that the consistency level requires."""
         level = self.consistency_level(job.operation)
-        if level == "ANY" and isinstance(job.operation, Get):
-            raise ScenarioError(
-                "A read can't use the level ANY, because a hint can't answer it. Use ONE or higher."
-            )
+        if problem := _level_problem(level, job.operation):
+            raise ScenarioError(problem)
         return required_replies(level, self.n)
 
     # --- Failure detection ---
@@ -127,7 +136,7 @@ class CassandraNode(QuorumStore):
         operation = m.operation
         if (
             isinstance(operation, Get | Put)
-            and (level := self.consistency_level(operation)) != "ANY"
+            and (level := _level_name(self.consistency_level(operation))) != "ANY"
         ):
             down = [home for home in self.preference_list(operation.key) if self.is_down(home)]
             if down and self.n - len(down) < required_replies(level, self.n):
@@ -228,12 +237,31 @@ class CassandraNode(QuorumStore):
 def required_replies(level: str, n: int) -> int:
     """Return how many of `n` replicas must reply at a consistency level.
 
-    >>> [required_replies(level, 3) for level in ("ONE", "QUORUM", "ALL")]
-    [1, 2, 3]
+    >>> [required_replies(level, 3) for level in ("ONE", "QUORUM", "local_quorum", "ALL")]
+    [1, 2, 2, 3]
     """
+    if problem := _level_problem(level):
+        raise ScenarioError(problem)
+    name = _level_name(level)
     counts = {"ANY": 1, "ONE": 1, "TWO": 2, "THREE": 3, "QUORUM": majority(n), "ALL": n}
-    if level not in counts:
-        raise ScenarioError(
-            f"There is no level {level!r}. The consistency levels are {', '.join(LEVELS)}."
+    return counts[_SAME_REPLIES.get(name, name)]
+
+
+def _level_name(level: object) -> str:
+    """Return Cassandra's spelling of a level such as "local quorum"."""
+    return "_".join(str(level).upper().replace("-", " ").split())
+
+
+def _level_problem(level: object, operation: object = None) -> str:
+    """Say why a level is unknown or can't be used for the operation. Return "" if it can."""
+    name, known = _level_name(level), (*LEVELS, *_SAME_REPLIES)
+    if name not in known:
+        return f"There is no level {level!r}. The consistency levels are {', '.join(known)}."
+    if name == "ANY" and isinstance(operation, Get):
+        return "A read can't use the level ANY, because a hint can't answer it. Use ONE or higher."
+    if name in _SERIAL_LEVELS and isinstance(operation, Put):
+        return (
+            f"A plain write can't use the level {name}, which is for lightweight transactions "
+            "and reads. Use a level such as QUORUM."
         )
-    return counts[level]
+    return ""
