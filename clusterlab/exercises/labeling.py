@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from itertools import chain
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError
@@ -121,13 +122,14 @@ class LabelingQuiz:
         return self.label_format or f"one of {', '.join(self.labels)}"
 
     def _known(self, word: str) -> str:
-        """Return a label's canonical spelling, ignoring case and extra spaces."""
+        """Return a label's canonical spelling, ignoring case, hyphens and extra spaces."""
         typed = " ".join(str(word).split()).casefold()
         if typed in self.synonyms:
             return self.synonyms[typed]
-        for label in self.labels:
-            if label.casefold() == typed:
-                return label
+        exact = (label for label in self.labels if label.casefold() == typed)
+        loose = (label for label in self.labels if _words(label) == _words(typed))
+        if (label := next(chain(exact, loose), None)) is not None:
+            return label
         near = next((label for label in self.labels if _is_misspelled(typed, label)), "")
         hint = f" Did you mean {near}?" if near else ""
         raise ScenarioError(f"There is no {self.kind} {word!r}. Choose {self._choice()}.{hint}")
@@ -135,6 +137,10 @@ class LabelingQuiz:
     def quiz(self) -> Quiz:
         """Wrap this quiz so that it can be listed in `EXERCISES`."""
         return Quiz(self.name, lambda: HistoryDisplay(self.histories), self.check)
+
+
+def _words(text: str) -> list[str]:
+    return re.split(r"(?<=\w)[-_](?=\w)|\s+", text.casefold())
 
 
 def _is_misspelled(typed: str, word: str) -> bool:

@@ -5,6 +5,7 @@ import pytest
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_12_cap.histories import HISTORIES, LEVELS, classify, strongest
 from clusterlab.course.lab_20_real_systems import histories as real
+from clusterlab.course.lab_20_real_systems.histories import LABELING
 from clusterlab.views import show
 
 RIGHT = {
@@ -39,6 +40,11 @@ def test_a_label_that_is_too_weak_reveals_only_the_next_model():
     feedback = classify({**RIGHT, "E": "causal"})
     assert "at least sequential" in feedback.sentence
     assert len(feedback.verdict.order) == len(HISTORIES["E"].history)
+
+
+@pytest.mark.parametrize("label", ["read-your-writes", "Read Your  Writes", "read_your_writes"])
+def test_a_label_may_be_spelled_with_hyphens(label):
+    assert LABELING.check({"C": label}).coverage == ("C violates read your writes",)
 
 
 def test_missing_and_unknown_labels_are_reported():
