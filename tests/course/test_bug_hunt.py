@@ -169,6 +169,18 @@ def one_in_the_newest_term(state):
     return not terms or terms.count(max(terms)) == 1
 
 
+def the_first_two_differ(state):
+    terms = [node.current_term for node in state.nodes if node.role == "leader"]
+    return len(terms) < 2 or terms[0] != terms[1]
+
+
+def chosen_by_exactly_two(state):
+    voters = {}
+    for src, _, msg in accepted(state):
+        voters.setdefault((msg.ballot, msg.value), set()).add(src)
+    return len({value for (_, value), who in voters.items() if len(who) == 2}) < 2
+
+
 def copies(state, server):
     known = server.log[: server.commit_index]
     return sum(node.log[: len(known)] == known for node in state.nodes)
@@ -208,6 +220,8 @@ def nothing_falls(before, after):
     [
         ("21/leaders", at_most_two_lead, "too strict"),
         ("21/leaders", one_in_the_newest_term, "still too weak"),
+        ("21/leaders", the_first_two_differ, "still too weak"),
+        pytest.param("21/chosen", chosen_by_exactly_two, "still too weak", marks=pytest.mark.extra),
         ("21/copies", a_majority_has_the_whole_log, "too strict"),
         ("21/copies", half_have_it, "still too weak"),
         ("21/copies", only_leaders_count, "still too weak"),

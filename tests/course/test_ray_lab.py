@@ -153,6 +153,16 @@ LAZY = {
         *task("import random", charge("random.random()"), *ADD),
         "pays too often",
     ),
+    "part of the ID as key": (*task(charge("order[0]"), *ADD), "doesn't pay for each order"),
+    "IDs in one string": (
+        *actor(
+            "pass",
+            "sold = self.storage.get('sold', '')",
+            "if order not in sold: sold += f'{order} '; self.storage.put('sold', sold)",
+            "return len(sold.split())",
+        ),
+        "Seat 2 is sold twice",
+    ),
     "knows the orders": (*actor("pass", "return {'k7': 1, 'c2': 2}.get(order, 3)"), "gets 3"),
 }
 

@@ -217,12 +217,13 @@ def _duplicate_cases() -> Iterator[Case]:
     yield from in_every_order([_pay(1, 1), _pay(2, 1), Crash()], 4, made_once)
     # The first payment is settled, and then a late duplicate arrives. Each shop has its own
     # numbering.
-    later = [_pay(1, 1), _pay(2, 2), _pay(1, 1, "another")]
+    later = [_pay(1, 1), _pay(2, 2), _pay(1, 1, "shop-2")]
     yield from in_every_order(later, 3, made_once, [_pay(1, 1)])
     # Many requests are in flight, and the first request arrives last. Then every request is
     # duplicated.
     many = [*(_pay(number, 1) for number in range(2, 12)), _pay(1, 1)]
     yield from ((some, made_once) for some in (many, many * 2))
+    yield [Deliver("shop", Pay(1, 0, 1))], made_once  # a free ticket needs a reply too
 
 
 def _bank_demo(answer: Answer) -> Demo:

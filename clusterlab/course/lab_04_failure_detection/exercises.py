@@ -25,7 +25,6 @@ from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
     UnitTest,
-    after_searches,
     in_every_case,
     in_every_order,
 )
@@ -98,9 +97,10 @@ def _timeouts(effects: Sequence[Effect]) -> dict[NodeId, Any]:
     }
 
 
-HEARTBEAT_EVENTS = [
-    event for node in ("n2", "n3") for event in (_heartbeat(node), Fire(HeartbeatTimeout(node)))
-]
+def _heartbeat_orders(peers: Sequence[NodeId], length_max: int) -> Iterator[Case]:
+    """Yield every sequence of heartbeats and timeouts for these peers."""
+    events = [event for node in peers for event in (_heartbeat(node), Fire(HeartbeatTimeout(node)))]
+    return in_every_order(events, length_max, same_suspects, [Start()])
 
 
 def _simulated_run(description: str, ms: float, *faults: tuple[float, Fault]) -> ExerciseCheck:
@@ -189,19 +189,15 @@ DETECTOR = Exercise(
         in_every_case(
             "heartbeats and timeouts for two peers are handled in any order",
             _detector,
-            lambda: in_every_order(HEARTBEAT_EVENTS, 5, same_suspects, [Start()]),
+            lambda: _heartbeat_orders(("n2", "n3"), 5),
             "Each peer has its own timer and its own timeout.",
             DETECTOR_EVENT_LABELS,
         ),
-        after_searches(
-            UnitTest(
-                "a false positive adds `timeout_increment_ms` to the timeout",
-                lambda answer: answer.group(5, timeout_ms=300, timeout_increment_ms=200)[4],
-                (Start(), Fire(HeartbeatTimeout("n2")), _heartbeat("n2")),
-                same_suspects,
-                "",
-                DETECTOR_EVENT_LABELS,
-            )
+        in_every_case(
+            "the detector works with ten nodes and other timeouts",
+            lambda answer: answer.group(10, timeout_ms=300, timeout_increment_ms=200)[4],
+            lambda: _heartbeat_orders(("n1", "n10"), 3),
+            event_descriptions=DETECTOR_EVENT_LABELS,
         ),
     ),
 )
@@ -270,6 +266,16 @@ def _peer_update_cases() -> Iterator[Case]:
     yield from in_every_order(news, 3, same_peer_updates, [Start()])
     third = _gossip(MemberUpdate("n2", 5, ALIVE))  # incarnations are per member
     yield from (([Start(), third, update], same_peer_updates) for update in news)
+
+
+def _same_beliefs(kit: Any, _: Sequence[Effect]) -> Iterable[Assertion]:
+    return has(incarnation=0), stores_update(kit.known["n10"], is_new=kit.fresh.get("n10") == 1)
+
+
+def _tenth_member_cases() -> Iterator[Case]:
+    """Yield pairs of updates about n10, whose name starts with the name of the node under test."""
+    news = [_gossip(MemberUpdate("n10", *claim)) for claim in product((0, 9, 10), STATES)]
+    return in_every_order(news, 2, _same_beliefs, [Start()])
 
 
 def _self_update_cases() -> Iterator[Case]:
@@ -363,6 +369,12 @@ SUSPICION = Exercise(
             "A higher incarnation always wins. Within an incarnation, dead overrides suspect, and "
             "suspect overrides alive.",
             SWIM_EVENT_LABELS,
+        ),
+        in_every_case(
+            "updates are handled in a group of ten members",
+            lambda answer: answer.group(10)[0],
+            _tenth_member_cases,
+            event_descriptions=SWIM_EVENT_LABELS,
         ),
         in_every_case(
             "updates about the node itself are handled in any order",

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, restart, step
@@ -30,54 +31,61 @@ def _balancer(loads: Mapping[str, int], **options: Any) -> Callable[[Answer], An
 # --- two choices ---------------------------------------------------------------------------------
 
 DRAWS = 1_500
-EXPECTED_SHARES = ((0.36, 0.40), (0.28, 0.30), (0.20, 0.20), (0.10, 0.12), (0.0, 0.04))
-"""The acceptable range for each server's share of the requests, least busy server first.
-
-The ranges allow for sampling with or without replacement.
-"""
+FEW_SERVERS_RULE = "the policy works with servers that are down, idle or equally busy"
 STANDARD_DEVIATIONS = 4
 """The tolerance for sampling error, in standard deviations."""
 
 
 @dataclass(frozen=True)
 class DistributionTest:
-    """A statistical test of how a randomized policy distributes requests for fixed loads."""
+    """A statistical test of how a randomized policy distributes requests for fixed loads.
+
+    Servers with the same load count together, so that an answer may break ties in any way.
+    """
 
     description: str
     loads: Mapping[str, int]
+    draws: int = DRAWS
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
         """Run the test. Return a description of the failure, or "" if the test passed."""
         node, request = _balancer(self.loads)(answer), Deliver("users", Work(1, "users"))
         got = Counter[str]()
-        for seed in range(DRAWS):
+        for seed in range(self.draws):
             effects = step(node, request, Drawn(seed)).effects
             got.update(effect.dst for effect in effects if isinstance(effect, Send))
-        by_load = sorted(self.loads, key=lambda server: self.loads[server])
         setup = f"when the in-flight requests are {_describe_loads(self.loads)}, "
         if down := [server for server in got if server not in self.loads]:
             return f"{setup}{down[0]} receives requests, although it isn't in `self.up`."
-        if all(
-            _is_consistent(got[server], *shares)
-            for server, shares in zip(by_load, EXPECTED_SHARES, strict=True)
-        ):
-            return ""
-        found = ", ".join(f"{got[server] / DRAWS:.0%} to {server}" for server in by_load)
-        return (
-            f"{setup}your balancer sends {found}. The power of two choices gives about 40%, 30%, "
-            "20%, 10% and 0%."
-        )
+        for load in sorted({*self.loads.values()}):
+            servers = [server for server in self.loads if self.loads[server] == load]
+            share = sum(got[server] for server in servers) / self.draws
+            low, high = sorted(self._expected_shares(load))
+            if not low - self._tolerance(low) <= share <= high + self._tolerance(high):
+                expected = f"{low:.0%}" if low == high else f"{low:.0%} to {high:.0%}"
+                return (
+                    f"{setup}your balancer sends {share:.0%} of the requests to "
+                    f"{join_with_and(servers)}, but the power of two choices gives {expected}."
+                )
+        return ""
+
+    def _expected_shares(self, load: int) -> tuple[float, float]:
+        """Return the share of the servers with this load, sampled with and without replacement."""
+        size = len(self.loads)
+        busier = sum(other > load for other in self.loads.values())
+        as_busy = sum(other >= load for other in self.loads.values())
+        pairs = math.comb(as_busy, 2) - math.comb(busier, 2)
+        return (as_busy**2 - busier**2) / size**2, pairs / math.comb(size, 2)
+
+    def _tolerance(self, share: float) -> float:
+        return STANDARD_DEVIATIONS * math.sqrt(share * (1 - share) / self.draws)
 
 
-def _is_consistent(count: int, low: float, high: float) -> bool:
-    """Return whether `count` is consistent with a share between `low` and `high`.
-
-    The comparison allows for sampling error.
-    """
-    below, above = (
-        STANDARD_DEVIATIONS * math.sqrt(share * (1 - share) / DRAWS) for share in (low, high)
-    )
-    return low - below <= count / DRAWS <= high + above
+def _few_servers() -> Iterator[DistributionTest]:
+    """Yield a test for every way in which two or three healthy servers can be idle or busy."""
+    for up in (("n2", "n4"), ("n1", "n3", "n5")):
+        for loads in product((0, 2), repeat=len(up)):
+            yield DistributionTest(FEW_SERVERS_RULE, dict(zip(up, loads, strict=True)), draws=50)
 
 
 def _describe_loads(loads: Mapping[str, int]) -> str:
@@ -123,6 +131,7 @@ TWO_CHOICES = Exercise(
                 {"n1": 9, "n2": 7, "n3": 6, "n4": 8, "n5": 5},
             )
         ),
+        GeneratedTests(FEW_SERVERS_RULE, _few_servers),
     ),
 )
 
@@ -147,7 +156,7 @@ def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100
 
 def _every_load() -> Iterator[MethodTest]:
     """Yield tests for many combinations of loads, with two bounds and two keys."""
-    for up in (SERVERS[:2], SERVERS[1:]):
+    for up in (SERVERS[:2], SERVERS[1:], SERVERS[2:3]):
         for busy in product(range(4), repeat=len(up)):
             loads = dict(zip(up, busy, strict=True))
             for cap, key in product((1.25, 2.0), KEYS[:2]):

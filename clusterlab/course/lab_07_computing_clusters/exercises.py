@@ -25,12 +25,13 @@ from clusterlab.protocols.computing.leader import Silence
 from clusterlab.protocols.computing.messages import Fetched
 from clusterlab.protocols.load_balancing import Work
 
-WORKERS = ("n2", "n4", "n1", "n3")
+WORKERS = ("n2", "n10", "n1", "n3")
 """The workers, deliberately out of order, to catch answers that assume they are sorted."""
-COUNTS = {6: (("be", 2), ("to", 1)), 7: (("to", 1),), 8: (("be", 1), ("or", 1)), 9: (("not", 3),)}
+COUNTS = {6: (("be", 2), ("to", 1)), 7: (("to", 1),), 8: (("be", 1), ("or", 1)), 9: ()}
 """The word counts for each piece of a second job.
 
-The piece numbers are chosen so that a `set` of them doesn't iterate in sorted order.
+The piece numbers are chosen so that a `set` of them doesn't iterate in sorted order. The last
+piece has no words.
 """
 MODEL_DESCRIPTION = (
     "every interleaving of two workers and two pieces, with one crash and one slow worker"
@@ -108,9 +109,9 @@ RETRY = Exercise(
     tests=(
         UnitTest(
             "a failed worker's task becomes available to other workers",
-            _leader({"n1": 8, "n2": 9, "n3": 7, "n4": 6}, {}),
+            _leader({"n1": 8, "n2": 9, "n3": 7, "n10": 6}, {}),
             (Fire(Silence("n1")),),
-            (has(doing={"n2": 9, "n3": 7, "n4": 6}),),
+            (has(doing={"n2": 9, "n3": 7, "n10": 6}),),
             "A piece can be reassigned only after it is removed from `self.doing`.",
             EVENT_LABELS,
         ),
@@ -138,6 +139,15 @@ RETRY = Exercise(
             "A slow worker may still send its result after another worker has finished the same "
             "piece.",
             EVENT_LABELS,
+        ),
+        after_searches(
+            UnitTest(
+                "a piece without words is finished like any other",
+                _leader({}, {}),
+                _results(9),
+                same("total", "missing"),
+                event_descriptions=EVENT_LABELS,
+            )
         ),
         GeneratedTests(REASSIGNMENT_RULE, _every_loss),
     ),

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import product
 from typing import Any
 
@@ -78,6 +79,19 @@ def _every_order() -> Iterator[Case]:
         (ELECTION_FROM_N1, ALIVE_FROM_N5, Fire(CoordinatorOverdue()), ALIVE_FROM_N5),
         same_role_and_replies,
     )  # a second election
+
+
+def _two_digit_names() -> Iterator[UnitTest]:
+    """Yield elections among twelve servers, whose names sort differently as strings."""
+    for number in (9, 10):
+        election, alive = Deliver(f"n{number - 1}", Election()), Deliver("n11", Alive())
+        for events in ((election,), (election, alive)):
+            server = partial(_one_of_twelve, number)
+            yield UnitTest("", server, events, same_role_and_replies)
+
+
+def _one_of_twelve(number: int, answer: Answer) -> Any:
+    return answer.group(12, timeout_ms=TIMEOUT_MS)[number - 1]
 
 
 def _leader_crash(answer: Answer) -> Model:
@@ -158,6 +172,9 @@ BULLY = Exercise(
             "A candidate has already started an election and waits for its result. A leader only "
             "needs to announce itself again.",
         ),
+        GeneratedTests(
+            "elections work with twelve servers, where n10 outranks n9", _two_digit_names
+        ),
     ),
 )
 
@@ -186,7 +203,7 @@ def _describe_leadership(_: Node, effects: Sequence[Effect]) -> str:
 
 
 HELD_BY_N2, HELD_BY_N1 = Holder("n2", 4, 70_000), Holder("n1", 5, -300)
-HELD_BY_N3 = Holder("n3", 6, 20_000)
+HELD_BY_N12 = Holder("n12", 6, 20_000)
 
 
 SAME_LEADERSHIP = same_result(
@@ -194,11 +211,11 @@ SAME_LEADERSHIP = same_result(
 )
 RECORDS = [
     Deliver("store", LeaseIs(*fields))
-    for fields in product((2, 3, 4, 5), (HELD_BY_N2, HELD_BY_N1, HELD_BY_N3))
+    for fields in product((2, 3, 4, 5), (HELD_BY_N2, HELD_BY_N1, HELD_BY_N12, Holder()))
 ]
 """Replies from the store that contain an older, equal or newer version of the lease record.
 
-Each version appears with each of three lease holders.
+Each version appears with each of three lease holders, and with none.
 """
 
 

@@ -7,9 +7,12 @@ from itertools import combinations, permutations, product
 
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.effects import Effect, Send
+from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Node, NodeId, restart
-from clusterlab.core.spec import Get, Put
+from clusterlab.core.node import WORLD, Deliver, Node, NodeId, restart
+from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.exercises.assertions import has, same
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -18,10 +21,10 @@ from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest
 from clusterlab.experiments.failover.models import primary_crash_model, servers_and_client
 from clusterlab.experiments.replication.models import replica_reads, write_then_read
 from clusterlab.experiments.replication.stale_reads import refresh_workload
-from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.client import Client, Request, counting_writes
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record
 from clusterlab.protocols.replication import ReadReplicas, SemiSynchronous, WithToken
-from clusterlab.protocols.replication.reads import Stamped
+from clusterlab.protocols.replication.reads import After, Stamped
 
 SERVERS = ("n1", "n2", "n3")
 LOG = (Record(1), *(Record(1, "c1", serial, Put("x", serial)) for serial in range(1, 7)))
@@ -186,20 +189,30 @@ def _client(token: int, operation: object = None) -> Callable[[Answer], Node]:
 
 
 def _reply_tests() -> Iterator[UnitTest]:
-    """Yield tests in which replies to reads and writes arrive in any order."""
-    for operation, positions in product((Get("x"), Put("x", 1)), permutations((2, 5, 9))):
-        for count in (1, 2, 3):
-            replies = tuple(
-                Deliver("n1", Stamped(0, None, position)) for position in positions[:count]
-            )
+    """Yield tests in which replies to reads and writes arrive in any order, or twice."""
+    for operation, count in product((Get("x"), Put("x", 1)), (1, 2, 3)):
+        for positions in product((5, 3, 0, 10), repeat=count):
+            replies = tuple(Deliver("n1", Stamped(0, None, position)) for position in positions)
             yield UnitTest(
                 TOKEN_RULE, _client(3, operation), replies, same("token"), TOKEN_EXPLANATION
             )
 
 
-def _request_tests() -> Iterator[MethodTest]:
-    for token, operation in product((0, 4), (Get("x"), Put("x", 1))):
+def _request_tests() -> Iterator[MethodTest | UnitTest]:
+    writes = (Put("x", 1), Put("x", None), CompareAndSet("x", 1, 2))
+    for token, operation in ((4, Get("x")), *product((0, 4), writes)):
         yield MethodTest(REQUEST_RULE, _client(token, operation), "request_payload", ())
+    first_read = Deliver(WORLD, Invoke(Get("x")))
+    yield UnitTest(REQUEST_RULE, _client(0), (first_read,), (_reads_from_any_position,))
+
+
+def _reads_from_any_position(node: Node, effects: Sequence[Effect]) -> str:
+    """Accept a read with the token 0 or without a token, which mean the same to a server."""
+    sent = [e.msg.operation for e in effects if isinstance(e, Send) and isinstance(e.msg, Request)]
+    if sent in ([After(Get("x"), 0)], [Get("x")]):
+        return ""
+    found = join_with_and(map(repr, sent)) or "nothing"
+    return f"{node.id} should send {After(Get('x'), 0)!r}, but it sends {found}"
 
 
 TOKEN_RULE = "the token never decreases, even if replies are delayed or reordered"

@@ -38,7 +38,7 @@ from clusterlab.protocols.dynamo.coordinator import NO_VERSION, Coordinator, Rea
 from clusterlab.protocols.dynamo.versions import Version, descends, latest_versions
 
 REPLICAS = ("n1", "n2", "n3")
-REPLY_ORDER = ("n2", "n3", "n1", "n5", "n4")
+REPLY_ORDER = ("n2", "n3", "n1", "n10", "n4")
 """The order in which replicas first reply. It is deliberately not sorted by name."""
 
 
@@ -66,11 +66,23 @@ class AnyOrder(tuple[Any, ...]):
 
     def __eq__(self, other: object) -> bool:
         try:
-            return bool({*self} == {*other})  # type: ignore[misc]  # TypeError is handled
+            return self._matches([*other])  # type: ignore[misc]  # TypeError is handled
         except TypeError:
             return False
 
+    def _matches(self, items: list[Any]) -> bool:
+        return {*self} == {*items}
+
     __hash__ = tuple.__hash__
+
+
+class EachOnce(AnyOrder):
+    """Like `AnyOrder`, but the collection must not repeat an item."""
+
+    __slots__ = ()
+
+    def _matches(self, items: list[Any]) -> bool:
+        return len(items) == len(self) and super()._matches(items)
 
 
 # --- the coordinator -----------------------------------------------------------------------------
@@ -233,7 +245,7 @@ def _stale_replicas_test(*replies: Version | None) -> MethodTest:
 
 def _stale_replicas_tests() -> Iterator[MethodTest]:
     twin = Version(NEW.value, (3, "c1", 3))  # a later write of the same value
-    for replies in product((None, OLD, NEW, twin, NO_VERSION), repeat=len(REPLICAS)):
+    for replies in product((None, OLD, NEW, twin, EMPTIED, NO_VERSION), repeat=len(REPLICAS)):
         if any(version not in (None, NO_VERSION) for version in replies):
             yield _stale_replicas_test(*replies)
 
@@ -327,8 +339,12 @@ CARTS = (
     _cart("pen, nib", ann=2),
     _cart("pen, ink", ann=1, bob=2),
     _cart("pen, ink, nib", ann=3, bob=1),
+    _cart("", ann=10),
 )
-"""Versions of a cart. Two of them have the same contents but come from different writes."""
+"""Versions of a cart. Two of them have the same contents but come from different writes.
+
+The last one has been emptied. As a string, its counter is below Ann's earlier ones.
+"""
 
 
 def _supersedes(first: Version, second: Version) -> bool:
@@ -358,7 +374,7 @@ def _add_version_test(here: tuple[Version, ...], new: Version) -> MethodTest:
         (here, new),
         explanation,
         "a new version arrives",
-        AnyOrder(latest_versions((*here, new), "vector")),
+        EachOnce(dict.fromkeys(latest_versions((*here, new), "vector"))),
     )
 
 

@@ -244,6 +244,7 @@ COUNTER = Exercise(
     tests=(
         _value_test("increments are counted", Add(2), Add(3)),
         _value_test("decrements are counted", Add(2), Add(-1)),
+        _value_test("adding zero changes nothing", Add(2), Add(0)),
     ),
     checks=(
         _model_check(_sum, ("n1", Add(4)), ("n2", Add(-1)), ("n1", Add(-2))),

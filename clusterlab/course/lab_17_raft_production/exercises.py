@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import product
+from itertools import combinations_with_replacement, product
 from typing import Any
 
 from clusterlab.check.invariants.raft import (
@@ -117,22 +117,23 @@ OWN_TERM_EXPLANATION = (
     "index may not cover every acknowledged write."
 )
 
-OWN_TERM_CASES = (
-    ((1, 1), 2, 2, "n1 is the leader of term 2, and all entries from term 1 are committed"),
-    ((1, 2), 1, 2, "n1 is the leader of term 2, and its entry from that term isn't committed"),
-    (
-        (1, 2, 2),
-        2,
-        2,
-        "n1 is the leader of term 2, and its first entry from that term is committed",
-    ),
-    ((3, 3), 1, 3, "n1 is the leader of term 3, and its first entry from that term is committed"),
-)
-"""Test cases. Each has the log's terms, the commit index, the current term and a description."""
 MEMBERSHIP_FIX_EXPLANATION = (
     "An earlier leader may have left an uncommitted membership change in other servers' logs. "
     "Committing an entry from the current term ensures that such a change can never be committed."
 )
+
+
+def _every_commit_index(method: str, explanation: str) -> Iterator[MethodTest]:
+    """Yield a test for every short log of a leader, with each commit index from 0."""
+    for length, term in product((2, 3, 1), (2, 3, 1)):
+        for terms in combinations_with_replacement(range(1, term + 1), length):
+            for index in range(length + 1):
+                initial_state = (
+                    f"n1 is the leader of term {term}, its entries have the terms {list(terms)}, "
+                    f"and its commit index is {index}"
+                )
+                leader = _leader_with_commits(terms, index, term)
+                yield MethodTest("", leader, method, (), explanation, initial_state)
 
 
 def _client(name: str, workload: Workload) -> Client:
@@ -195,17 +196,7 @@ READ_INDEX = Exercise(
         ),
         GeneratedTests(
             "the result depends on the term of the last committed entry",
-            lambda: (
-                MethodTest(
-                    "",
-                    _leader_with_commits(terms, index, term),
-                    "may_read",
-                    (),
-                    OWN_TERM_EXPLANATION,
-                    initial_state,
-                )
-                for terms, index, term, initial_state in OWN_TERM_CASES
-            ),
+            partial(_every_commit_index, "may_read", OWN_TERM_EXPLANATION),
         ),
         GeneratedTests(ROUND_RULE, _every_round),
     ),
@@ -254,6 +245,21 @@ def _every_rest() -> Iterator[MethodTest]:
             "after it. Otherwise, discard the whole log.",
             "n1 has entries from terms 1, 1, 2, 2 and 3",
         )
+
+
+def _after_an_earlier_snapshot() -> Iterator[MethodTest]:
+    """Yield tests for a server whose log starts at index 3, and may be empty."""
+    earlier = {"snapshot": Snapshot(2, 1, PIECES), "commit_index": 2, "last_applied": 2}
+    for log, index in product(((2, 2, 3), ()), range(1, 7)):
+        server = models.server_with(log, 3, 4, **earlier)
+        initial_state = (
+            f"n1 has a snapshot of the entries 1 and 2, followed by uncommitted entries with the "
+            f"terms {list(log)}"
+        )
+        yield MethodTest("", server, "needs_snapshot", (_install(index, 1),), "", initial_state)
+        for term in (2, 3) if index > 2 else ():
+            snapshot = Snapshot(index, term, PIECES)
+            yield MethodTest("", server, "entries_to_keep", (snapshot,), "", initial_state)
 
 
 def _snapshot_demo(answer: Answer) -> Demo:
@@ -321,6 +327,7 @@ SNAPSHOT = Exercise(
         ),
         GeneratedTests("a snapshot is needed only if it goes beyond the commit index", _every_need),
         GeneratedTests("later entries are kept only if the log matches the snapshot", _every_rest),
+        GeneratedTests("a server can install a second snapshot", _after_an_earlier_snapshot),
     ),
 )
 
@@ -341,18 +348,30 @@ def _majorities_can_be_disjoint(first: set[str], second: set[str]) -> bool:
 
 def _every_change() -> Iterator[MethodTest]:
     """Yield tests of whether a change takes one step or needs a joint configuration."""
-    for voters in ("abc", "abcd", "abcde"):
-        for wanted in ("abc", "ab", "abcd", "abd", "abcde", "cde", "abcdefg", "bcdef"):
-            single = len(set(voters) ^ set(wanted)) == 1
+    for voters in ("abc", "abcd", "abcde", "ab", "a"):
+        for wanted in (
+            "abc",
+            "ab",
+            "abcd",
+            "abd",
+            "abcde",
+            "cde",
+            "abcdefg",
+            "bcdef",
+            "cba",
+            "a",
+            "b",
+        ):
+            single = len(set(voters) ^ set(wanted)) <= 1
             if not single and not _majorities_can_be_disjoint(set(voters), set(wanted)):
-                continue  # nothing changes, or both methods are safe
+                continue  # both methods are safe
             learners = () if "g" in wanted else ("g",)
             yield MethodTest(
                 "",
                 _server_with(voters),
                 "next_configuration",
                 (Configuration(tuple(wanted), learners),),
-                "Only one server is added or removed, so the old and new majorities always overlap."
+                "At most one voter is added or removed, so the old and new majorities overlap."
                 if single
                 else "A majority of the old voters may not overlap with a majority of the new "
                 "voters.",
@@ -412,17 +431,7 @@ MEMBERS = Exercise(
         GeneratedTests("joint consensus is used only when it is needed", _every_change),
         GeneratedTests(
             "the result depends on the term of the last committed entry",
-            lambda: (
-                MethodTest(
-                    "",
-                    _leader_with_commits(terms, index, term),
-                    "has_committed_in_term",
-                    (),
-                    MEMBERSHIP_FIX_EXPLANATION,
-                    initial_state,
-                )
-                for terms, index, term, initial_state in OWN_TERM_CASES
-            ),
+            partial(_every_commit_index, "has_committed_in_term", MEMBERSHIP_FIX_EXPLANATION),
         ),
     ),
 )

@@ -38,6 +38,8 @@ from clusterlab.protocols.sharding.slots import Planner, slots_by_server
 # --- planning a rebalance ------------------------------------------------------------------------
 
 Owners = Mapping[int, NodeId]
+SERVERS = ("n1", "n2", "n10", "eu-1", "eu-2")
+"""The names are neither numbered consecutively nor sorted."""
 
 
 def _describe_slot_counts(owners: Owners, servers: tuple[NodeId, ...]) -> str:
@@ -111,9 +113,7 @@ def _every_beginning() -> Iterator[PlanTest]:
     The cluster starts with up to three servers, each of which owns up to four slots.
     """
     for old, new in product(range(1, 4), range(3)):
-        if old + new == 1:
-            continue  # a single server has nothing to balance
-        servers = tuple(f"n{i}" for i in range(1, old + new + 1))
+        servers = SERVERS[: old + new]
         for counts in product(range(5), repeat=old):
             if sum(counts):
                 pairs = zip(servers, counts, strict=False)

@@ -2,21 +2,26 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Any, ClassVar
 
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Deliver, Env, restart, run_in_place
 from clusterlab.course.lab_19_watching_a_cluster.faults import QUIZ
 from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest
 from clusterlab.experiments.operations.synthetic_metrics import (
+    FEW,
+    MANY,
     NOTICED,
+    OUTAGE,
     SETTLED,
     Nights,
     generate_nights,
     score_alerts,
 )
-from clusterlab.protocols.monitoring.alerts import Alarm, Sample
+from clusterlab.protocols.monitoring.alerts import MINUTES_KEPT, Alarm, Sample
 from clusterlab.protocols.monitoring.collector import Collector
 
 # --- merging logs --------------------------------------------------------------------------------
@@ -25,13 +30,13 @@ LINES = (
     Line("lb", 1, 100, "gets Work 1 from users"),
     Line("lb", 2, 100, "sends Work 1 to n1", sent=31),
     Line("lb", 3, 105, "gets Work 2 from users"),
-    Line("lb", 4, 105, "sends Work 2 to n2", sent=12),
+    Line("lb", 4, 105, "sends Work 2 to n10", sent=12),
     Line("n1", 1, 40, "gets Work 1 from lb", received=31),
     Line("n1", 2, 60, "sends Done 1 to lb", sent=0),
-    Line("n2", 1, 250, "starts"),
-    Line("n2", 2, 260, "gets Work 2 from lb", received=12),
-    Line("n2", 3, 290, "sends Done 2 to lb", sent=14),
-    Line("lb", 5, 150, "gets Done 2 from n2", received=14),
+    Line("n10", 1, 250, "starts"),
+    Line("n10", 2, 260, "gets Work 2 from lb", received=12),
+    Line("n10", 3, 290, "sends Done 2 to lb", sent=14),
+    Line("lb", 5, 150, "gets Done 2 from n10", received=14),
     Line("lb", 6, 165, "gets Done 1 from n1", received=0),
     Line("lb", 7, 170, "sends CheckHealth lb to n1", sent=41),
     Line("lb", 8, 180, "sends CheckHealth lb to n1", sent=42),
@@ -42,7 +47,7 @@ LINES = (
 
 The first of these messages is lost, and the second arrives twice.
 
-`n1`'s clock is behind, and `n2`'s is ahead. One message has the ID 0.
+`n1`'s clock is behind, and `n10`'s is ahead. One message has the ID 0.
 """
 
 
@@ -161,54 +166,35 @@ def _should_page_test(
 PAGING_RULE = "the alarm fires during an outage and at no other time"
 
 
-def _listed_cases() -> Iterator[MethodTest]:
-    """Yield tests for the cases listed in the exercise."""
-    no = (
-        (
-            "200 failed in the last minute",
-            _minutes(200),
-            "Such a brief spike is a restart, not an outage.",
-        ),
-        (
-            "200 failed within a single minute, four minutes ago",
-            _minutes(200, 2, 2, 2, 2),
-            "That brief spike was a restart, not an outage.",
-        ),
-        (
-            "half of them failed for 30 minutes, until 11 minutes ago",
-            _minutes(*[200] * 30, *[2] * 11),
-            "The outage is over.",
-        ),
-        (
-            "half of them failed for 5 minutes, an hour ago",
-            _minutes(*[200] * 5, *[2] * 55),
-            "The outage is over.",
-        ),
-    )
-    yes = (
-        ("half of them have been failing for 5 minutes", _minutes(*[200] * 5)),
-        ("215 per minute have been failing for 5 minutes", _minutes(*[215] * 5)),
-        (
-            "half of them have been failing for 5 minutes, while a backup is running",
-            _minutes(*[200] * 5, busy=0.97),
-        ),
-    )
-    many, few = "there are 400 requests per minute", "there are 20 requests per minute"
-    for description, samples, why in no:
-        yield _should_page_test(PAGING_RULE, samples, False, why, f"{many}, and {description}")
-    for description, samples in yes:
-        yield _should_page_test(
-            PAGING_RULE, samples, True, "That is an outage.", f"{many}, and {description}"
-        )
-    one = _minutes(1, requests=20)
-    yield _should_page_test(
-        PAGING_RULE, one, False, "A single failure isn't an outage.", f"{few}, and one has failed"
-    )
-    outage, description = (
-        _minutes(*[10] * 5, requests=20),
-        f"{few}, and half of them have been failing for 5 minutes",
-    )
-    yield _should_page_test(PAGING_RULE, outage, True, "That is an outage, too.", description)
+def _situations() -> Iterator[tuple[list[float], bool, str, str]]:
+    """Yield the recent minutes' error rates, whether to page, a description and the reason."""
+    for rate, minutes in product((0.5, 0.75, 1.0), (NOTICED, 6, 10, 20, OUTAGE)):
+        failing = f"{rate:.0%} of them have been failing for {minutes} minutes"
+        yield [rate] * minutes, True, failing, "That is an outage."
+    for rate in (0.5, 1.0):
+        failed = f"{rate:.0%} of them failed for {OUTAGE} minutes, until {SETTLED + 1} minutes ago"
+        yield [rate] * OUTAGE + [0.0] * (SETTLED + 1), False, failed, "The outage is over."
+    yield [0.5] * NOTICED + [0.0] * 55, False, "half of them failed an hour ago", "That is over."
+    for minutes in range(NOTICED):
+        since = pluralize(minutes, "minute")
+        failed = f"half of them failed for one minute, followed by {since} without errors"
+        yield [0.5] + [0.0] * minutes, False, failed, "That was a restart, not an outage."
+    for minutes in range(1, NOTICED + 1):
+        failing = f"5% of them have been failing for {pluralize(minutes, 'minute')}"
+        yield [0.05] * minutes, False, failing, "So few failures aren't an outage."
+    yield [0.0] * MINUTES_KEPT, False, "none has failed for an hour", "The service is healthy."
+
+
+def _every_situation() -> Iterator[MethodTest]:
+    """Yield a test for each situation, with heavy to light traffic and busy to idle CPUs."""
+    for requests, busy in product((MANY, 100, FEW), (0.5, 0.97, 0.0)):
+        for rates, expected, description, why in _situations():
+            errors = (round(rate * requests) for rate in rates)
+            samples = _minutes(*errors, busy=busy, requests=requests)
+            traffic = f"CPU usage is at {busy:.0%}, there are {requests} requests per minute"
+            yield _should_page_test(
+                PAGING_RULE, samples, expected, why, f"{traffic}, and {description}"
+            )
 
 
 @dataclass(frozen=True)
@@ -303,7 +289,7 @@ ALARM = Exercise(
             "for the last half hour, 200 of the 400 requests per minute have failed",
         ),
     ),
-    checks=(GeneratedTests(PAGING_RULE, _listed_cases), TenNightsCheck(SEED)),
+    checks=(GeneratedTests(PAGING_RULE, _every_situation), TenNightsCheck(SEED)),
 )
 
 EXERCISES = (MERGE, QUIZ, ALARM)

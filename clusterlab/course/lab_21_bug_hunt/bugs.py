@@ -290,3 +290,22 @@ PAXOS = (
         two_proposals,
     ),
 )
+
+
+def _unanimous_ballots(role: type[Node]) -> Model:
+    """Return a model that consists of one run, in which all acceptors accept x and then y."""
+    moves = [invoke_move(proposer, request) for proposer, request in proposal_requests(2)]
+    for proposer, reported, value in (("p1", None, "x"), ("p2", _X, "y")):
+        moves += _ballot(proposer, {"a1": reported, "a2": reported}, value, "a1")
+        accept = Accept(Ballot(1, proposer), value)
+        moves += [delivery_move(proposer, acceptor, accept) for acceptor in ("a2", "a3")]
+    return Model(
+        _two_ballots(role),
+        invoke=proposal_requests(2),
+        bounds=Bounds(after=tuple(moves), timers=0, depth_max=0, states_max=2_000),
+    )
+
+
+UNANIMOUS = BugExample(
+    paxos.PrefersItsOwnValue, "all three acceptors accept each of two values", _unanimous_ballots
+)

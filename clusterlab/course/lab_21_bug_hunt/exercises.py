@@ -213,6 +213,7 @@ CHOSEN = PropertyExercise(
     CHOSEN_AGREEMENT,
     bugs.PAXOS,
     ((bugs.four_ballots, Acceptor),),
+    (bugs.UNANIMOUS,),
 )
 
 # --- triggering a bug ----------------------------------------------------------------------------

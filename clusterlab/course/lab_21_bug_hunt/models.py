@@ -100,6 +100,17 @@ TWO_LEADERS = (
             *_elected("n3", ("n4", "n5"), 3),
         ),
     ),
+    BugExample(
+        VotesForAll,
+        "two servers are leaders in the same term, and two others are leaders in other terms",
+        _exactly(
+            7,
+            *_elected("n1", ("n5", "n6", "n7"), 1),
+            *_elected("n2", ("n5", "n6", "n7"), 2),
+            *_elected("n4", ("n5", "n6", "n7"), 2),
+            *_elected("n3", ("n5", "n6", "n7"), 3),
+        ),
+    ),
 )
 
 TOO_FEW_REPLICAS = (

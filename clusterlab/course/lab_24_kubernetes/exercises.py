@@ -1,6 +1,7 @@
 """Lab 24's exercises: a controller's reconciliation loop, and a UID precondition."""
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import chain, combinations, product
 from typing import Any
 
@@ -11,7 +12,7 @@ from clusterlab.check.properties import always, sometimes
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Node, Start, Timer
+from clusterlab.core.node import Deliver, Event, Node, Start, Timer
 from clusterlab.exercises.assertions import Assertion, all_of, same, same_result, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -84,9 +85,9 @@ def _makes_progress(changes: Sequence[Create | Delete]) -> Assertion:
     return assertion
 
 
-def _case(wanted: int, pods: tuple[str, ...]) -> Case:
+def _case(wanted: int, pods: tuple[str, ...], app: str = "db") -> Case:
     """Build a case with the requests that the controller should send when these pods exist."""
-    desired = _desired(wanted, "db")
+    desired = _desired(wanted, app)
     missing = [Create(pod) for pod in desired if pod not in pods]
     surplus = [Delete(pod) for pod in pods if pod not in desired]
     # Creating a pod that already exists is harmless, because the API server rejects it.
@@ -98,20 +99,20 @@ def _case(wanted: int, pods: tuple[str, ...]) -> Case:
     return (Deliver(API, Pods(wanted, tuple(sorted(pods)))),), assertions
 
 
-def _every_state() -> Iterator[Case]:
+def _every_state(app: str) -> Iterator[Case]:
     """Yield cases with various existing and desired pods.
 
     The first cases cover every subset of four pods, with zero to three pods desired. The remaining
     cases use twelve pods.
     """
-    names = _desired(4, "db")
+    names = _desired(4, app)
     subsets = [*chain.from_iterable(combinations(names, size) for size in range(5))]
-    yield from (_case(wanted, pods) for wanted in range(4) for pods in subsets)
+    yield from (_case(wanted, pods, app) for wanted in range(4) for pods in subsets)
     # As strings, "db-10" sorts before "db-2" and contains "db-1".
-    many = _desired(12, "db")
-    yield from (_case(12, tuple(pod for pod in many if pod != lost)) for lost in many)
-    yield from (_case(wanted, (*many[:wanted], many[-1])) for wanted in range(1, 12))
-    yield from (_case(wanted, many[:count]) for count in range(13) for wanted in range(13))
+    many = _desired(12, app)
+    yield from (_case(12, tuple(pod for pod in many if pod != lost), app) for lost in many)
+    yield from (_case(wanted, (*many[:wanted], many[-1]), app) for wanted in range(1, 12))
+    yield from (_case(wanted, many[:count], app) for count in range(13) for wanted in range(13))
 
 
 def _repeated_changes() -> Iterator[Case]:
@@ -177,11 +178,15 @@ CONTROLLER = Exercise(
         ),
     ),
     checks=(
-        in_every_case(
-            "missing pods are created, and only surplus pods are deleted",
-            _controller("db"),
-            _every_state,
-            "Here `self.app` is `db`, so the names are `db-0`, `db-1`, ... up to `replicas - 1`.",
+        *(
+            in_every_case(
+                f"missing pods of {app} are created, and only surplus pods are deleted",
+                _controller(app),
+                partial(_every_state, app),
+                f"Here `self.app` is `{app}`, so the names are `{app}-0`, `{app}-1`, ... up to "
+                "`replicas - 1`.",
+            )
+            for app in ("db", "shop-v1")
         ),
         ModelCheck(
             "every interleaving of two replicas of your controller, with one pod crash",
@@ -230,6 +235,15 @@ def _request_orders() -> Iterator[Case]:
     for length, sender in product(range(1, 6), ("k1", "k2")):
         for order in filter(_is_possible, product(requests, repeat=length)):
             yield [Start(), *(Deliver(sender, request) for request in order)], SAME_PODS
+
+
+def _other_sizes() -> Iterator[Case]:
+    """Yield cases that delete the last pod, or one whose name is a prefix of another pod's."""
+    pods = _desired(12)
+    events: list[Event] = [Start(), *(Deliver("k1", Create(pod)) for pod in pods[3:])]
+    deletes = [Deliver("k1", DeletePod(pod, uid)) for uid, pod in enumerate(pods, 1)]
+    yield [Start(), *deletes[:3]], SAME_PODS
+    yield from (([*events, delete], SAME_PODS) for delete in deletes)
 
 
 def _is_possible(order: Sequence[Create | DeletePod]) -> bool:
@@ -304,6 +318,7 @@ PRECONDITION = Exercise(
         in_every_case(
             "each request deletes only the pod that its sender saw", _api_server, _request_orders
         ),
+        in_every_case("deleting works with one pod and with twelve", _api_server, _other_sizes),
     ),
 )
 

@@ -12,7 +12,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always_step
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, Start
-from clusterlab.exercises.assertions import sends
+from clusterlab.exercises.assertions import has, sends
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
@@ -89,6 +89,13 @@ RING = Exercise(
             "Splitting two numbers into four chunks leaves two chunks empty.",
         ),
         UnitTest(
+            "a sum can be zero",
+            _member_n2(members=2, numbers=2),
+            (Deliver("n1", Part(1, 0, (-2,))), Deliver("n1", Part(1, 1, (0,)))),
+            (has(sums=(0, 0)),),
+            "n2's value for chunk 0 is 2.",
+        ),
+        UnitTest(
             "a chunk for the next round is kept until that round starts",
             _member_n2(members=2, numbers=2),
             (
@@ -133,8 +140,11 @@ def _pick_test(
         assigned = [machine for machine in MACHINES if machine not in busy][:count]
         busy |= dict.fromkeys(assigned, number)
         runs[number] = Run(Job(90 + number, count, until_ms), tuple(assigned), NOW_MS + until_ms)
-    # Users request more time than their jobs need.
-    line = [Job(number, count, ms // 3, ms) for number, (count, ms) in enumerate(waiting, 1)]
+    # Users request more time than their jobs need, but the third job sets no limit.
+    line = [
+        Job(number, count, ms) if number == 3 else Job(number, count, ms // 3, ms)
+        for number, (count, ms) in enumerate(waiting, 1)
+    ]
     fields: dict[str, Any] = {"runs": runs, "busy": busy, "waiting": line, "numbered": len(runs)}
     make = prepared_node(
         lambda answer: answer("scheduler", machines=MACHINES), (), NOW_MS, **fields
@@ -152,12 +162,19 @@ def _pick_test(
 
 
 def _pick_tests() -> Iterator[MethodTest]:
-    """Yield tests for several combinations of running jobs and three queued jobs."""
+    """Yield tests for several combinations of running jobs and three queued jobs.
+
+    The last tests range from an idle cluster to a full one, and from an empty queue to a long one.
+    """
     runs: tuple[tuple[tuple[int, int], ...], ...]
     runs = (((4, 100),), ((3, 100), (2, 200)), ((2, 200), (2, 100)), ((1, 100), (4, 300)))
     jobs = ((1, 50), (1, 100), (1, 250), (2, 100), (2, 250), (3, 100))
     for running, first, others in product(runs, (1, 3, 4, 5, 6), product(jobs, repeat=2)):
         yield _pick_test(running, ((first, 100), *others))
+    for running in ((), ((6, 100),), *runs):
+        for length in range(7):
+            yield _pick_test(running, [(6, 100)] * length)
+            yield _pick_test(running, [*[(6, 100)] * length, (1, 50)])
 
 
 def _reserved_ms(scheduler: Any) -> float:

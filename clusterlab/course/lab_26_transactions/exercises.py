@@ -14,7 +14,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, Node, Start
+from clusterlab.core.node import Deliver, Event, Fire, Node, Start
 from clusterlab.core.spec import Txn
 from clusterlab.exercises.assertions import has, same, sends, sets
 from clusterlab.exercises.demo import Demo
@@ -42,7 +42,14 @@ from clusterlab.protocols.transactions import (
 )
 from clusterlab.protocols.transactions.statements import Where
 from clusterlab.protocols.transactions.store import Version
-from clusterlab.protocols.two_phase_commit import Book, Coordinator, InDoubt, Participant, Prepare
+from clusterlab.protocols.two_phase_commit import (
+    Book,
+    Coordinator,
+    Decision,
+    InDoubt,
+    Participant,
+    Prepare,
+)
 
 NETWORK = Network(delay_ms=(20, 40))
 TRIPS = tuple(("desk", Book(f"t{number}")) for number in range(1, 201))
@@ -59,10 +66,10 @@ def _two_writers(answer: Answer) -> list[Node]:
 
 def _conflicts() -> Iterator[MethodTest]:
     """Yield a case for each set of written keys, with commits before, at and after the snapshot."""
-    for keys, x, y in product(("x", "xy", "", "z"), (4, 5, 6), (4, 5, 7)):
+    for value, keys, x, y in product((2, 1, 0), ("x", "xy", "", "z"), (4, 5, 6), (4, 5, 7)):
         versions = {"x": (Version(x, 1),), "y": (Version(y, 1),)}
         txn = Transaction("alice", 1, started=True, snapshot=SNAPSHOT)
-        txn.reads, txn.writes = (Where("x"), Where("y")), dict.fromkeys(keys, 2)
+        txn.reads, txn.writes = (Where("x"), Where("y")), dict.fromkeys(keys, value)
         yield MethodTest(
             "a transaction commits unless a key that it writes has changed since its snapshot",
             prepared_node(lambda answer: answer("db"), (), versions=versions, commits=8),
@@ -70,7 +77,7 @@ def _conflicts() -> Iterator[MethodTest]:
             (txn,),
             "A snapshot includes the commit with its own number, and reads never conflict.",
             f"commit {x} last wrote x and commit {y} last wrote y, and a transaction with snapshot "
-            f"{SNAPSHOT} has read both and written {' and '.join(keys) or 'nothing'}",
+            f"{SNAPSHOT} has read both and written {txn.writes or 'nothing'}",
         )
 
 
@@ -128,7 +135,21 @@ DECISION_REQUESTS = tuple(sends("boss", two_phase_commit.Ask(trip)) for trip in 
 
 
 def _participant(answer: Answer) -> Any:
-    return answer("n1", coordinator="boss")
+    return answer("n1", coordinator="boss", capacity=4)
+
+
+def _trips_in_doubt() -> Iterator[UnitTest]:
+    """Yield tests with one to three trips in doubt, after an earlier trip has been decided."""
+    for count, commits in product((1, 2, 3), (True, False)):
+        trips = ("t1", "t2", "t10")[:count]
+        decided = (Prepare("t0"), Decision("t0", commits))
+        events = [Deliver("boss", m) for m in (*decided, *map(Prepare, trips))]
+        requests = [sends("boss", two_phase_commit.Ask(trip)) for trip in trips]
+        restarted: tuple[Event | Crash, ...] = (*events, Crash(), Start())
+        yield UnitTest("", _participant, restarted, (sets("InDoubt"),))
+        yield UnitTest(
+            "", _participant, (*restarted, Fire(InDoubt())), (*requests, sets("InDoubt"))
+        )
 
 
 def _bookings(answer: Answer) -> Demo:
@@ -183,6 +204,7 @@ RECOVERY = Exercise(
                 ),
             ),
         ),
+        GeneratedTests("any number of trips can be in doubt", _trips_in_doubt),
     ),
     demo=_bookings,
 )
@@ -194,7 +216,7 @@ SAGA_EVENT_LABELS = {
     Cancel: "a Cancel for {m.trip}",
     Crash: "a restart",
 }
-MESSAGES = tuple(Deliver("kiosk", m(trip)) for trip in ("ada", "bob") for m in (Reserve, Cancel))
+MESSAGES = tuple(Deliver("kiosk", m(trip)) for trip in ("ada", "adam") for m in (Reserve, Cancel))
 
 
 def _full_hotel(answer: Answer) -> list[Node]:

@@ -57,7 +57,7 @@ class UpToDateTest:
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
         """Run the test. Return a description of the failure, or "" if the test passed."""
-        chunk = self.chunk
+        chunk, call = self.chunk, f"up_to_date_servers({self.chunk!r})"
         reported = {f"a{n}": version for n, version in enumerate(self.versions, 1)}
         meta = answer("meta", racks=dict.fromkeys([*reported, "down"], "a"))
         meta.versions = {"e.0": 9, chunk: self.current, "g.0": 1}
@@ -69,7 +69,7 @@ class UpToDateTest:
         except KeyError as error:
             if error.args != (chunk,) or None not in self.versions:
                 raise
-            return f"up_to_date({chunk!r}) raises KeyError. Not every report contains the chunk."
+            return f"{call} raises KeyError. Not every report contains the chunk."
         expected = {s for s, version in reported.items() if version and version >= self.current}
         if meta.state() != before:
             return (
@@ -81,14 +81,14 @@ class UpToDateTest:
         has = [f"{s} has {f'version {v}' if v else 'no replica'}" for s, v in reported.items()]
         return (
             f"{chunk} is at version {self.current}, and "
-            f"{join_with_and(has or ['nobody has reported'])}. up_to_date({chunk!r}) should "
+            f"{join_with_and(has or ['nobody has reported'])}. {call} should "
             f"return {format_value(expected)}, but it returns {format_value(found)}. "
             f"{self.explanation}"
         ).rstrip()
 
 
 def _every_report() -> Iterator[UpToDateTest]:
-    for size, current in product(range(4), (1, 4)):
+    for size, current in product(range(4), (1, 9)):
         options = {None, 1, current - 1 or None, current, current + 1, current + 2}
         for versions in product(sorted(options, key=lambda v: v or 0), repeat=size):
             yield UpToDateTest("the recorded version decides", current, versions, chunk=f"f.{size}")
@@ -134,7 +134,7 @@ STALE_REPLICA = Exercise(
 
 # --- placement -----------------------------------------------------------------------------------
 
-RACKS = {"n1": "a", "n2": "a", "n3": "a", "n4": "b", "n5": "b", "n6": "c"}
+RACKS = {"n1": "r1", "n2": "r1", "n3": "r1", "n4": "r10", "n5": "r10", "n6": "r2"}
 """The names don't reveal the racks, so that an answer has to use `self.racks`."""
 
 
@@ -158,7 +158,7 @@ class PlacementTest:
         if not (wrong := self._wrong(chosen)):
             return ""
         racks = {server: RACKS[server] for server in sorted(meta.reports)}
-        call = f"place({list(self.holders)}, {list(self.candidates)}, {self.count})"
+        call = f"place_replicas({list(self.holders)}, {list(self.candidates)}, {self.count})"
         return f"with the racks {racks}, {call} returns {format_value(chosen)}. {wrong}."
 
     def _wrong(self, chosen: Any) -> str:

@@ -1,5 +1,6 @@
 """Exercises for lab 28: PBFT's quorum size, its prepare rule, and the client's rule for replies."""
 
+from ast import literal_eval
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -106,9 +107,9 @@ class QuorumSizeTest:
 
 
 def _cluster_sizes() -> Iterator[QuorumSizeTest]:
-    """Yield the sizes from small to large, including those with more than 3f + 1 replicas."""
-    for n in (*range(4, 17), 100):
-        for f in range((n - 1) // 3, 0, -1):
+    """Yield typical sizes first. Many have more than 3f + 1 replicas, and f can be 0."""
+    for n in (*range(4, 17), 100, 3, 2, 1):
+        for f in range((n - 1) // 3, -1, -1):
             yield QuorumSizeTest(n, f)
 
 
@@ -140,7 +141,7 @@ QUORUM = Exercise(
     source=f"{CASTRO}, section 3; Malkhi and Reiter 1998, Byzantine Quorum Systems",
     tests=(),  # a counterexample with a lying primary explains more than a unit test
     checks=(
-        GeneratedTests("the quorum size is safe and live in clusters of 4 to 100", _cluster_sizes),
+        GeneratedTests("the quorum size is safe and live in clusters of 1 to 100", _cluster_sizes),
         ModelCheck(
             "every strategy of a primary with 3 backups",
             lambda answer: _safety_model(_lying_primary(answer)),
@@ -165,19 +166,21 @@ def _vote_case(size: int, m: PrePrepare, votes: Sequence[Signed], explanation: s
         "is_prepared",
         (m, tuple(votes)),
         explanation,
-        f"there are {size} replicas, a quorum is {quorum}, and the primary is n{m.view + 1}",
+        f"there are {size} replicas, a quorum is {quorum}, and the primary is n{m.view % size + 1}",
     )
 
 
 def _votes() -> Iterator[MethodTest]:
     """Yield each number of valid votes, alone and with one or more votes that must not count."""
-    for size, view in ((4, 0), (4, 1), (5, 0), (7, 1)):
-        m, primary = PrePrepare(view, 2, RED), f"n{view + 1}"
+    for size, view in ((4, 0), (4, 1), (5, 0), (7, 1), (4, 5)):
+        m, primary = PrePrepare(view, 2, RED), f"n{view % size + 1}"
         vote = Prepare(view, 2, m.digest)
         backups = [name for name in _names(size) if name != primary]
         others = {
             "A vote for another request doesn't count.": Prepare(view, 2, digest(BLUE)),
-            "A vote from another view doesn't count.": Prepare(1 - view, 2, m.digest),
+            "A vote from another view doesn't count.": Prepare(
+                view - 1 if view else 1, 2, m.digest
+            ),
             "A vote for an earlier sequence number doesn't count.": Prepare(view, 1, m.digest),
             "A vote for a later sequence number doesn't count.": Prepare(view, 3, m.digest),
         }
@@ -188,9 +191,10 @@ def _votes() -> Iterator[MethodTest]:
             twice = [Signed(primary, vote), *valid]
             yield _vote_case(size, m, twice, "The primary must not be counted twice.")
             for explanation, other in others.items():
-                wrong = Signed(backups[0], other)
-                yield _vote_case(size, m, [wrong, *valid], f"{explanation} Just skip it.")
-                yield _vote_case(size, m, [*valid, wrong], f"{explanation} Just skip it.")
+                # The last backup also casts a valid vote, which still counts.
+                wrong = [Signed(backups[0], other), Signed(backups[-1], other)]
+                yield _vote_case(size, m, [*wrong, *valid], f"{explanation} Just skip it.")
+                yield _vote_case(size, m, [*valid, *wrong], f"{explanation} Just skip it.")
 
 
 def _twin_primaries(answer: Answer) -> Demo:
@@ -233,18 +237,20 @@ def _client(size: int, answer: Answer) -> Any:
 
 def _replies() -> Iterator[MethodTest]:
     """Yield each mix of results with at most f lies, and ask about each result in it."""
-    for size in (4, 6, 7, 10):
+    for size in (4, 6, 7, 10, 1):
         f = (size - 1) // 3
-        for truth, lie in (("red", "blue"), (None, 7), (0, "red")):
+        for truth, lie in (("red", "blue"), (None, 7), (0, "red"), (("ok", 1), ("ok", 2))):
             for lies, truths in ((a, b) for a in range(f + 1) for b in range(size - f + 1)):
                 for results in ([lie] * lies + [truth] * truths, [truth] * truths + [lie] * lies):
                     replies = dict(zip(_names(size), results, strict=False))
                     for result in dict.fromkeys(results):
+                        # Replies arrive as equal copies, so comparing with `is` fails.
+                        asked = literal_eval(repr(result))
                         yield MethodTest(
                             "a result is confirmed as soon as an honest replica must have sent it",
                             partial(_client, size),
                             "is_confirmed",
-                            (result, replies),
+                            (asked, replies),
                             "Any f replicas may be lying, and the others all report the truth.",
                             f"there are {size} replicas, so f is {f}",
                         )

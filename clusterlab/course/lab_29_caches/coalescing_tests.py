@@ -23,7 +23,7 @@ class Action(NamedTuple):
     """A request for a key arrives, or the read of that key ends."""
 
     kind: str
-    """One of "request", "value", "missing" and "error"."""
+    """One of "request", "value", "zero", "missing" and "error"."""
     key: str = "x"
 
     def describe(self, requests: int) -> str:
@@ -31,6 +31,7 @@ class Action(NamedTuple):
         return {
             "request": f"request {requests} for {self.key}",
             "value": f"the value of {self.key}",
+            "zero": f"the value 0 for {self.key}",
             "missing": f"the answer that {self.key} doesn't exist",
             "error": f"a failed read of {self.key}",
         }[self.kind]
@@ -42,7 +43,9 @@ REQUEST_Y, VALUE_Y, ERROR_Y = (Action(kind, "y") for kind in ("request", "value"
 
 def _outcome(action: Action, number: int) -> Any:
     """Return the value or the error with which the action of this number ends a read."""
-    return {"value": f"{action.key}{number}", "error": f"error {number}"}.get(action.kind)
+    return {"value": f"{action.key}{number}", "error": f"error {number}", "zero": 0}.get(
+        action.kind
+    )
 
 
 class _Driver:

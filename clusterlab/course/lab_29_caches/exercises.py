@@ -53,6 +53,7 @@ LEASES = Exercise(
         LeaseTest("other readers have to retry later", (GET, GET)),
         LeaseTest("an unused lease expires", (GET, EXPIRE, GET)),
         LeaseTest("a delete removes the entry", (GET, FILL, DELETE, GET)),
+        lease_tests.FalsyValueTest("the value 0 is cached like any other", 0),
     ),
     checks=(
         ModelCheck(
@@ -78,6 +79,9 @@ COALESCING = Exercise(
         CoalescingTest("each key has its own read", (REQUEST, REQUEST_Y, VALUE_Y, VALUE)),
         CoalescingTest("a later request starts a new read", (REQUEST, VALUE, REQUEST, VALUE)),
         CoalescingTest("None is a result too", (REQUEST, REQUEST, MISSING, REQUEST)),
+        CoalescingTest(
+            "0 is a result too", (REQUEST, REQUEST, coalescing_tests.Action("zero"), REQUEST)
+        ),
         CoalescingTest("an error reaches every request", (REQUEST, REQUEST, ERROR)),
         CoalescingTest("a request after an error starts a new read", (REQUEST, ERROR, REQUEST)),
     ),

@@ -35,7 +35,9 @@ class Action(NamedTuple):
 
 
 GET, DELETE, EXPIRE, CRASH = map(Action, ("get", "delete", "expire", "crash"))
-GET_Y, DELETE_Y = Action("get", "y"), Action("delete", "y")
+OTHER_KEY = "x2"
+"""The second key, which starts with the first."""
+GET_OTHER, DELETE_OTHER = Action("get", OTHER_KEY), Action("delete", OTHER_KEY)
 
 
 @dataclass(frozen=True)
@@ -113,7 +115,7 @@ class _Driver:
         if not isinstance(getattr(response, "request", None), CacheGet):
             return f"a {type(response).__name__} whose first argument isn't the lookup `m`"
         if isinstance(response, Hit):
-            lease = str(response.value).removeprefix("value ")
+            lease = str(response.value).partition("value ")[2]
             if lease == "0":
                 return "Hit with the value that came without a lease"
             if lease.isdigit():
@@ -144,10 +146,30 @@ class LeaseTest:
             if (actual := driver.perform(action)) != expected:
                 earlier = self.actions[:number]
                 after = f"after {join_with_and(map(str, earlier))}, " if earlier else ""
-                is_evicting = {each.key for each in earlier if each.kind == "set"} == {"x", "y"}
+                is_evicting = len({each.key for each in earlier if each.kind == "set"}) > 1
                 room = " This cache has room for one entry." if is_evicting else ""
                 return f"{after}{action} should get {expected}, but it gets {actual}.{room}"
         return ""
+
+
+@dataclass(frozen=True)
+class FalsyValueTest:
+    """A reader fills an entry with a value such as 0, which must be cached like any other."""
+
+    description: str
+    value: object
+
+    def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - see `Expected`
+        """Run the test. Return a description of the failure, or "" if the test passed."""
+        driver = _Driver(answer)
+        driver.perform(GET)
+        driver.cache = step(
+            driver.cache, Deliver("app1", CacheSet("x", self.value, driver.tokens[-1]))
+        ).node
+        expected, actual = f"Hit with the value {self.value!r}", driver.perform(GET)
+        if actual == expected:
+            return ""
+        return f"after a CacheSet with a valid lease, a lookup should get {expected}, not {actual}."
 
 
 def every_sequence() -> Iterator[LeaseTest]:
@@ -156,9 +178,9 @@ def every_sequence() -> Iterator[LeaseTest]:
     queue = [Expected()]
     for state in queue:
         sets = [Action("set", key, number) for number, key in enumerate(state.granted, 1)]
-        for action in (GET, GET_Y, *sets, Action("set"), DELETE, DELETE_Y, EXPIRE, CRASH):
+        for action in (GET, GET_OTHER, *sets, Action("set"), DELETE, DELETE_OTHER, EXPIRE, CRASH):
             after, path = state.after(action)[0], (*paths[state], action)
-            yield LeaseTest("every lookup gets the correct response", (*path, GET, GET_Y))
+            yield LeaseTest("every lookup gets the correct response", (*path, GET, GET_OTHER))
             if after not in paths and len(path) < ACTIONS_MAX and len(after.granted) <= LEASES_MAX:
                 paths[after] = path
                 queue.append(after)

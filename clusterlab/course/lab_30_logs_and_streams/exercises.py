@@ -126,6 +126,9 @@ def _deliveries() -> Iterator[Case]:
             ]
             reply = sends(senders[-1], RecordApplied(sent[-1]))
             yield events, (_has_applied([m.record for m in first]), reply)
+    # As a string, offset 10 is below offset 9.
+    later = [ApplyRecord("workers", 0, at, Record(f"a{at + 1}", "a", "paid")) for at in (9, 10)]
+    yield [Deliver("w1", m) for m in later * 2], (_has_applied([m.record for m in later]),)
 
 
 OFFSETS = Exercise(

@@ -188,7 +188,7 @@ CHECKOUT = CrashExercise(
     "def checkout(order, customer, price, bank, storage): ...",
     (
         [["k7", "Ada", 40], ["c2", "Ada", 40]],
-        [["k7", "Bob", 25], ["x9", "Cy", 60], ["c2", "Bob", 30], ["a4", "Bob", 25]],
+        [["k7", "Bob", 25], ["k70", "Cy", 60], ["c2", "Bob", 30], ["k", "Bob", 25]],
     ),
     checkout_problem,
 )
@@ -197,7 +197,7 @@ BOX_OFFICE = CrashExercise(
     "class BoxOffice: ...",
     tuple(
         [["sell", order] for order in orders]
-        for orders in (("k7", "c2", "x9"), ("x9", "a4", "k7", "m1", "c2"))
+        for orders in (("k7", "c2", "x9"), ("x9", "k70", "k7", "m1", "c2"))
     ),
     seats_problem,
 )

@@ -53,6 +53,28 @@ class RestoreTest:
         )
 
 
+def _every_small_accident() -> Iterator[RestoreTest]:
+    """Yield every story of up to six steps in which Ada and Bob want the same seat.
+
+    They include empty backups, and tickets that are canceled and bought again.
+    """
+    stories: list[tuple[tuple[str, ...], str, str]] = [((), "", "")]
+    for steps, owner, deleted in stories:
+        if "delete" in steps:
+            yield RestoreTest(RULE, ", ".join(steps))
+        if len(steps) == 6:
+            continue
+        if owner:
+            stories.append(((*steps, f"cancel 1 {owner}"), "", deleted))
+        else:  # nobody buys a seat again while holding a ticket for it
+            buyers = (name for name in CUSTOMERS[:2] if name != deleted)
+            stories += [((*steps, f"sell 1 {name}"), name, deleted) for name in buyers]
+        if steps[-1:] != ("backup",):
+            stories.append(((*steps, "backup"), owner, deleted))
+        if "backup" in steps and "delete" not in steps:
+            stories.append(((*steps, "delete"), "", owner))
+
+
 def _random_accidents() -> Iterator[RestoreTest]:
     for seed in range(30):
         random = Random(seed)
@@ -81,7 +103,7 @@ RESTORE = Exercise(
         RestoreTest("one of two buyers is refunded", "sell 1 Ada, backup, delete, sell 1 Bob"),
         RestoreTest("the lab's accident is repaired", STORY),
     ),
-    checks=(GeneratedTests(RULE, _random_accidents),),
+    checks=(GeneratedTests(RULE, _every_small_accident), GeneratedTests(RULE, _random_accidents)),
 )
 
 EXERCISES = (RESTORE,)
