@@ -62,6 +62,24 @@ def test_a_rollback_keeps_the_desired_count_and_can_be_repeated_once_it_has_comp
         assert (versions(cluster), trips(cluster)) == ([GOOD] * 5, attempt)
 
 
+def test_a_rollback_restores_the_percentages_of_the_completed_deployment():
+    cluster = start()
+    update(cluster, 3, GOOD, 1_500)
+    cluster.invoke("ecs", UpdateService("shop", 3, BAD, 50, 100))
+    cluster.run(8_000)
+    assert cluster.state("ecs")["services"]["shop"].wish == UpdateService("shop", 3, GOOD)
+
+
+def test_going_back_by_hand_keeps_the_version_to_roll_back_to():
+    cluster = start()
+    update(cluster, 3, GOOD, 1_500)
+    cluster.invoke("ecs", UpdateService("shop", 3, FIXED, 50, 100))
+    cluster.run(200)
+    update(cluster, 3, GOOD, 200)
+    update(cluster, 3, BAD, 8_000)
+    assert versions(cluster) == [GOOD] * 3
+
+
 def test_a_deployment_during_a_rollback_has_nothing_to_roll_back_to():
     cluster = start()
     update(cluster, 3, GOOD, 1_500)

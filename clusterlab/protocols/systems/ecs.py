@@ -71,9 +71,7 @@ class EcsScheduler(Manager):
         if service is None:
             self.services[m.name] = Deployment(m)
         elif m.version != service.wish.version:
-            # Going back to the completed version is a rollback, which has no fallback of its own.
-            is_rollback = service.completed is not None and service.completed.version == m.version
-            self.services[m.name] = Deployment(m, None if is_rollback else service.completed)
+            self.services[m.name] = Deployment(m, service.completed)
         elif self._has_failed(service):  # it stays failed, even if its threshold rises
             failures = max(service.failures, failure_threshold(m.desired))
             self.services[m.name] = service._replace(wish=m, failures=failures)
@@ -113,7 +111,7 @@ class EcsScheduler(Manager):
             if service.completed is not None:
                 # "The deployment is not eligible for another rollback until it reaches a COMPLETED
                 # state."
-                service = Deployment(replace(service.wish, version=service.completed.version))
+                service = Deployment(replace(service.completed, desired=service.wish.desired))
         self.services[service.wish.name] = service
 
     def decide(self) -> None:
