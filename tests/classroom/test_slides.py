@@ -2,6 +2,7 @@
 
 import json
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -121,13 +122,17 @@ def test_whatever_is_left_out_is_named_with_its_cell(load):
 def test_cells_run_as_in_a_kernel(load, tmp_path):
     (tmp_path / "beside.py").write_text("WORD = 'imported'", "utf-8")
     before = sys.modules["__main__"], list(sys.path), get_ipython()
-    (slide,), warnings = load(
+    cells = (
         text("# Title"),
         code("%config InteractiveShell.cache_size = 0\nimport asyncio\nawait asyncio.sleep(0)"),
         code("from IPython.display import *\nfrom beside import WORD\nMarkdown('hidden');"),
         code("display(Markdown(f'*{WORD}*'), SVG('a b.svg'))"),
         code("from clusterlab import Plot\nPlot({'p99': [(1, 5)]}, x_label='Replicas')"),
     )
+    with ThreadPoolExecutor(
+        1
+    ) as pool:  # a shared browser's event loop may be running in this thread
+        (slide,), warnings = pool.submit(load, *cells).result()
     found = [slide.body.index(part) for part in ("<em>imported", "<img", "Replicas")]
     assert (found, warnings, "hidden" in slide.body) == (sorted(found), [], False)
     assert (sys.modules["__main__"], sys.path, get_ipython()) == before
