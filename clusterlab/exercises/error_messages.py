@@ -116,7 +116,7 @@ def _wrap_method(
         value = _call_method(name, method, arguments)
         returned[name] = value
         if not name.startswith("on_") and value is None and not returns_none:
-            raise NodeError(f"{name} returned None. Is a `return` statement missing?")
+            raise NodeError(f"{name} returned None, but it must `return` a value in every case.")
         return value
 
     return run

@@ -138,7 +138,7 @@ def evaluate(
     if not verdict["passed"] and CALLS_THE_SOLUTION not in verdict["sentence"]:
         message = message or taken or misused_view_method(exercise, answer)
         if not message and not verdict.get("mistake"):
-            message = redeclared_fields(exercise, answer, also_alike=True)
+            message = recorder.disturbed or redeclared_fields(exercise, answer, also_alike=True)
     return failed(message) if message else verdict
 
 

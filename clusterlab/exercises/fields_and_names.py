@@ -283,10 +283,16 @@ def _repeated(method: Callable[..., Any], own: Sequence[str], grown: Values) -> 
         for _ in range(REPETITIONS):
             before = {name: copy_value(twin.__dict__[name]) for name in growing}
             twin.__dict__["_outbox"] = []
-            method(twin, *map(copy_value, arguments))
+            try:
+                method(twin, *map(copy_value, arguments))
+            except Exception:  # noqa: BLE001 - some calls, such as a timer's, can't happen twice
+                return value
             growing = {name for name in growing if twin.__dict__[name] != before[name]}
         for name in growing:
-            grown.setdefault(name, []).append(twin.__dict__[name])
+            reached = twin.__dict__[name]
+            grown.setdefault(name, []).append(reached)
+            if type(reached) is int:  # a count may matter only once it passes a limit
+                grown[name].append(reached + 1_000_000)
         return value
 
     return run

@@ -24,7 +24,12 @@ from clusterlab.core.node import Node, restart, run_in_place
 from clusterlab.exercises.assertions import AssertionsFromReference
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.exercises.stubs import reference_class
-from clusterlab.exercises.unit_tests import EventDescriptions, GeneratedTests, describe_event
+from clusterlab.exercises.unit_tests import (
+    EventDescriptions,
+    GeneratedTests,
+    as_received,
+    describe_event,
+)
 from clusterlab.sim.simulation import Simulation
 
 UNRELIABLE = Network(delay_ms=(5, 40), loss=0.05, duplicate=0.15, reorder=0.15)
@@ -95,7 +100,7 @@ class CheckedStep(NamedTuple):
     def run(self, node: Node, env: Env, earlier: Sequence[Event]) -> Sequence[Effect]:
         """Let the learner's node handle the event. `earlier` has its events since it started."""
         try:
-            return run_in_place(node, self.event, env)
+            return run_in_place(node, as_received(self.event), env)
         except NodeError as error:
             if type(error) not in (NodeError, HandlerRaised, BadValue):
                 raise
@@ -168,7 +173,7 @@ class RunTest:
             else:
                 has_diverged |= checked is not None
                 try:
-                    run_in_place(node, event, Env(at_ms))
+                    run_in_place(node, as_received(event), Env(at_ms))
                 except NodeError:
                     if has_diverged:
                         return ""  # after the answer's own choices, this event might be impossible

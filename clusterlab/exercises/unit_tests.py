@@ -1,14 +1,16 @@
 """Unit tests for exercises. Each one delivers a few events to one node and checks the result."""
 
+import pickle
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from enum import Enum
 from itertools import product
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.display.words import join_with_and, pluralize
-from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, SetTimer
+from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, Note, Save, SetTimer
 from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_location
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
@@ -35,8 +37,12 @@ from clusterlab.exercises.recording import does
 from clusterlab.exercises.stubs import reference_class
 from clusterlab.replay.changes import abbreviate
 
+T = TypeVar("T")
+
 REPETITIONS = 12
 """How many times a test redelivers its last message. The state must stop changing by then."""
+OWN_REPETITIONS = 300
+"""How many times it does so while only the learner's own fields change, to see if they matter."""
 EVENTS_MAX = 10
 """If a failed test has more events than this, its message lists only the first and last three."""
 ARGUMENT_MAX = 600
@@ -47,6 +53,19 @@ The limit is generous because learners need to see the input.
 
 UNIT_TEST_FAILED = "a step by hand"
 """The property name that is reported if an answer fails a generated unit test."""
+
+
+def as_received(value: T) -> T:
+    """Return a value as it would arrive from another process: equal, but not the same object.
+
+    Without this, an answer that compares with `is` would pass. A value that has no equal copy is
+    returned as it is.
+    """
+    with suppress(Exception):
+        copy: T = pickle.loads(pickle.dumps(value))  # noqa: S301 - pickled on the same line
+        if copy == value:
+            return copy
+    return value
 
 
 class Crash(NamedTuple):
@@ -108,17 +127,19 @@ class UnitTest:
                 node, effects = restart(node), ()
                 continue
             try:
-                effects = run_in_place(node, event, Env())
-            except (HandlerRaised, BadValue) as error:
+                effects = run_in_place(node, as_received(event), Env())
+            except NodeError as error:
+                if type(error) is not NodeError and not isinstance(error, HandlerRaised | BadValue):
+                    raise
                 has_setup = number or self.initial_state
                 before = self._describe_setup(self.events[:number], answer) if has_setup else ""
-                raise type(error)(f"{before}{error}") from error
+                raise type(error)(f"{before}{_describe_error(error, event)}") from error
         for assertion in assertions:
             problem = assertion(node, effects)
             if problem:
                 setup = self._describe_setup(self.events, answer)
                 return f"{setup}{problem}. {self.explanation}".rstrip()
-        return self._check_idempotent(node) if settles else ""
+        return self._check_idempotent(node, answer) if settles else ""
 
     def _describe_setup(self, events: Sequence[Event | Crash], answer: Answer) -> str:
         """Describe the initial state and the events so far, as the start of a failure message."""
@@ -135,23 +156,30 @@ class UnitTest:
         after = "After" if initial_state else "after"
         return f"{initial_state}{after} {join_with_and(happened)}, " if happened else initial_state
 
-    def _check_idempotent(self, node: Node) -> str:
+    def _check_idempotent(self, node: Node, answer: Answer) -> str:
         """Report state that keeps changing as the last message is redelivered.
 
-        Returns "" if the state stops changing.
+        Returns "" if the state stops changing. Fields that the learner has added may keep changing,
+        as long as the node handles each duplicate in the same way.
         """
         last = self.events[-1]
         if not isinstance(last, Deliver):
             return ""
-        growing = set(node.state())
-        for _ in range(REPETITIONS):
-            before = node.state()
+        given = reference_class(answer)._assignable
+        growing, outcomes = set(node.state()), list[Any]()
+        for count in range(1, OWN_REPETITIONS + 1):
+            before, node = node.state(), node.copy()
             try:
-                node, _ = step(node, last)
+                effects = run_in_place(node, as_received(last), Env())
             except NodeError as error:
                 return f"when the same {type(last.msg).__name__} was delivered again, {error}"
-            growing &= {name for name, value in node.state().items() if value != before[name]}
-        if not growing:
+            after = node.state()
+            growing &= {name for name, value in after.items() if value != before[name]}
+            visible = [effect for effect in effects if not isinstance(effect, Note | Save)]
+            outcomes.append((visible, {name: after[name] for name in after if name in given}))
+            if count >= REPETITIONS and (not growing or outcomes[-1] != outcomes[1]):
+                break
+        if not growing or outcomes[-1] == outcomes[1]:
             return ""
         change = "changes" if len(growing) == 1 else "change"
         fields = join_with_and(f"`{name}`" for name in sorted(growing))
@@ -160,6 +188,13 @@ class UnitTest:
             "The network can duplicate messages, so your handler must be idempotent: a duplicate "
             "must not change the state."
         )
+
+
+def _describe_error(error: NodeError, event: Event) -> str:
+    """Return an error's text. If it quotes a very long message, that message is shortened."""
+    if isinstance(event, Deliver) and len(whole := repr(event.msg)) > ARGUMENT_MAX:
+        return str(error).replace(whole, format_value(event.msg))
+    return str(error)
 
 
 def _run_reference(
@@ -294,7 +329,10 @@ class MethodTest:
 
     def _call(self, node: Any) -> Any:
         method = getattr(node, override_name(type(node), self.method))
-        return method(*deepcopy(self.arguments))  # the method may mutate them
+        arguments = as_received(self.arguments)
+        if arguments is self.arguments:
+            arguments = deepcopy(arguments)  # the method may mutate them
+        return method(*arguments)
 
     def _describe_call(self, answer: Answer) -> str:
         """Describe the initial state and the call, as the start of a failure message."""

@@ -136,6 +136,8 @@ class GivesUp(acceptor()):
         self.seen += 1
         if self.seen < 10:
             super().on_prepare(src, m)
+        else:
+            self.promised = m.ballot._replace(round=0)
 
 
 class Calls(acceptor()):

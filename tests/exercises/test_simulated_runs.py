@@ -38,8 +38,7 @@ def without_searches(name):
 
 
 def mistake(name, words):
-    (found,) = (one for one in mistakes(name) if words in one.feedback)
-    return found
+    return next(one for one in mistakes(name) if words in one.feedback)
 
 
 def checked_steps(name):
@@ -98,6 +97,26 @@ def test_correct_answers_may_make_other_choices_than_the_reference(name):
         assert result.ok, result.explanation
 
 
+@pytest.mark.parametrize(
+    ("name", "check", "words", "expected"),
+    [
+        ("05/manager", "equal replies", "report the same log", "should promote no server yet"),
+        ("16/commit-rule", "long log", "end of its log", "should be 271, but it is 0"),
+        ("15/request-vote", "hundreds of terms", "with `is`", "should answer yes"),
+        ("12/merge", "sorted by tag", "tags as strings", "The tags of x are (2, 'c2', 1) for"),
+    ],
+)
+def test_a_shortcut_that_works_in_small_cases_fails(name, check, words, expected):
+    (tests,) = (one for one in generated(name) if check in one.description)
+    problems = (test.problem(mistake(name, words).answer, settles=False) for test in tests.tests())
+    assert expected in next(filter(None, problems))
+
+
+def test_duplicates_may_change_an_answers_own_field_if_its_behavior_stays_the_same():
+    (answer,) = (one for one in answers("01/deadline")[0] if "arrived" in one._volatile)
+    assert not any(test.problem(answer) for test in find_exercise("01/deadline").tests)
+
+
 def in_small_models(name, answer):
     (check,) = small_models(name)
     return check_in_place(find_exercise(name)._replace(checks=(check,)), answer)
@@ -106,7 +125,7 @@ def in_small_models(name, answer):
 @pytest.mark.parametrize(
     ("name", "words", "expected"),
     [
-        ("01/deadline", "result is empty", "should send the client the response"),
+        ("01/deadline", "result is empty", "should send the client a response"),
         ("09/fencing", "beyond a gap", "it is empty. After n2's write to block 2 with token 1"),
         ("14/acceptor", "value of None", "should report None in ballot 1.p1"),
         ("15/request-vote", "free again", "follows n3 in term 1 and has voted for n3"),

@@ -1,8 +1,8 @@
 """Exercises for lab 01: scatter-gather with a deadline, and hedged requests."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import combinations
+from itertools import combinations, permutations
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and
@@ -15,6 +15,7 @@ from clusterlab.exercises.assertions import (
     Assertion,
     AssertionsFromReference,
     all_of,
+    format_value,
     same,
     same_result,
 )
@@ -38,6 +39,8 @@ FIVE_WORKERS = ("n4", "n2", "n5", "n1", "n3")
 
 They catch answers that assume there are three workers, or that the workers are sorted.
 """
+MANY = 300
+"""Enough workers or requests to catch an arbitrary limit, or numbers compared with `is`."""
 EVENT_LABELS = {
     Done: "part {m.request.key} of request {m.request.number} from {src}",
     DeadlineOver: "the deadline for request {m.number}",
@@ -73,14 +76,32 @@ def _sent(effects: Sequence[Effect], kind: type[Done | Work]) -> list[tuple[Any,
     return [(msg, dst) for msg, dst in sent if isinstance(msg, kind)]
 
 
-def _describe_responses(_: Any, effects: Sequence[Effect]) -> str:
-    phrases = (
-        f"the response {m.value} to request {m.request.number}" for m, _ in _sent(effects, Done)
-    )
+def _describe_responses(origins: Mapping[int, Any], leader: Any, effects: Sequence[Effect]) -> str:
+    """Describe responses by the leader's request numbers, which may differ from the client's."""
+    # A duplicate of a client's request has a number of its own, so prefer one that was just closed.
+    numbers, phrases = sorted(origins, key=lambda number: number in leader.origins), []
+    for m, _ in _sent(effects, Done):
+        number = next((n for n in numbers if origins[n][1] == m.request), None)
+        if number is not None:
+            numbers.remove(number)
+        request = f"request {number or m.request.number}"
+        if origins and number is None:
+            request = "a request that isn't open"
+        match m.value:
+            case tuple((int(count), int(total))):
+                phrases.append(f"a response to {request} with {count} of {total} parts")
+            case _:
+                phrases.append(f"a response to {request} with the value {format_value(m.value)}")
     return " and ".join(phrases) or "no response"
 
 
-SAME_RESPONSES = same_result("send the client", "it sends", _describe_responses)
+def _same_responses(origins: Mapping[int, Any]) -> AssertionsFromReference:
+    """Require the reference's responses. `origins` has the requests that were open before."""
+    return same_result("send the client", "it sends", partial(_describe_responses, dict(origins)))
+
+
+SAME_RESPONSES = _same_responses({})
+"""The requirement for tests in which the client and the leader use the same numbers."""
 
 
 def _run(workers: tuple[str, ...], seed: int) -> Run:
@@ -121,13 +142,31 @@ def _keeps_open_requests(reference: Any, _: Sequence[Effect]) -> Iterator[Assert
     yield assertion
 
 
+def _workers(size: int) -> tuple[str, ...]:
+    return tuple(f"w{number}" for number in range(size, 0, -1))
+
+
+def _many_requests(
+    ending: Callable[[int], Sequence[Event]], assertions: AssertionsFromReference
+) -> Iterator[UnitTest]:
+    """Yield tests of one request among many. `ending` returns the events for its number."""
+    scatter, leader = _scatter_events(MANY), _leader(hedge_ms=20, deadline_ms=80)
+    for number in (1, MANY):
+        events, state = (*scatter, *ending(number)), f"{MANY} requests are open"
+        yield UnitTest("", leader, events, assertions, "", EVENT_LABELS, state)
+    in_turn = list[Event]()
+    for number in range(1, 111):
+        in_turn += (*scatter[2 * number - 2 : 2 * number], *ending(number))
+    yield UnitTest("", leader, (*in_turn,), assertions, "", EVENT_LABELS)
+
+
 # --- scatter-gather with a deadline --------------------------------------------------------------
 
 
 def _other_sizes() -> Iterator[UnitTest]:
     """Yield tests for other cluster sizes, with and without the last part."""
-    for size in (1, 2, 5, 7):
-        workers = tuple(f"w{number}" for number in range(size, 0, -1))
+    for size in (1, 2, 5, 7, MANY):
+        workers = _workers(size)
         parts = [_part_reply(1, part, worker) for part, worker in enumerate(workers)]
         for arrived in (parts[:-1], parts):
             node, events = _leader(workers, deadline_ms=80), (*_scatter_events(1), *arrived)
@@ -136,17 +175,30 @@ def _other_sizes() -> Iterator[UnitTest]:
             )
 
 
+def _every_order() -> Iterator[Case]:
+    """Yield cases in which five parts with equal or different results arrive in every order."""
+    for count, order in enumerate(permutations(range(5))):
+        results = range(5) if count % 2 else ("a match",) * 5
+        parts = (Deliver(FIVE_WORKERS[k], Done(Work(1, "leader", k), results[k])) for k in order)
+        yield (*_scatter_events(1), *parts), SAME_RESPONSES
+
+
+def _many_responses() -> Iterator[UnitTest]:
+    yield from _many_requests(lambda n: [_part_reply(n, k) for k in range(3)], SAME_RESPONSES)
+    yield from _many_requests(lambda n: [_part_reply(n, 1), Fire(DeadlineOver(n))], SAME_RESPONSES)
+
+
 RESPONSE_RULE = (
     "Respond to each open request exactly once, either when all its parts have arrived or at its "
     "deadline."
 )
 
 
-def _expect_response(_: Any, event: Event) -> AssertionsFromReference | None:
+def _expect_response(leader: Any, event: Event) -> AssertionsFromReference | None:
     subject = getattr(event, "msg", getattr(event, "timer", None))
     if not isinstance(subject, Done | DeadlineOver):
         return None
-    return all_of(SAME_RESPONSES, same(may_send=("Work",)), _keeps_open_requests)
+    return all_of(_same_responses(leader.origins), same(may_send=("Work",)), _keeps_open_requests)
 
 
 RESPONSE_STEPS = StepRule(
@@ -205,6 +257,14 @@ DEADLINE = Exercise(
             RESPONSE_STEPS,
             RUNS,
         ),
+        in_every_case(
+            "five parts can arrive in any order",
+            _leader(FIVE_WORKERS, deadline_ms=50),
+            _every_order,
+            RESPONSE_RULE,
+            EVENT_LABELS,
+        ),
+        GeneratedTests("the leader responds to any one of hundreds of requests", _many_responses),
         SmallModelCheck(
             "the leader responds correctly in every state of two requests",
             RESPONSE_STEPS,
@@ -239,10 +299,31 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
             yield (*_scatter_events(2), *parts, *others, Fire(HedgeDue(number))), SAME_REQUESTS
 
 
-def _expect_hedges(_: Any, event: Event) -> AssertionsFromReference | None:
+def _requests_each_part(reference: Any, expected: Sequence[Effect]) -> Iterator[Assertion]:
+    """Like `SAME_REQUESTS`, but name only the first of many parts that isn't requested."""
+
+    def assertion(node: Node, effects: Sequence[Effect]) -> str:
+        asked = {(m.key, worker) for m, worker in _sent(effects, Work)}
+        for m, worker in _sent(expected, Work):
+            if (m.key, worker) not in asked:
+                return f"{node.id} should request part {m.key} from {worker}, but it doesn't"
+        return ""
+
+    yield assertion
+    yield from SAME_REQUESTS(reference, expected)
+
+
+def _many_hedges() -> Iterator[UnitTest]:
+    leader, events = _leader(_workers(MANY), hedge_ms=20), (*_scatter_events(1), Fire(HedgeDue(1)))
+    state = f"The workers are w{MANY} down to w1, and no part has arrived"
+    yield UnitTest("", leader, events, _requests_each_part, REPLICA_RULE, EVENT_LABELS, state)
+    yield from _many_requests(lambda n: [_part_reply(n, 1), Fire(HedgeDue(n))], SAME_REQUESTS)
+
+
+def _expect_hedges(leader: Any, event: Event) -> AssertionsFromReference | None:
     if not isinstance(event, Fire) or not isinstance(event.timer, HedgeDue):
         return None
-    return all_of(SAME_REQUESTS, SAME_RESPONSES, _keeps_open_requests)
+    return all_of(SAME_REQUESTS, _same_responses(leader.origins), _keeps_open_requests)
 
 
 REPLICA_RULE = (
@@ -297,6 +378,7 @@ HEDGE = Exercise(
             HEDGE_STEPS,
             RUNS,
         ),
+        GeneratedTests("the leader hedges with hundreds of workers or requests", _many_hedges),
         SmallModelCheck(
             "the leader hedges correctly in every state of two requests", HEDGE_STEPS, HEDGE_MODELS
         ),

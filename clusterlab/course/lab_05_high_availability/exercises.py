@@ -51,7 +51,7 @@ from clusterlab.protocols.ticket_shop import BoxOffice
 
 ORDER = (("Ada", Buy(7, "Ada")),)
 FIVE_SERVERS = ("n1", "n2", "n3", "n4", "n5")
-EPOCH = 11
+EPOCH = 1001
 """The epoch for which the manager needs a primary. It is later than that of any log."""
 
 
@@ -105,7 +105,8 @@ def _manager_test(
     assertions: Any = same_choice,
 ) -> UnitTest:
     """Build a test in which servers tell the manager where their logs end."""
-    state = f"There are {len(members)} servers, and `self.complete` has {join_with_and(complete)}"
+    listed = "all of them" if len(complete) == len(members) > 5 else join_with_and(complete)
+    state = f"There are {len(members)} servers, and `self.complete` has {listed}"
     node, events = _manager(members, complete), _log_end_replies(ends)
     return UnitTest(description, node, events, assertions, explanation, REPLIES, state)
 
@@ -121,6 +122,25 @@ def _every_order() -> Iterator[UnitTest]:
             answers = tuple(zip(alive, ends, strict=True))
             for replies in (answers[:3], answers):
                 yield _manager_test("", FIVE_SERVERS, FIVE_SERVERS, replies, PROMOTION_RULE)
+
+
+def _every_agreement() -> Iterator[UnitTest]:
+    """Yield tests in which replies are equal or unequal in every pattern, up to the decisive one.
+
+    The previous primary, n1, replies first, last, in between or not at all.
+    """
+    orders = ((2, 3, 4, 5), (5, 4, 3, 1), (1, 4, 2, 5), (3, 1, 5, 2))
+    for order, count in product(orders, (2, 3, 4)):
+        values = ((1, 4), (1, 5), (2, 3)) if order == orders[0] else ((1, 4), (1, 5))
+        for ends in product(values, repeat=count):
+            replies = [(f"n{number}", end) for number, end in zip(order, ends, strict=False)]
+            yield _manager_test("", FIVE_SERVERS, FIVE_SERVERS, replies, PROMOTION_RULE)
+    for size in (6, 7, 40):
+        members = tuple(f"n{number}" for number in range(1, size + 1))
+        for best in (1, 3, size - 1, None):
+            replies = [(members[k], (1000, 500 + (k == best))) for k in range(1, size)]
+            for some in (replies[:-1], replies) if best is None else (replies,):
+                yield _manager_test("", members, members, some, PROMOTION_RULE)
 
 
 PROMOTION_RULE = (
@@ -145,7 +165,8 @@ def _every_size() -> Iterator[UnitTest]:
 
 def _every_pair_of_logs() -> Iterator[UnitTest]:
     """Yield tests in which two of three servers reply, with empty, equal and very long logs."""
-    ends = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4))
+    early = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4))
+    ends = (*early, (1000, 500), (1000, 501))
     three = FIVE_SERVERS[:3]
     for servers, pair in product((("n2", "n3"), ("n1", "n3"), ("n3", "n1")), product(ends, ends)):
         yield _manager_test("", three, three, [*zip(servers, pair, strict=True)], PROMOTION_RULE)
@@ -242,6 +263,7 @@ MANAGER = Exercise(
         GeneratedTests(
             "logs are compared by last epoch first, and then by length", _every_pair_of_logs
         ),
+        GeneratedTests("equal replies don't change how many the manager needs", _every_agreement),
         in_simulated_runs(
             "the manager promotes the correct server in one failover after another",
             MANAGER_STEPS,
@@ -271,7 +293,9 @@ def _records(log: Any) -> str:
     """Format a log as `[start of epoch 1, Ada, Bob]`."""
     if not isinstance(log, tuple) or not all(isinstance(record, Record) for record in log):
         return format_value(log)
-    names = (getattr(r.operation, "customer", f"start of epoch {r.epoch}") for r in log)
+    names = [getattr(r.operation, "customer", f"start of epoch {r.epoch}") for r in log]
+    if len(names) > 20:
+        names[2:-2] = [f"{len(names) - 4} more records"]
     return f"[{', '.join(names)}]"
 
 
@@ -281,8 +305,8 @@ MESSAGES = {
 }
 
 
-def _backup(log: Sequence[Record]) -> Callable[[Answer], Node]:
-    disk = {"epoch": 2, "log": tuple(log)}
+def _backup(log: Sequence[Record], epoch: int = 2) -> Callable[[Answer], Node]:
+    disk = {"epoch": epoch, "log": tuple(log)}
     return lambda answer: restart(answer("n1", members=("n1", "n2")), disk)
 
 
@@ -340,6 +364,22 @@ def _every_leader() -> Iterator[Case]:
             ((begun, Deliver(leader, Replicate(epoch, at, log[3:]))), same_log_and_reply)
             for at in (3, 4)
         )
+
+
+def _long_logs() -> Iterator[UnitTest]:
+    """Yield tests in which two logs diverge after hundreds of records, in a late epoch."""
+
+    def records(epoch: int, start: int, end: int) -> tuple[Record, ...]:
+        tickets = (Record(epoch, "office", k, Buy(k, f"fan {k}")) for k in range(start + 1, end))
+        return (Record(epoch), *tickets)
+
+    old = records(999, 0, 450)
+    new = (*old[:270], *records(1000, 270, 420))
+    node, state = _backup(old, 1000), f"n1 restarts with the log {_records(old)}"
+    later = ((0, 271), (280, 290), (10, 420), (300, 420), (301, 420))
+    for parts in ([(271, 420)], [(0, 300)], *([(0, 300), part] for part in later)):
+        events = (Deliver("n2", Replicate(1000, at, new[at:end])) for at, end in parts)
+        yield UnitTest("", node, (*events,), same_log_and_reply, "", MESSAGES, state)
 
 
 def _old_primary_tests(
@@ -442,6 +482,7 @@ CATCH_UP = Exercise(
             _every_leader,
             "Reply to the sender, with the epoch of its message.",
         ),
+        GeneratedTests("the server catches up on hundreds of records", _long_logs),
         in_simulated_runs(
             "backups catch up despite crashes and duplicates",
             BACKUP_STEPS,

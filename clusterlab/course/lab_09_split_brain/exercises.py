@@ -21,7 +21,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId, durable
 from clusterlab.core.spec import Buy
-from clusterlab.course.lab_09_split_brain.models import DISK_MODELS, WITNESS_MODELS
+from clusterlab.course.lab_09_split_brain.models import DISK_MODELS, WITNESS_MODELS, is_possible
 from clusterlab.exercises.assertions import AssertionsFromReference, has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -69,7 +69,7 @@ def _shop() -> Client:
 
 # --- fencing tokens ------------------------------------------------------------------------------
 
-EPOCH_1_RECORD, EPOCH_2_RECORD = Record(1, "Ada", 1, ADA), Record(2, "Bob", 1, BOB)
+EPOCH_1_RECORD = Record(1, "Ada", 1, ADA)
 DISK_EVENTS = {
     ReadAll: "{src}'s mount with token {m.token}",
     WriteBlock: "{src}'s write to block {m.block} with token {m.token}",
@@ -83,17 +83,21 @@ def _disk(answer: Answer) -> Any:
 
 def _every_token() -> Iterator[Case]:
     """Yield cases that write to a mounted disk with the newest token and with a stale one."""
-    for newest, block in product((2, 9), (0, 1)):
-        mounted = (Deliver("n1", ReadAll(1)), Deliver("n2", ReadAll(newest)))
-        late = Deliver("n1", WriteBlock(block, EPOCH_1_RECORD, 1))
-        written = Deliver("n2", WriteBlock(block, EPOCH_2_RECORD, newest))
+    for (old, newest), block in product(((1, 2), (1, 9), (999, 1000), (1, 1000)), (0, 1, 300)):
+        mounted = (Deliver("n1", ReadAll(old)), Deliver("n2", ReadAll(newest)))
+        record = Record(newest, "Bob", 1, BOB)
+        late = Deliver("n1", WriteBlock(block, Record(old, "Ada", 1, ADA), old))
+        written = Deliver("n2", WriteBlock(block, record, newest))
         refusal, done = Send("n1", Fenced(newest)), Send("n2", BlockWritten(block, newest))
         refuses, writes = ((sends(*message), sends_only(message)) for message in (refusal, done))
-        after = has(blocks=(None, EPOCH_2_RECORD) if block else (EPOCH_2_RECORD,))
+        after = has(blocks=(*[None] * block, record))
         yield (*mounted, late), (*refuses, has(blocks=()))
         yield (*mounted, late, late), (*refuses, has(blocks=()))
         yield (*mounted, written), (*writes, after)
         yield (*mounted, written, late), (*refuses, after)
+        if (old, block) == (999, 0):
+            yield (*mounted, *[late] * 300), (*refuses, has(blocks=()))
+            yield (*mounted, *[written] * 300), (*writes, after)
 
 
 FENCING_RULE = (
@@ -323,25 +327,27 @@ def _witness(epoch: int = 0, last: int = 0, length: int = 0) -> Any:
 
 def _every_claim() -> Iterator[Case]:
     """Yield claims for several epochs, with logs behind, equal to and ahead of the witness's."""
-    claims = [
-        Claim(*claim, n) for n, claim in product((1, 2, 3, 4), product((1, 2, 3, 9), (1, 2, 3)))
-    ]
+    logs = ((0, 0), *product((1, 2, 3), (1, 2, 3, 4)))
+    claims = [Claim(epoch, *log) for log, epoch in product(logs, (1, 2, 3, 4))]
     like_reference = same(*WITNESS_FIELDS)
     for claim in claims:
-        yield (Deliver("n2", claim),), like_reference
-        if (claim.last, claim.length) == (2, 3):
-            for later in claims:
-                yield (Deliver("n2", claim), Deliver("n1", later)), like_reference
+        if is_possible(claim, 2, 2, 3):
+            yield (Deliver("n2", claim),), like_reference
+    for claim in claims:
+        if is_possible(claim, 3, 2, 3):
+            yield (Deliver("n2", Claim(3, 2, 3)), Deliver("n1", claim)), like_reference
 
 
 def _every_position() -> Iterator[UnitTest]:
     """Yield claims to a witness whose latest epoch has had no confirmed writes yet."""
-    positions = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4))
-    for stored, claimed in product(positions, positions):
-        claim = Deliver("n1", Claim(12, *claimed))
-        yield UnitTest(
-            "", _witness(11, *stored), (claim,), same(*WITNESS_FIELDS), CLAIM_RULE, WITNESS_EVENTS
-        )
+    positions = ((0, 0), (1, 9), (1, 10), (1, 2_000_000), (2, 1), (9, 5), (10, 4), (10, 6))
+    cases = [(11, stored, Claim(12, *claimed)) for stored, claimed in product(positions, positions)]
+    late = (Claim(300, 299, 500), Claim(301, 299, 499), Claim(301, 299, 500), Claim(301, 300, 501))
+    cases += [(300, (299, 500), claim) for claim in late]
+    for epoch, stored, claim in cases:
+        if is_possible(claim, epoch, *stored):
+            witness, events = _witness(epoch, *stored), (Deliver("n1", claim),)
+            yield UnitTest("", witness, events, same(*WITNESS_FIELDS), CLAIM_RULE, WITNESS_EVENTS)
 
 
 WITNESS_FIELDS = ("epoch", "last", "length")

@@ -38,16 +38,28 @@ DISK_MODELS = tuple(
 EPOCH_MAX = 3
 
 
+def is_possible(claim: Claim, epoch: int, last: int, length: int) -> bool:
+    """Whether a witness with these fields can receive a claim.
+
+    A server claims the epoch after its own, and knows only of epochs that the witness has granted.
+    A log from an epoch after `last` extends the confirmed log, because its primary needed a grant.
+    """
+    is_known = claim.last < claim.epoch <= epoch + 1
+    return is_known and (claim.last <= last or claim.length > length)
+
+
 def _witness_events(witness: Any, _: Sequence[Event]) -> Iterator[Event]:
-    """Yield claims of every epoch with every short log, and the current primary's reports."""
-    if witness.epoch > EPOCH_MAX:
+    """Yield every possible claim with a short log, and the current primary's reports."""
+    epoch = witness.epoch
+    if epoch > EPOCH_MAX:
         return
-    for epoch in range(max(1, witness.epoch - 1), witness.epoch + 3):
-        lasts = range(1, min(epoch, witness.epoch + 1))
-        for src, log in product(("n1", "n2"), ((0, 0), *product(lasts, (1, 2, 3)))):
-            yield Deliver(src, Claim(epoch, *log))
-    if witness.epoch:
-        yield from (Deliver(witness.granted_to, Vouch(witness.epoch, n)) for n in (1, 2))
+    logs = ((0, 0), *product(range(1, epoch + 1), (1, 2, 3)))
+    for claimed, src, log in product(range(1, epoch + 2), ("n1", "n2"), logs):
+        if is_possible(claim := Claim(claimed, *log), epoch, witness.last, witness.length):
+            yield Deliver(src, claim)
+    if epoch:
+        lengths = range(witness.length + 1, 4)
+        yield from (Deliver(witness.granted_to, Vouch(epoch, length)) for length in lengths)
     yield Start()
 
 

@@ -1,6 +1,8 @@
 """Exercises for lab 12: a merge function that makes replicas converge without losing writes."""
 
+from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain, combinations, permutations, product
@@ -10,6 +12,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.message import Message
 from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
@@ -21,7 +24,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
-from clusterlab.exercises.unit_tests import GeneratedTests, with_handler_context
+from clusterlab.exercises.unit_tests import GeneratedTests, as_received, with_handler_context
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.convergent import Compare, ConvergentStore, Registers, Rumor
 from clusterlab.protocols.dynamo import Version
@@ -46,6 +49,9 @@ AFTER_A = _version("d, after a", "c2", ("n1", 2))
 BACK_TO_A = _version("a", "c3", ("n1", 2), ("n3", 2))
 """A write that restores an earlier value. It supersedes A, the write after A, and `SAME_VALUE`."""
 
+
+KEYS_MAX = 10
+"""If a state has more keys than this, a failure message shows only the first wrong one."""
 
 NOT_SUPERSEDED = partial(latest_versions, order="vector")
 """A reference to `latest_versions` that keeps working while the exercise hides that function."""
@@ -75,10 +81,17 @@ class MergeTest:
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
         """Run the test. Return a description of the failure, or "" if the test passed."""
-        found = with_handler_context(answer("n1", members=("n1", "n2"))).merge(self.one, self.other)
+        replica = with_handler_context(answer("n1", members=("n1", "n2")))
+        found = replica.merge(self.one, as_received(self.other))
         expected = _CorrectStore.merge(self.one, self.other)
         if found == expected:
             return ""
+        if len(expected) > KEYS_MAX and isinstance(found, tuple):
+            for register in (register for register in expected if register not in found):
+                return (
+                    f"when the replicas have {len(expected)} keys between them, the result of "
+                    f"`merge` should include {_describe((register,))}, but it doesn't."
+                )
         setup = (
             f"when one replica has {_describe(self.one)} and the other has {_describe(self.other)}"
         )
@@ -87,8 +100,18 @@ class MergeTest:
             returned = f"the same data in a different structure: {abbreviate(found, exact=True)}"
         return (
             f"{setup}, `merge` should return {should}, but it returns {returned}. "
-            f"{self.explanation}"
+            f"{self.explanation}{_describe_tags(expected, found)}"
         )
+
+
+def _describe_tags(expected: Registers, found: Any) -> str:
+    """List the tags of a key whose versions are correct but out of order. Return "" if none is."""
+    with suppress(TypeError, ValueError):
+        for (key, versions), (_, actual) in zip(expected, found, strict=True):
+            if versions != tuple(actual) and Counter(versions) == Counter(actual):
+                tags = join_with_and(f"{version.tag} for {version.value!r}" for version in versions)
+                return f" The tags of {key or repr(key)} are {tags}."
+    return ""
 
 
 def _describe(registers: Any) -> str:
@@ -234,6 +257,21 @@ def _every_value() -> Iterator[MergeTest]:
         yield MergeTest(MERGE_RULE, ((key, (mine,)),), ((key, (theirs,)),))
 
 
+def _large_states() -> Iterator[MergeTest]:
+    """Yield tests with hundreds of keys, dozens of siblings, long vectors and high counters."""
+    old, new = _version("old", "c1", ("n1", 1000)), _version("new", "c1", ("n1", 5000))
+    for pair in product((old, new), repeat=2):
+        yield MergeTest(MERGE_RULE, _registers(cart=pair[:1]), _registers(cart=pair[1:]))
+    nodes = [f"n{number}" for number in range(10, 40)]
+    siblings = tuple(_version(k, f"c{k}", (node, 1000 + k)) for k, node in enumerate(nodes))
+    later = (_version("merged", "c1", *((node, 2000) for node in nodes[:-1])),)
+    for mine, theirs in ((siblings[:20], siblings[10:]), (siblings, later), (later, siblings)):
+        yield MergeTest(MERGE_RULE, _registers(cart=mine), _registers(cart=theirs))
+    local = {f"key{k}": (old if k % 2 else new,) for k in range(300)}
+    remote = {f"key{k}": (new if k % 3 else old,) for k in range(100, 400)}
+    yield MergeTest(MERGE_RULE, _registers(**local), _registers(**remote))
+
+
 def _registers(**keys: tuple[Version, ...]) -> Registers:
     return tuple((key, versions) for key, versions in sorted(keys.items()) if versions)
 
@@ -336,6 +374,7 @@ MERGE = Exercise(
             "later.",
         ),
         GeneratedTests(MERGE_RULE, lambda: chain(_every_pair(), _every_relation(), _every_value())),
+        GeneratedTests("large states are merged in the same way", _large_states),
         in_simulated_runs(
             "one, two and four replicas merge despite crashes and duplicates",
             REPLICA_STEPS,

@@ -247,6 +247,14 @@ ACCEPTOR_STEPS = StepRule(
 )
 
 
+def _many_ballots() -> Iterator[UnitTest]:
+    """Yield tests in which an acceptor has already handled hundreds of ballots."""
+    ballots = (Ballot(number, PROPOSERS[number % 2]) for number in range(1, 151))
+    earlier = [m for ballot in ballots for m in (Prepare(ballot), Accept(ballot, "Ada"))]
+    for last in (Prepare(Ballot(151, "p2")), Accept(Ballot(151, "p2"), "Ada"), *earlier[:2]):
+        yield _acceptor_test("", (*earlier, last), same_state_and_replies)
+
+
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
     """Return a slow cluster in which two proposers keep asking for the last seat."""
     proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in PROPOSERS]
@@ -319,6 +327,7 @@ ACCEPTOR = Exercise(
             crashable=("a1",),
         ),
         in_simulated_runs("acceptors serve three competing proposers", ACCEPTOR_STEPS, RUNS),
+        GeneratedTests("the acceptor handles any number of ballots", _many_ballots),
         SmallModelCheck(
             "the acceptor handles every request in every state", ACCEPTOR_STEPS, ACCEPTOR_MODELS
         ),
@@ -389,6 +398,36 @@ def _every_report() -> Iterator[Case]:
             promises = (Promise(NEXT_BALLOT, proposal) for proposal in reported)
             arrive = _deliveries(*zip(("a2", "a5", "a1"), promises, strict=True))
             yield from (((*propose, *some), SAME_PROPOSAL) for some in (arrive[:2], arrive))
+
+
+def _large_clusters() -> Iterator[UnitTest]:
+    """Yield tests with more acceptors whose reports are equal or unequal, and with many retries."""
+
+    def test(size: int, reports: Sequence[Proposal | None], retries: int = 0) -> UnitTest:
+        acceptors = tuple(f"a{number}" for number in range(1, size + 1))
+        promises = (Promise(Ballot(1001 + retries, "p1"), report) for report in reports)
+        events: tuple[Event, ...] = (
+            Deliver("world", Invoke(Propose("Dee"))),
+            *[Fire(ProposalOverdue())] * retries,
+            *_deliveries(*zip(acceptors[::-1], promises, strict=False)),
+        )
+        return UnitTest(
+            "",
+            lambda answer: restart(answer("p1", acceptors=acceptors), {"round": 1000}),
+            events,
+            SAME_PROPOSAL,
+            PROPOSAL_RULE,
+            PROPOSER_EVENTS,
+            f"There are {size} acceptors",
+        )
+
+    old, new = Proposal(Ballot(300, "p3"), "Ada"), Proposal(Ballot(1000, "p2"), "Bob")
+    rival = Proposal(Ballot(1000, "p1"), "Cy")
+    for count in (3, 4):
+        yield from (test(7, reports) for reports in product((None, old, new), repeat=count))
+    for other, place in product((None, rival), (0, 30)):
+        yield test(61, [new if k == place else other for k in range(31)])
+    yield test(3, (old, None), retries=300)
 
 
 def _any_known_value(reference: Any, _: Sequence[Effect]) -> Iterator[Assertion]:
@@ -550,6 +589,7 @@ PROPOSER = RuleToInvent(
                 for events, assertions in _every_report()
             ),
         ),
+        GeneratedTests("the proposer works with many acceptors or retries", _large_clusters),
         in_simulated_runs(
             "proposers handle late and duplicate promises from one to four acceptors",
             PROPOSER_STEPS,

@@ -30,9 +30,14 @@ BALLOTS = (Ballot(1, "p1"), Ballot(1, "p2"), Ballot(2, "p1"), Ballot(9, "p3"), B
 """Rounds 9 and 10 catch answers that compare ballots as strings."""
 
 
-def _acceptor_events(values: Sequence[Any], _: Any, history: Sequence[Event]) -> Iterator[Event]:
+HIGH_BALLOTS = (Ballot(1000, "p1"), Ballot(1000, "p2"), Ballot(1_000_000, "p1"))
+
+
+def _acceptor_events(
+    ballots: Sequence[Ballot], values: Sequence[Any], _: Any, history: Sequence[Event]
+) -> Iterator[Event]:
     proposed = {m.ballot: (m.value,) for _, m in received(history, Accept)}
-    for ballot in BALLOTS:
+    for ballot in ballots:
         yield Deliver(ballot.proposer, Prepare(ballot))
         for value in proposed.get(ballot, values):  # a ballot has only one value
             yield Deliver(ballot.proposer, Accept(ballot, value))
@@ -42,11 +47,15 @@ def _acceptor_events(values: Sequence[Any], _: Any, history: Sequence[Event]) ->
 ACCEPTOR_MODELS = (
     SmallModel(
         lambda acceptor: acceptor("a1", learners=("learner1", "learner2"), nacks=False),
-        partial(_acceptor_events, ("Ada", "Bob", "")),
+        partial(_acceptor_events, BALLOTS, ("Ada", "Bob", "")),
     ),
     SmallModel(
         lambda acceptor: acceptor("a3", learners=("p1",)),
-        partial(_acceptor_events, (0, None)),
+        partial(_acceptor_events, BALLOTS, (0, None)),
+    ),
+    SmallModel(
+        lambda acceptor: acceptor("a2", learners=tuple(f"p{number}" for number in range(1, 31))),
+        partial(_acceptor_events, HIGH_BALLOTS, ("Ada",)),
     ),
 )
 

@@ -85,17 +85,21 @@ class _SlotTest(MethodTest):
 
     def _describe_call(self, _: Answer) -> str:
         slot, reports = self.arguments
-        listed = join_with_and(f"a report {_describe_report(report)}" for report in reports)
+        listed = join_with_and(f"a report {_describe_report(report, slot)}" for report in reports)
         return f"given {listed}, `pick_command` for slot {slot}"
 
 
-def _describe_report(report: Promise) -> str:
+def _describe_report(report: Promise, subject: int) -> str:
+    is_long = len(report.accepted) > 10
     proposals = [
         f"{proposal.value or 'a no-op'} in slot {slot} (ballot {proposal.ballot})"
         for slot, proposal in enumerate(report.accepted, report.first)
-        if proposal is not None
+        if proposal is not None and (slot == subject or not is_long)
     ]
-    return f"of {' plus '.join(proposals) or 'nothing'}"
+    listed = " plus ".join(proposals) or (f"nothing in slot {subject}" if is_long else "nothing")
+    if is_long:
+        return f"of {len(report.accepted)} slots from slot {report.first} on, with {listed}"
+    return f"of {listed}"
 
 
 def _every_slot() -> Iterator[MethodTest]:
@@ -123,6 +127,26 @@ def _every_slot() -> Iterator[MethodTest]:
     for size in (1, 2, 4):
         for order in permutations(late, size):
             yield _SlotTest(SLOT_RULE, _with_a_log, "pick_command", (8, [*order]), SLOT_EXPLANATION)
+
+
+def _large_reports() -> Iterator[MethodTest]:
+    """Yield tests with five or more replicas, with high ballots, and with hundreds of slots."""
+
+    def test(slot: int, reports: list[Promise]) -> MethodTest:
+        def leader(answer: Answer) -> Any:
+            return answer.group(2 * len(reports) - 1)[0]
+
+        return _SlotTest(SLOT_RULE, leader, "pick_command", (slot, reports), SLOT_EXPLANATION)
+
+    ballot = Ballot(1001, "n1")
+    old, new = Proposal(Ballot(1000, "n2"), "Ada"), Proposal(Ballot(1000, "n3"), "Bob")
+    for proposals in product((None, old, new), repeat=3):
+        yield test(1000, [Promise(ballot, 1000, (proposal,)) for proposal in proposals])
+    for place in (0, 7, 14):
+        yield test(1, [Promise(ballot, 1, (new if k == place else old,)) for k in range(15)])
+    for slot in (1, 150, 300):
+        long = tuple(new if k == slot else old for k in range(1, 301))
+        yield test(slot, [Promise(ballot, 1, (old,) * 200), Promise(ballot, 1, long)])
 
 
 SLOT_RULE = "a slot gets the command with the highest reported ballot, or None"
@@ -224,6 +248,7 @@ SLOTS = Exercise(
             )
         ),
         GeneratedTests(SLOT_RULE, _every_slot),
+        GeneratedTests("the same rule holds for many replicas or slots", _large_reports),
         in_simulated_runs(
             "new leaders of one to four replicas fill their slots",
             LEADER_STEPS,

@@ -182,13 +182,31 @@ def _every_request() -> Iterator[Case]:
         yield (Deliver("n2", RequestVote(4, index, last)),), votes
 
 
+LONG_LOG = (998,) * 300
+"""A log that catches an arbitrary limit, or terms and indexes that are compared with `is`."""
+
+
+def _late_requests() -> Iterator[UnitTest]:
+    """Yield tests of a server with a long log in a high term, and of one that has often voted."""
+    votes = all_of(SAME_VOTE, same(*VOTE_FIELDS))
+    server, state = server_with(LONG_LOG, 5, 1000), f"n1 is in term 1000, with {_log(LONG_LOG)}"
+    ends = ((300, 998), (299, 998), (5000, 998), (5000, 1), (1, 999))
+    for term, (index, last) in product((999, 1000, 1001, 1_000_000), ends):
+        request = Deliver("n2", RequestVote(term, index, last))
+        rival = Deliver("n3", RequestVote(term, 300, 998))
+        for events in ((request,), (request, request), (rival, request)) if last < term else ():
+            yield UnitTest("", server, events, votes, VOTE_EXPLANATION, WITH_LOGS, state)
+    many = tuple(Deliver("n2", RequestVote(term, 0, 0)) for term in range(1, 301))
+    yield UnitTest("", server_with(), many, votes, VOTE_EXPLANATION, EVENTS)
+
+
 def _every_log() -> Iterator[MethodTest]:
     """Yield a test for every log of up to three entries, with every end of the candidate's log."""
     logs = [terms for size in range(4) for terms in combinations_with_replacement((1, 2, 3), size)]
     ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1), (1, 2_000_000)]
-    for log, (last, index) in product((*logs, (1,) * 200, (1000,)), ends):
-        # Create a new int object, so that comparing large terms with `is` fails.
-        request = RequestVote(max(9, last), index, int(str(last)))
+    late = product((LONG_LOG,), product((1, 997, 998, 999), (1, 299, 300, 301, 2_000_000)))
+    for log, (last, index) in (*product((*logs, (1,) * 200, (1000,)), ends), *late):
+        request = RequestVote(max((8, last, *log)) + 1, index, last)
         yield MethodTest(
             UP_TO_DATE_RULE,
             server_with(log),
@@ -206,21 +224,22 @@ UP_TO_DATE_EXPLANATION = (
 )
 
 
-def _every_role() -> Iterator[Case]:
-    """Yield cases in which a follower, a candidate or a leader sees a higher term."""
-    votes = Deliver("n2", RequestVote(1, 0, 0))
+def _every_role(log: Sequence[int] = (), higher: int = 4) -> Iterator[Case]:
+    """Yield cases in which a follower, a candidate or a leader with this log sees a higher term."""
+    last = max(log, default=0)
+    votes = Deliver("n2", RequestVote(last + 1, len(log), last))
     times_out = Fire(ElectionTimeout())
-    wins = Deliver("n2", VoteReply(1, True))
-    commits = Deliver("n2", AppendReply(1, True, 1))
+    wins = Deliver("n2", VoteReply(last + 1, True))
+    commits = Deliver("n2", AppendReply(last + 1, True, len(log) + 1))
     for before in ((), (votes,), (times_out,), (times_out, wins), (times_out, wins, commits)):
         # A leader has no election timer, so it must start one when it steps down.
         timer = sets("ElectionTimeout") if wins in before else keeps("ElectionTimeout")
         follows = same(*VOTE_FIELDS, "log", "commit_index")
-        for reply in (VoteReply(4, False), AppendReply(4, False, 0)):
+        for reply in (VoteReply(higher, False), AppendReply(higher, False, 0)):
             events = (*before, Deliver("n3", reply))
             yield events, same(*VOTE_FIELDS, "log", "commit_index", also=(timer,))
             yield (*events, Crash()), follows
-            yield (*events, Deliver("n3", RequestVote(4, 9, 3))), follows
+            yield (*events, Deliver("n3", RequestVote(higher, len(log) + 9, higher - 1))), follows
 
 
 # --- the steps of running nodes ------------------------------------------------------------------
@@ -358,6 +377,13 @@ STEP_DOWN = Exercise(
             STEP_DOWN_EXPLANATION,
             EVENTS,
         ),
+        in_every_case(
+            "a server with a long log steps down for a much higher term",
+            server_with(LONG_LOG),
+            partial(_every_role, LONG_LOG, 1_000_000),
+            STEP_DOWN_EXPLANATION,
+            EVENTS,
+        ),
         in_simulated_runs(
             "servers step down despite crashes and duplicates", STEP_DOWN_STEPS, RUNS
         ),
@@ -469,6 +495,7 @@ REQUEST_VOTE = Exercise(
                 for events, assertions in _every_request()
             ),
         ),
+        GeneratedTests("a server votes in the same way after hundreds of terms", _late_requests),
         in_simulated_runs(
             "servers vote correctly despite crashes and duplicates", VOTING_STEPS, RUNS
         ),

@@ -1,6 +1,7 @@
 """The simulated runs of Raft in which labs 15 and 16 test their exercises."""
 
 from collections.abc import Iterable
+from itertools import groupby
 from typing import Any
 
 from clusterlab.exercises.simulated_runs import Run
@@ -19,8 +20,12 @@ def raft_run(size: int, seed: int, **options: Any) -> Run:
 
 
 def format_terms(log: Iterable[Any]) -> str:
-    """Format a log as the terms of its entries."""
-    return f"[{', '.join(str(getattr(entry, 'term', entry)) for entry in log)}]"
+    """Format a log as the terms of its entries. In a long log, equal terms are counted."""
+    terms = [str(getattr(entry, "term", entry)) for entry in log]
+    if len(terms) > 20:
+        runs = ((term, len([*equal])) for term, equal in groupby(terms))
+        terms = [f"{term} ({count} times)" if count > 1 else term for term, count in runs]
+    return f"[{', '.join(terms)}]"
 
 
 def describe_log(server: Any) -> str:

@@ -36,7 +36,7 @@ from clusterlab.exercises.exercise import Answer, Exercise, RuleToInvent
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.simulated_runs import StepRule, in_simulated_runs
 from clusterlab.exercises.small_models import SmallModelCheck
-from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
+from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest, as_received
 from clusterlab.experiments.raft.models import (
     append_exchange,
     elect,
@@ -120,17 +120,23 @@ SAME_LOG = all_of(
 
 
 def _append_test(
-    log: Terms, prev: int, leaders: Terms, committed: int = 0, description: str = ""
+    log: Terms,
+    prev: int,
+    leaders: Terms,
+    committed: int = 0,
+    description: str = "",
+    *,
+    term: int = TERM,
 ) -> UnitTest:
     """Build a test in which a follower receives the leader's entries after index `prev`."""
     before = leaders[:prev]
-    m = AppendEntries(TERM, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
+    m = AppendEntries(term, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
     state = (
         f"n1's log has entries from the terms {format_terms(log)}" if log else "n1's log is empty"
     )
     return UnitTest(
         description,
-        server_with(log, term=TERM, commit_index=committed, last_applied=committed),
+        server_with(log, term=term, commit_index=committed, last_applied=committed),
         (Deliver("n2", m),),
         SAME_LOG,
         MERGE_RULE if log[:prev] == before else CONSISTENCY_CHECK,
@@ -156,6 +162,15 @@ def _every_pair() -> Iterator[UnitTest]:
         shared = sum(term == other for term, other in zip(log, leaders, strict=False))
         if prev < shared:
             yield _append_test(log, prev, leaders, committed=shared)
+
+
+def _long_logs() -> Iterator[UnitTest]:
+    """Yield tests with high terms and hundreds of entries, of which the first 300 are shared."""
+    shared = (998,) * 300
+    leaders = (*shared, *(1000,) * 150)
+    for log in (shared, leaders, (*shared, *(999,) * 150)):
+        for prev, last in ((10, 130), (190, 310), (300, 420), (440, 450)):
+            yield _append_test(log, prev, leaders[:last], committed=min(prev + 5, 300), term=1000)
 
 
 def _logs_are_compatible(log: Terms, leaders: Terms) -> bool:
@@ -246,6 +261,7 @@ APPEND_ENTRIES = Exercise(
     ),
     checks=(
         GeneratedTests(LOGS_MATCH, _every_pair),
+        GeneratedTests("the same holds for long logs and high terms", _long_logs),
         in_simulated_runs(
             "followers handle AppendEntries despite crashes and duplicates",
             FOLLOWER_STEPS,
@@ -288,12 +304,13 @@ LOG = (1, 1, 3, 3, 3)
 """The term of each entry in the leader's log. The leader is in term 3."""
 
 
-def _leader(matches: Sequence[int], committed: int) -> Callable[[Answer], Any]:
+def _leader(matches: Sequence[int], committed: int, log: Terms = LOG) -> Callable[[Answer], Any]:
     """Return a factory for leader n1, given the match indices of n2, n3 and so on."""
     others = [f"n{number}" for number in range(2, len(matches) + 2)]
     return server_with(
-        LOG,
+        log,
         len(matches) + 1,
+        current_term=as_received(max(log)),
         role=LEADER,
         match_index=dict(zip(others, matches, strict=True)),
         next_index={peer: match + 1 for peer, match in zip(others, matches, strict=True)},
@@ -314,9 +331,11 @@ def _is_safe(leader: Any, index: int) -> bool:
     by a server that lacks it, and that has an entry from a term which this leader's log skips.
     """
     replicas = 1 + sum(match >= index for match in leader.match_index.values())
+    if replicas < leader.quorum:
+        return False
     later_terms = set(range(leader.term_at(index) + 1, leader.current_term))
     skips_a_term = not later_terms <= {entry.term for entry in leader.log}
-    return bool(replicas >= (len(leader.members) if skips_a_term else leader.quorum))
+    return not skips_a_term or replicas == len(leader.members)
 
 
 def _optional_commits(server: Any) -> list[int]:
@@ -344,30 +363,38 @@ def _same_messages(reference: Any, effects: Sequence[Effect]) -> Iterator[Assert
         yield from same(may_send=("AppendEntries",))(reference, effects)
 
 
-def _every_count() -> Iterator[UnitTest]:
-    """Yield tests in which n2 acknowledges entries.
+def _commit_test(log: Terms, committed: int, others: Sequence[int], match: int) -> UnitTest:
+    """Build a test in which n2 acknowledges entries. `others` has the other match indexes."""
+    return UnitTest(
+        COMMIT_INDEX_IS_CORRECT,
+        _leader((0, *others), committed, log),
+        (Deliver("n2", AppendReply(max(log), True, match)),),
+        all_of(_safe_commit, _same_messages),
+        COMMIT_EXPLANATION,
+        {AppendReply: "n2's acknowledgment up to index {m.match_index}"},
+        f"n1 leads term {max(log)}, and its log has entries from the terms {format_terms(log)}. "
+        f"Its commit index is {committed}, and the match indexes of its followers are "
+        f"{join_with_and((0, *others))}",
+    )
 
-    The tests cover every combination of the other followers' match indices.
-    """
-    assertions = all_of(_safe_commit, _same_messages)
+
+def _every_count() -> Iterator[UnitTest]:
+    """Yield a test for every combination of the followers' match indexes."""
     few, many = (2, 5), (0, 2, 3, 5)
     for size, held in ((3, many), (5, many), (4, (0, 3, 5)), (2, ()), (6, few), (7, few)):
         for others, match in product(product(held, repeat=size - 2), (2, 3, 5)):
-            reply = (Deliver("n2", AppendReply(max(LOG), True, match)),)
             # The answer must commit all eligible entries in one call, whatever the previous commit
             # index was.
             for before in sorted({0, _expected_commit_index((0, *others))}):
-                yield UnitTest(
-                    COMMIT_INDEX_IS_CORRECT,
-                    _leader((0, *others), before),
-                    reply,
-                    assertions,
-                    COMMIT_EXPLANATION,
-                    {AppendReply: "n2's acknowledgment up to index {m.match_index}"},
-                    f"n1 leads term {max(LOG)}, and its log has entries from the terms "
-                    f"{format_terms(LOG)}. Its commit index is {before}, and the match indexes of "
-                    f"its followers are {join_with_and((0, *others))}",
-                )
+                yield _commit_test(LOG, before, others, match)
+
+
+def _long_backlogs() -> Iterator[UnitTest]:
+    """Yield tests in which a majority is hundreds of entries from either end of the log."""
+    log = (*(998,) * 270, *(1000,) * 330)
+    for others, match in product(((0,), (600, 0, 280), (600,) * 14 + (0,) * 15), (270, 271, 600)):
+        yield _commit_test(log, 0, others, match)
+    yield _commit_test(log, 280, (280,), 281)
 
 
 COMMIT_INDEX_IS_CORRECT = "the commit index is correct in clusters of two to seven servers"
@@ -457,6 +484,7 @@ COMMIT_RULE = RuleToInvent(
     ),
     checks=(
         GeneratedTests(COMMIT_INDEX_IS_CORRECT, _every_count),
+        GeneratedTests("the commit index is correct in a long log", _long_backlogs),
         in_simulated_runs(
             "leaders of one to four servers commit despite crashes and duplicates",
             LEADER_STEPS,
