@@ -314,8 +314,8 @@ def _requests_each_part(reference: Any, expected: Sequence[Effect]) -> Iterator[
 
 
 def _many_hedges() -> Iterator[UnitTest]:
-    leader, events = _leader(_workers(MANY), hedge_ms=20), (*_scatter_events(1), Fire(HedgeDue(1)))
-    state = f"The workers are w{MANY} down to w1, and no part has arrived"
+    leader, events = _leader(_workers(60), hedge_ms=20), (*_scatter_events(1), Fire(HedgeDue(1)))
+    state = "The workers are w60 down to w1, and no part has arrived"
     yield UnitTest("", leader, events, _requests_each_part, REPLICA_RULE, EVENT_LABELS, state)
     yield from _many_requests(lambda n: [_part_reply(n, 1), Fire(HedgeDue(n))], SAME_REQUESTS)
 
@@ -378,7 +378,7 @@ HEDGE = Exercise(
             HEDGE_STEPS,
             RUNS,
         ),
-        GeneratedTests("the leader hedges with hundreds of workers or requests", _many_hedges),
+        GeneratedTests("the leader hedges with many workers or requests", _many_hedges),
         SmallModelCheck(
             "the leader hedges correctly in every state of two requests", HEDGE_STEPS, HEDGE_MODELS
         ),

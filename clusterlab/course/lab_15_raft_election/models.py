@@ -147,6 +147,18 @@ def _model(subject: Events, *, size: int, term_max: int, log_max: int) -> SmallM
     return SmallModel(lambda raft: raft.group(size)[1], events, _key)
 
 
+TWO_LEADERS = (
+    Deliver("n1", RequestVote(1, 0, 0)),
+    Deliver("n1", AppendEntries(1, 0, 0, (Entry(1),), 0)),
+    Deliver("n1", AppendEntries(1, 1, 1, (Entry(1, Command("Ada", 1, Put("seat", 7))),), 1)),
+    Deliver("n3", RequestVote(2, 2, 1)),
+    *(Deliver("n3", AppendEntries(2, 2, 1, (Entry(2),), commit)) for commit in (1, 2)),
+    Deliver("n3", AppendEntries(2, 3, 2, (), 3)),
+    Start(),
+)
+"""The messages of two leaders in a row, who didn't need n2. They may arrive in any order."""
+LEFT_BEHIND = SmallModel(lambda raft: raft.group(3)[1], lambda *_: TWO_LEADERS, _key)
+
 STEP_DOWN_MODELS = (
     _model(_higher_terms, size=3, term_max=2, log_max=2),
     _model(_higher_terms, size=5, term_max=1, log_max=2),
@@ -154,8 +166,10 @@ STEP_DOWN_MODELS = (
 VOTING_MODELS = (
     _model(_votes, size=3, term_max=2, log_max=2),
     _model(_votes, size=5, term_max=3, log_max=1),
+    LEFT_BEHIND,
 )
 COMPARING_MODELS = (
     _model(_comparisons, size=5, term_max=2, log_max=2),
     _model(_comparisons, size=3, term_max=3, log_max=1),
+    LEFT_BEHIND,
 )
