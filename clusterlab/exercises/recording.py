@@ -61,6 +61,11 @@ class Drawn(Env):
 _is_paused = ContextVar("is_paused", default=False)
 
 
+def _is_recording() -> bool:
+    """Read the switch. A wrapped class may be pickled, so a wrapper can't refer to it directly."""
+    return not _is_paused.get()
+
+
 @contextmanager
 def not_recording() -> Iterator[None]:
     """Leave the calls on nodes in this block unrecorded, which makes them several times faster."""
@@ -118,7 +123,7 @@ class Recorder:
             if self._inside or node.__dict__["_outbox"] is None:  # a nested call, or outside a step
                 return written(node, *arguments)
             self._last = name, arguments
-            if _is_paused.get():
+            if not _is_recording():
                 return written(node, *arguments)
             env = node.__dict__["_env"]
             now_ms = getattr(env, "_now_ms", 0)

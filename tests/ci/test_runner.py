@@ -207,6 +207,6 @@ def test_only_the_steps_for_the_changed_packages_are_selected(capsys, monkeypatc
         return capsys.readouterr().out
 
     assert "nothing to check" in selected()
-    assert selected("tests/maelstrom/") == '["tests"]\n'
+    assert selected("tests/maelstrom/") == '["tests", "races"]\n'
     assert os.environ["PYTEST_ADDOPTS"] == " --changed"
     assert '"project"' in selected("tests/project/test_stages.py")

@@ -1,5 +1,7 @@
+import pickle
 from contextlib import suppress
 
+from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import BadValue
 from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.unit_tests import with_handler_context
@@ -67,3 +69,9 @@ def test_a_class_that_loops_forever_does_not_match():
         assert not recorded(WaitsForTwo, 2).same(NeverEnds)
     finally:
         stop_watchdog()
+
+
+def test_a_recorded_class_can_still_be_sent_to_another_process():
+    cls = type("Recorded", (WaitsForW,), {})
+    Recorder(cls, ["has_write_quorum"])
+    assert pickle.loads(dumps_by_value(cls)).__name__ == "Recorded"
