@@ -147,7 +147,7 @@ def _model(subject: Events, *, size: int, term_max: int, log_max: int) -> SmallM
     return SmallModel(lambda raft: raft.group(size)[1], events, _key)
 
 
-TWO_LEADERS = (
+TWO_LEADERS: tuple[Event, ...] = (
     Deliver("n1", RequestVote(1, 0, 0)),
     Deliver("n1", AppendEntries(1, 0, 0, (Entry(1),), 0)),
     Deliver("n1", AppendEntries(1, 1, 1, (Entry(1, Command("Ada", 1, Put("seat", 7))),), 1)),
