@@ -169,7 +169,7 @@ CI = (
 
 EXTRA = (
     Step("tests", "make long TIER=extra", FOR_TESTS, budget_minutes=20),
-    Step("races", "make test ARGS='--races 1'", FOR_TESTS, budget_minutes=16),
+    Step("races", "make test ARGS='--races 1'", FOR_TESTS, budget_minutes=10),
     Step(
         "project",
         "make project ARGS='5 10'",
