@@ -77,7 +77,7 @@ def copy_lecture(name: str) -> Path:
 
 
 def load_slides(path: Path, warn: Callable[[str], None] = lambda _: None) -> list[Slide]:
-    """Run a notebook, and return its slides. `warn` is told about everything that they lack.
+    """Run a notebook, and return its slides. Call `warn` for everything that they leave out.
 
     Raises:
         ScenarioError: The file isn't a lecture, or one of its cells fails.
