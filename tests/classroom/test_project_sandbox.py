@@ -340,7 +340,7 @@ def test_a_runaway_handler_gets_a_clear_result(statement, expected):
     assert expected in failure(in_handler(statement))
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_import_that_never_ends_gets_a_clear_result():
     assert "Importing your code doesn't finish" in failure({"store.py": "while True: pass"})
 

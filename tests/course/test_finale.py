@@ -371,6 +371,7 @@ def test_a_simulated_node_has_no_process_but_shows_its_disk(shop, capsys):
     assert "log: 5 entries, ending with #2 Ada, #3 Ada, #4 Ada" in capsys.readouterr().out
 
 
+@pytest.mark.extra
 def test_the_counterexample_speaks_of_the_shop():
     class CarelessVoter(Raft):
         def is_up_to_date(self, m):

@@ -66,6 +66,7 @@ def vote_given_twice() -> Counterexample:
 # Count the nodes' inputs: deliveries, timers, operations, crashes and restarts.
 
 
+@pytest.mark.extra
 def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
     """Two elections among five nodes, of five events each, with a crash and a restart between."""
     found = vote_given_twice()

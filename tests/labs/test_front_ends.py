@@ -155,7 +155,7 @@ def test_without_a_panel_or_plotly_the_cluster_is_in_sight_and_the_chart_is_draw
     expect(page.locator(".clusterlab-view")).to_have_count(1)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.browser
 def test_every_display_is_readable_and_appears_once_in_every_theme(server, page):
     url, folder = server

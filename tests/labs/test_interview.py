@@ -53,7 +53,7 @@ def test_a_question_can_be_answered_and_scored_by_keyboard(tmp_path):
     assert kept["value"] == [1, 3]
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_each_typed_question_of_a_design_interview_gets_its_own_answer(tmp_path):
     folder = write_lab(tmp_path, "from clusterlab import interview\ninterview.design('tickets')")
     with lab_server(folder, CLUSTERLAB_ENGINE="sim") as (url, _), browser_page() as page:

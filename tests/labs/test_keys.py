@@ -151,6 +151,7 @@ def test_a_guest_follows_the_replay_in_the_teachers_notebook(page: Page) -> None
         expect(guest.locator(".cl-chaptertext")).to_have_text("At last")
 
 
+@pytest.mark.extra
 def test_a_widget_whose_script_starts_late_misses_no_update(page: Page) -> None:
     show(page, "None")
     expect(page.locator(".cl-explorable, .cl-question")).to_have_count(0)

@@ -165,7 +165,7 @@ def test_a_view_supports_injecting_faults_rewinding_and_saving(page, tmp_path):
     walk_through_view(page, tmp_path)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_kernel_restart_ends_every_process_of_the_cluster(page):
     run_cell(page, "from clusterlab import Cluster, Raft; Cluster(Raft.group(3)).put('x', 1); 1")
     running = ray_processes()

@@ -163,8 +163,8 @@ if not ray.is_initialized():
 cpus = ray.cluster_resources()["CPU"]"""
 
 
+@pytest.mark.extra
 @pytest.mark.ray
-@pytest.mark.long
 def test_a_library_gets_a_ray_of_its_own(start, tmp_path):
     (tmp_path / "library.py").write_text(LIBRARY)
     kernel = start()
@@ -231,8 +231,8 @@ for options in ({"engine": "live", "progress": len}, {"engine": "sim"}):
         print(*cluster.state("n1")["seen"])"""
 
 
+@pytest.mark.extra
 @pytest.mark.ray
-@pytest.mark.long
 @pytest.mark.parametrize("in_advance", [True, False])
 def test_live_nodes_follow_the_magics_whenever_ray_starts(start, tmp_path, in_advance):
     def write(file: str, version: str) -> None:

@@ -151,7 +151,7 @@ def test_a_maelstrom_node_passes(mac):
     assert "verdict: valid" in printed
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.ray
 def test_a_live_cluster_survives_a_pause_and_a_crash(mac):
     program = """

@@ -143,8 +143,7 @@ def test_require_works_on_an_adapter_in_a_test_module(tmp_path, mode):
     assert "linearizab" in output
 
 
-@pytest.mark.every_case
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize(("fix", "result"), [("", "1 failed"), ("self.log.flush()", "1 passed")])
 def test_the_manuals_test_passes_only_after_the_fix(tmp_path, fix, result):
     page = (Path(__file__).parents[2] / "docs" / "programs.md").read_text(encoding="utf-8")

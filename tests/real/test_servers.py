@@ -110,8 +110,8 @@ def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() 
     assert type_errors(cluster.trace) == []
 
 
+@pytest.mark.extra
 @pytest.mark.real
-@pytest.mark.long
 def test_writes_acknowledged_by_an_isolated_master_are_lost() -> None:
     outcome = RedisLostWrites(node_timeout_ms=NODE_TIMEOUT_MS).run()
     assert outcome.ok, outcome.failures()

@@ -68,7 +68,7 @@ def extents_of(chart) -> list[list[float]]:
     return found
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.browser
 def test_every_image_has_the_words_and_the_data_that_plotly_draws(chromium):
     with chromium.new_page() as page:

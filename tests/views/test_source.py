@@ -51,8 +51,8 @@ def test_a_simulation_reports_no_processes():
     assert (message["source"]["running"], "pids" in message) == ("Simulation", False)
 
 
+@pytest.mark.extra
 @pytest.mark.ray
-@pytest.mark.long
 def test_a_process_that_is_killed_from_outside_is_replaced_by_a_new_one():
     with Cluster(Raft.group(2), engine="live") as cluster:
         before = first_message(cluster, shows_processes=True)
