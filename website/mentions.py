@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from clusterlab._entrances import PLAY, PREPARE
 from website import lab_pages
-from website.paths import SAMPLE_EXAM
+from website.paths import LECTURES, SAMPLE_EXAM
 
 
 class Start(NamedTuple):
@@ -27,6 +27,7 @@ CHALLENGE = Start("Try a design challenge", f"{PREPARE.page}#/design/short-links
 PROBLEM = Start("Solve a problem", f"{PREPARE.page}#/problem")
 EXAM = Start("Open a sample exam", f"{SAMPLE_EXAM}/students/exam-1.html")
 EXAM_KEY = Start("Open its answer key", f"{SAMPLE_EXAM}/teachers/key-1.html")
+MOMENTS = Start("Open the questions and handouts", f"{LECTURES}/index.html")
 
 BUTTONS = {
     ("game", ""): (GAME,),
@@ -34,6 +35,8 @@ BUTTONS = {
     ("design-studio", ""): (CHALLENGE, DESIGN_INTERVIEW),
     ("problems", ""): (PROBLEM,),
     ("problems", "exams"): (EXAM, EXAM_KEY),
+    ("teach", "polls-about-a-live-cluster"): (MOMENTS,),
+    ("teach", "one-question-for-your-own-slides"): (MOMENTS,),
     ("teach", "exams-with-answer-keys"): (EXAM, EXAM_KEY),
 }
 """The buttons that follow a section's first paragraph, by page and anchor. "" is the title."""

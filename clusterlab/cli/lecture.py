@@ -6,11 +6,13 @@ import argparse
 import sys
 from contextlib import ExitStack
 from functools import partial
+from pathlib import Path
 
 from rich.console import Console
 
 from clusterlab._runtime.prompts import ask_yes_or_no
 from clusterlab.cli.share import add_address_arguments
+from clusterlab.core.errors import ScenarioError
 
 SUMMARY = "give a 50-minute lecture, with polls and a cluster to attack"
 RETURN_S = 6.0
@@ -20,8 +22,28 @@ RETURN_S = 6.0
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
     parser.add_argument("name", help="failover, cap, paxos, raft, or the path of your own notebook")
-    parser.add_argument(
+    instead = parser.add_mutually_exclusive_group()
+    instead.add_argument(
         "--edit", action="store_true", help="open your own copy of the lecture in JupyterLab"
+    )
+    instead.add_argument(
+        "--list", action="store_true", help="list the questions and decisions, with their names"
+    )
+    instead.add_argument(
+        "--save",
+        metavar="QUESTION",
+        help="save a question or a decision as one HTML file, which needs no Python or network",
+    )
+    instead.add_argument(
+        "--handout",
+        action="store_true",
+        help="save the lecture as a printable HTML file, with the answers but without the notes",
+    )
+    parser.add_argument(
+        "--output",
+        "-o",
+        type=Path,
+        help="the new file for --save or --handout, or its folder (default: the current folder)",
     )
     parser.add_argument(
         "--no-browser", action="store_true", help="print the URL instead of opening a browser"
@@ -36,6 +58,53 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
+    """Give the lecture, or list or save its parts."""
+    saves = options.save is not None or options.handout
+    if options.output and not saves:
+        raise ScenarioError("--output needs something to save. Add --handout or --save QUESTION.")
+    if saves or options.list:
+        _export(options)
+    else:
+        _give(options)
+    return 0
+
+
+def _export(options: argparse.Namespace) -> None:
+    """List the lecture's moments, or save one of them or the handout."""
+    from clusterlab.classroom.sharing import lecture_file
+    from clusterlab.classroom.sharing.handout import handout_page
+    from clusterlab.classroom.sharing.moments import HANDOUT, find_moments, moment_page
+    from clusterlab.core.files.text import explain_write_errors, save_text
+    from clusterlab.core.naming.lookup import check_name
+
+    say = partial(Console(file=sys.stdout, highlight=False, markup=False).print, soft_wrap=True)
+    path = lecture_file.find_lecture(options.name)
+    slides = lecture_file.load_slides(path, say)
+    moments = find_moments(slides)
+    if not moments and not options.handout:
+        raise ScenarioError(f"{path} has no questions. End a cell with a Vote or a decision.")
+    if options.list:
+        for name, moment in moments.items():
+            say(f"{name}\n    {moment.question.slide}\n    {moment.summary}")
+        say("To save one, replace --list with --save and its name.")
+        return
+    if not options.handout:
+        check_name(options.save, moments, "question")
+    target = options.output or Path()
+    with explain_write_errors("the page", target):
+        if target.is_dir():
+            target /= f"{path.stem}-{options.save or HANDOUT}.html"
+        if target.suffix.lower() not in (".html", ".htm"):
+            raise ScenarioError(f"--output must end in .html, or be a folder that exists: {target}")
+        if target.exists():
+            raise ScenarioError(f"{target} already exists. Delete it, or choose another --output.")
+    page = handout_page(slides) if options.handout else moment_page(moments[options.save])
+    save_text("the page", target, [page])
+    use = "print it" if options.handout else "use the arrow keys or a clicker"
+    say(f"Saved {target}. Open it in a browser, and {use}.")
+
+
+def _give(options: argparse.Namespace) -> None:
     """Give the lecture until the lecturer stops the command."""
     import threading
     import webbrowser

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from clusterlab import Cluster, Raft
+from clusterlab.classroom.sharing import lecture as giving
 from clusterlab.classroom.sharing.bookmark import Bookmark
 from clusterlab.classroom.sharing.lecture import Lecture
 from clusterlab.classroom.sharing.lecture_file import Slide
@@ -22,7 +23,13 @@ from clusterlab.course.decisions import decision
 from clusterlab.sim import Simulation
 from tests.classroom.pages import ScreenTab, Tab
 
-TITLE, NODE, CRASH, OPINION, END = range(5)
+TITLE, NODE, CRASH, OPINION, ATTACK, END = range(6)
+
+
+@pytest.fixture(autouse=True)
+def no_playback(monkeypatch):
+    """Keep an attack's cluster from running in the background."""
+    monkeypatch.setattr(Simulation, "play", lambda *_: None)
 
 
 @cache
@@ -36,6 +43,7 @@ def slides():
         Slide("Node", "Decide", "", 0, decision("14/late-accept")),
         Slide("Crash", "", "", 0, crash),
         Slide("Opinion", "", "", 0, Vote("Why?", options=["a", "b"])),
+        Slide("Attack", "", "", 0, Attack(lambda: Cluster(Raft.group(1), engine="sim"), str)),
         Slide("End", "Bye", "", 0),
     ]
 
@@ -60,7 +68,12 @@ class Hall:
 
     def restart(self, given=None):
         self.bookmark.save(self.lecture)
+        self.stop()
         self.start(given or slides())
+
+    def stop(self):
+        self.room.close()
+        self.lecture.stop()
 
     def press(self, *keys, **content):
         for key in keys:
@@ -77,6 +90,12 @@ class Hall:
         phones = [phone.last("room") for phone in self.phones.values()]
         asked = [phone["question"] and {**phone["question"], "number": 0} for phone in phones]
         return screen["slide"], screen["question"], asked, self.desk.state["tally"]
+
+    @property
+    def attack(self):
+        """The running cluster that is shown, and everything that has happened to it."""
+        scene = stage_of(self.room).scene
+        return (scene.run, [*scene.run.trace]) if self.kind == "attack" else None
 
     @property
     def votes(self):
@@ -96,6 +115,7 @@ class Slips(RuleBasedStateMachine):
         """The slides whose vote has been closed, and hasn't become fresh since."""
 
     def teardown(self):
+        self.hall.stop()
         self.folder.cleanup()
 
     @property
@@ -127,23 +147,41 @@ class Slips(RuleBasedStateMachine):
         undo=st.booleans(),
     )
     def slip(self, key, option, undo):
-        before = self.hall.shown, self.hall.lecture.route.place
+        before = self.hall.shown, self.hall.lecture.route.place, self.hall.attack
         self.press(key, option=option)
         if key == "blank" or (undo and self.hall.lecture.route.place != before[1]):
             assert self.hall.projector.state["blank"] == (key == "blank")
             self.press("back")
             assert (self.hall.shown, self.hall.projector.state["blank"]) == (before[0], False)
+            assert self.hall.attack == before[2]
 
     @rule(slide=st.integers(-1, END + 1), undo=st.booleans())
     def jump(self, slide, undo):
-        origin, before = self.slide, self.hall.shown
+        hall, route = self.hall, self.hall.lecture.route
+        origin, before = self.slide, (hall.shown, hall.attack, hall.lecture.began_s)
+        is_secret_again = route.is_past_vote(route.place) and not route.part.has_votes
         if 0 <= slide <= origin:
             voted = {int(name.split()[1][:-1]) - 1 for name, *_ in self.hall.votes}
             self.closed = {n for n in self.closed if n < slide or n in voted}
         self.press("jump", slide=slide)
-        if undo and origin < self.slide:
+        if undo and origin != self.slide:
             self.press("back")
-            assert self.hall.shown == before
+            if slide < origin and is_secret_again:
+                assert (self.slide, hall.kind, hall.lecture.began_s) == (origin, "vote", before[2])
+            else:
+                assert (hall.shown, hall.attack, hall.lecture.began_s) == before
+
+    @rule(fault=st.sampled_from(["kill", "pause"]), key=st.sampled_from(["next", "jump"]))
+    def slip_in_an_attack(self, fault, key):
+        if self.hall.kind != "attack":
+            self.jump(ATTACK, undo=False)
+        self.hall.desk.send(fault, node="n1")
+        before = self.hall.attack
+        assert before[0].health("n1") != "up"
+        if key == "jump":
+            self.jump(TITLE, undo=True)
+        else:
+            self.slip(key, 0, undo=True)
 
     @rule(name=st.sampled_from("ab"), option=st.integers(0, 1))
     def vote(self, name, option):
@@ -183,9 +221,10 @@ def hall(tmp_path):
     return Hall(tmp_path)
 
 
-def test_a_rehearsal_leaves_every_question_fresh(hall):
+def test_a_rehearsal_leaves_every_question_fresh(hall, monkeypatch):
     hall.press("next", "next", "discuss", *["next"] * 30)
     hall.press("jump", slide=TITLE)
+    monkeypatch.setattr(giving, "UNDO_RESTART_S", -1)  # the class arrives later
     hall.press("back", "next", "next")
     question = hall.projector.state["question"]
     assert (question["open"], question["discuss"], question["correct"]) == (True, False, None)
@@ -270,7 +309,6 @@ def test_a_bookmark_that_cannot_be_written_is_reported_once(hall):
 
 def test_an_attack_starts_at_once_and_survives_a_slip(tmp_path, monkeypatch):
     monkeypatch.delenv("CLUSTERLAB_ENGINE", raising=False)
-    monkeypatch.setattr(Simulation, "play", lambda *_: None)
     started = []
 
     def start():

@@ -73,10 +73,14 @@ def check_front_page(page: Page, address: str) -> None:
 
 
 def check_links_to_running_things(page: Page, address: str) -> None:
-    """Start a level from an interview plan, and open the sample exam from Teach."""
+    """Start a level from an interview plan, and open a question and the sample exam from Teach."""
     page.goto(f"{address}/interviews.html")
     page.get_by_role("link", name="clusterlab play 5").first.click()
     expect(page.locator("#clusterlab")).to_contain_text("Level 5")
+    page.goto(f"{address}/{TEACH.page}")
+    page.get_by_role("link", name="Open the questions and handouts").first.click()
+    page.locator("#raft + ol a").first.click()
+    expect(page.get_by_role("button", name="Next")).to_be_visible()
     page.goto(f"{address}/{TEACH.page}")
     page.get_by_role("link", name="Open its answer key").click()
     expect(page.get_by_role("heading", name="Midterm").first).to_be_visible()

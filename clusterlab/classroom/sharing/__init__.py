@@ -54,10 +54,12 @@ def share(
     questions that you ask with `room.ask`, and can inject faults if you allow it. If you share
     another cluster later, the same link shows the new cluster instead. The room stays open until
     you close it or Python exits, and up to ten other computers can show its projector page.
+    A guest who loses the connection rejoins automatically, and keeps their vote.
 
     Args:
         cluster: A cluster on any engine, a puzzle, a trace, a counterexample, or the view that
             `watch` or `show` has returned. Guests follow that view's position and hidden details.
+            A replay includes its latest 20,000 events.
             To let a guest play a puzzle while the others watch, call `room.let("play", name)`.
         host: The address to listen on. By default, only this machine can connect. With `"0.0.0.0"`,
             anyone on the network who has the link can connect. The link then has the address of the

@@ -3,6 +3,7 @@
 All runs but an attack are recorded beforehand, so any step can be shown at any time.
 """
 
+import math
 import os
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -19,6 +20,7 @@ from clusterlab.classroom.sharing.slides import Attack
 from clusterlab.classroom.sharing.steps import DISCUSS, Kind, Route, Step
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import ScenarioError
 from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import AUTO
 from clusterlab.views.cluster_view import ClusterView
@@ -27,6 +29,8 @@ ACTS, ACT_GAP_S = 3, 2.0
 """Each guest's number of faults in an attack, and the time for the class to see each one."""
 SETTLE_MS = 1_000
 """How long a cluster runs after an attack, before the damage is counted."""
+UNDO_RESTART_S = 60
+"""How long Back can undo a jump to the first slide. After that, the jump has ended a rehearsal."""
 
 PREVIEWS: dict[Kind, str] = {
     "slide": "Show more of this slide.",
@@ -47,6 +51,10 @@ class Lecture:
         self._view: ClusterView | None = None
         self._cluster: BaseCluster | None = None
         self._attacked_slide, self._damage = 0, ""
+        self._before_repair: tuple[int, float] | None = None
+        """After an attack's repair, the number of events and the time before it."""
+        self._has_jumped, self._restarted_s = False, -math.inf
+        self._earlier_began_s: float | None = None
         self._commands: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
         room.acts, self._stage.act_gap_s = ACTS, ACT_GAP_S
         self._stage.screens.on_step = self._commands.put
@@ -77,11 +85,26 @@ class Lecture:
 
     def command(self, content: Mapping[str, Any]) -> None:
         """Carry out one command, or ignore it if it doesn't apply to this step."""
-        if self.route.press(content):
-            self.began_s = (self.began_s or time.time()) if self.route.place.slide else None
-            self.show(has_jumped=content["do"] == "jump")
+        route, origin = self.route, self.route.place.slide
+        if time.monotonic() - self._restarted_s > UNDO_RESTART_S:
+            route.forget_rehearsal()
+        if not route.press(content):
+            return
+        slide, is_undo = route.place.slide, content["do"] == "back"
+        if origin and not slide:
+            self._earlier_began_s, self.began_s = self.began_s, None
+            self._restarted_s = self._restarted_s if is_undo else time.monotonic()
+        elif slide and not self.began_s:
+            self.began_s = (self._earlier_began_s if is_undo else None) or time.time()
+        # An attack survives one press too many in either direction, and a jump that is undone.
+        was_jump, self._has_jumped = self._has_jumped, content["do"] == "jump"
+        distance = abs(slide - self._attacked_slide)
+        has_left = was_jump and not is_undo and origin != self._attacked_slide
+        if has_left or (distance == 0 if self._has_jumped else distance > 1):
+            self.stop()
+        self.show()
 
-    def show(self, *, has_jumped: bool = False) -> None:
+    def show(self) -> None:
         """Put the present step on all pages."""
         route, part = self.route, self.route.part
         if route.step_at(route.place).kind == "damage" and self._cluster is None:
@@ -89,10 +112,7 @@ class Lecture:
         place, step = route.place, route.step_at(route.place)
         self.room.let("vote")
         self._show_replay(step)
-        # An attack survives one press too many in either direction.
-        if has_jumped or abs(place.slide - self._attacked_slide) > 1:
-            self.stop()
-        elif isinstance(self._cluster, Simulation):
+        if isinstance(self._cluster, Simulation):
             self._cluster.halt()
         poll = part.poll(place.round) if place.step >= part.vote_step else None
         self._show_poll(poll, step)
@@ -144,15 +164,16 @@ class Lecture:
                 self.stop()
                 self._stage.set_slide(**shown, caption="The cluster is starting …")
                 self._cluster, self._attacked_slide = _start(attack), self.route.place.slide
-                self._damage = ""
+                self._damage, self._before_repair = "", None
             if shown["kind"] == "attack":
-                self._damage = ""
+                self._undo_repair()
                 self.room.show(self._cluster, hide=attack.hide)
                 self.room.let("act")
                 self._stage.set_slide(**shown)
             else:
                 if not self._damage:
                     self._stage.set_slide(**shown, caption="Repairing all faults …")
+                    self._before_repair = len(self._cluster.trace), self._cluster.now_ms
                     self._cluster.recover()
                     self._cluster.run(SETTLE_MS)
                     report = str(attack.report(self._cluster)).splitlines()
@@ -162,6 +183,13 @@ class Lecture:
             self._stage.set_slide(**shown, caption=f"This step failed, but you can go on. {error}")
         while not isinstance(self._cluster, Simulation) and not self._commands.empty():
             self._commands.get()  # real processes take a while, and impatient presses would skip
+
+    def _undo_repair(self) -> None:
+        """Bring the class's faults back. Real processes can't be rewound, so they stay repaired."""
+        if self._before_repair and isinstance(self._cluster, Simulation):
+            with suppress(ScenarioError):  # neither can nodes that aren't deterministic
+                self._cluster._rewind(*self._before_repair)
+        self._damage, self._before_repair = "", None
 
     def _notes(self) -> dict[str, Any]:
         """Return what only the lecturer sees."""

@@ -46,6 +46,8 @@ class Slide:
     heading_html: str = ""
     fragments: list[str] = field(default_factory=list)
     """The body as it is at each step before the whole of it is shown."""
+    is_continued: bool = False
+    """Whether this slide continues the previous one, under the same heading."""
 
 
 def built_in() -> dict[str, Path]:
@@ -159,7 +161,9 @@ class _Deck:
         """Add a slide with the same heading."""
         last = self.slides[-1]
         heading = last.heading and f"{last.heading.removesuffix(' (continued)')} (continued)"
-        self.slides.append(Slide(heading, "", "", 0, heading_html=last.heading_html))
+        self.slides.append(
+            Slide(heading, "", "", 0, heading_html=last.heading_html, is_continued=True)
+        )
 
     def _add_piece(self, piece: Piece, slide_type: str) -> None:
         self.problems += piece.problems

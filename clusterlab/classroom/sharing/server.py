@@ -18,14 +18,11 @@ import secrets
 import socket
 import threading
 import time
-from base64 import b64encode
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from functools import cache
-from hashlib import sha256
 from http import HTTPStatus
-from importlib.resources import files
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
@@ -37,12 +34,13 @@ from clusterlab._runtime.open_files import allow_open_files
 from clusterlab.classroom.sharing.addresses import guest_address, own_addresses
 from clusterlab.classroom.sharing.codes import Access, CodeCheck, is_same
 from clusterlab.classroom.sharing.controls import PUBLIC_SCREENS_MAX, admit_screen, handle_request
+from clusterlab.classroom.sharing.page_assets import plotly_script, policy_for, room_style
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.classroom.sharing.scene import encode
 from clusterlab.classroom.sharing.screens import Screen
-from clusterlab.core.display.document import SELF_CONTAINED, html_document
+from clusterlab.core.display.document import html_document
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
-from clusterlab.views.page import script, style
+from clusterlab.views.page import script
 
 START_S = 10.0
 MESSAGE_BYTES_MAX = 20_000
@@ -189,8 +187,8 @@ class PageHandler(RoomHandler):
         """Send the page, with headers that forbid other connections and caching."""
         hosts = filter(None, (self.request.host, self.server.public.netloc))
         sockets = " ".join(f"ws://{host} wss://{host}" for host in hosts)
-        policy = f"{_own_script_only()}; img-src data:; connect-src 'self' {sockets}"
-        self.set_header("Content-Security-Policy", policy)
+        policy = policy_for(script("guest")).replace("script-src", "script-src 'self'")
+        self.set_header("Content-Security-Policy", f"{policy}; connect-src 'self' {sockets}")
         self.set_header("Referrer-Policy", "no-referrer")  # the address contains the code
         self.set_header("Cache-Control", "no-store")
         is_zipped = "gzip" in self.request.headers.get("Accept-Encoding", "")
@@ -205,7 +203,7 @@ class PlotlyHandler(RoomHandler):
     def get(self, _: str) -> None:
         """Send the script."""
         self.set_header("Content-Type", "text/javascript; charset=utf-8")
-        self.finish((files("plotly") / "package_data" / "plotly.min.js").read_bytes())
+        self.finish(plotly_script())
 
 
 def page(reader: str = "guest") -> str:
@@ -214,16 +212,8 @@ def page(reader: str = "guest") -> str:
 <h1 class="cl-spoken">Shared cluster</h1></main>
 <noscript>This page needs JavaScript to draw the running cluster.</noscript>
 <script type="module">{script("guest")}</script>"""
-    css = style() + style("guest", "screen")
+    css = room_style()
     return html_document("clusterlab: shared cluster", body, css, policy=None)
-
-
-@cache
-def _own_script_only() -> str:
-    """Return a content security policy under which nothing in a slide can run as a script."""
-    digest = b64encode(sha256(script("guest").encode()).digest()).decode()
-    allowed = f"script-src 'self' 'sha256-{digest}'"
-    return SELF_CONTAINED.replace("script-src 'unsafe-inline'", allowed)
 
 
 @cache

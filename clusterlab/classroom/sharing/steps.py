@@ -88,6 +88,11 @@ class Part:
         """The step at which the vote is open. Without a question, this is beyond the last step."""
         return len(self._before)
 
+    @property
+    def run_step(self) -> int:
+        """The step at which the run of an option starts."""
+        return self.vote_step + 2 + len(self._after)
+
     def steps(self, choice: int | None = None) -> list[Step]:
         """Return the steps, with the run of this option if the class plays a node."""
         if self.question is None:
@@ -120,7 +125,7 @@ class Part:
 
     def heading_at(self, place: Place) -> str:
         """Return a replacement for the slide's heading during an option's run, or else ""."""
-        first = self.vote_step + 2 + len(self._after)
+        first = self.run_step
         if place.choice is None or not 0 <= place.step - first < len(self.runs[place.choice]):
             return ""
         counts, letter = self.poll(place.round).tally(), LETTERS[place.choice]
@@ -187,8 +192,12 @@ class Route:
         if self.is_past_vote(origin) and not self.part.has_votes:
             origin = Place(origin.slide, self.part.vote_step)
         kept = [p for p in self.history if p.slide < slide or not self.is_past_vote(p)]
-        kept += [] if kept[-1:] == [origin] else [origin]
-        self.history = kept if slide else []
+        self.history = kept if kept[-1:] == [origin] else [*kept, origin]
+
+    def forget_rehearsal(self) -> None:
+        """On the first slide, keep Back from returning to a later one."""
+        while self.place.slide == 0 and any(place.slide for place in self.history):
+            del self.history[0]
 
     def target(self, command: Mapping[str, Any]) -> Place | None:
         """Return the place to which a command leads, or None if it doesn't apply here."""

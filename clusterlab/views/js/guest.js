@@ -1,6 +1,8 @@
 // The pages of a shared room: a guest's phone, the projector, and the teacher's private page. The server decides what
-// each of them may see and do.
+// each of them may see and do. A saved moment and a handout have no server.
 
+import { drawHandout } from "./room/handout.js";
+import { Moment } from "./room/moment.js";
 import { Phone } from "./room/phone.js";
 import { Presenter } from "./room/presenter.js";
 import { Screen } from "./room/screen.js";
@@ -13,21 +15,18 @@ const NO_WEBSOCKETS =
   "teacher, or try another network.";
 
 const main = document.getElementById("clusterlab");
-const isProjector = new URLSearchParams(location.search).has("screen");
-const kind = isProjector ? "projector" : main.dataset.reader;
+const { reader } = main.dataset;
+const isProjector = ["moment", "handout"].includes(reader) || new URLSearchParams(location.search).has("screen");
+const kind = isProjector ? "projector" : reader;
 document.body.dataset.page = kind;
 
+let page = null;
 let socket = null;
 let ending = "";
 let hasConnected = false;
 function send(content) {
   if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(content));
 }
-const page = new { projector: Screen, teacher: Presenter, guest: Phone }[kind](main, send);
-
-// A phone that has been asleep notices a broken connection only when it sends something.
-setInterval(() => send(null), PROBE_MS);
-document.addEventListener("visibilitychange", () => send(null));
 
 const ENDINGS = {
   closed: "The room is closed.",
@@ -56,4 +55,13 @@ function connect() {
     setTimeout(connect, (ending ? REOPEN_MS : RECONNECT_MS) * (0.5 + Math.random()));
   };
 }
-connect();
+
+if (reader === "moment") page = new Moment(main);
+else if (reader === "handout") drawHandout(main);
+else {
+  page = new { projector: Screen, teacher: Presenter, guest: Phone }[kind](main, send);
+  // A phone that has been asleep notices a broken connection only when it sends something.
+  setInterval(() => send(null), PROBE_MS);
+  document.addEventListener("visibilitychange", () => send(null));
+  connect();
+}

@@ -107,7 +107,7 @@ export class Screen {
 
   command(action) {
     const { controls, steps, blank } = this.state;
-    if (this.wantsQr && action === "back") return this.toggleQr();
+    if (this.wantsQr && !this.largeQr.hidden && action === "back") return this.toggleQr();
     if (!controls) return;
     if (steps || blank || !["next", "back"].includes(action)) return this.send({ do: action });
     this.lead();

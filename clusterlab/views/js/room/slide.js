@@ -10,6 +10,7 @@ let plotly = null;
 
 // Plotly's script is large, so the room sends it only when a slide needs it.
 function loadPlotly() {
+  if (window.Plotly) return window.Plotly; // a saved page includes it
   plotly ??= new Promise((resolve, reject) => {
     const onerror = () => {
       plotly = null;
@@ -33,6 +34,10 @@ async function drawChart(image) {
 
 export function setHtml(element, text) {
   element.innerHTML = text;
+  drawCharts(element);
+}
+
+export function drawCharts(element) {
   for (const image of element.querySelectorAll("img[data-plotly]")) drawChart(image);
 }
 

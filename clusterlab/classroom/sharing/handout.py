@@ -1,0 +1,77 @@
+"""Writes a lecture as one printable page, with figures and answers, but without the notes.
+
+A run's figures are frames of the projector, which `js/room/handout.js` draws.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from html import escape
+
+from clusterlab.classroom.sharing.lecture_file import Slide
+from clusterlab.classroom.sharing.polls import LETTERS, Poll
+from clusterlab.classroom.sharing.recording import Recording
+from clusterlab.classroom.sharing.slides import Attack
+from clusterlab.classroom.sharing.steps import Place
+
+
+def handout_page(slides: Sequence[Slide]) -> str:
+    """Return the handout as one HTML file. An attack has no recording, so only its text is kept."""
+    recording = Recording(
+        [replace(s, content=None) if isinstance(s.content, Attack) else s for s in slides]
+    )
+    sections: list[str] = []
+    for number, slide in enumerate(slides):
+        heading = "" if slide.is_continued else slide.heading_html or escape(slide.heading)
+        tag, content = "h2" if sections else "h1", "".join(_contents(recording, number))
+        if content or not isinstance(slide.content, Attack):
+            sections.append(f"<section><{tag}>{heading}</{tag}>{content}</section>")
+    return recording.page(slides[0].heading or "Handout", "handout", "".join(sections))
+
+
+def _contents(recording: Recording, number: int) -> Iterator[str]:
+    """Yield the HTML of a slide's steps, in the order in which the class saw them."""
+    part = recording.route.parts[number]
+    steps, poll = part.steps(), part.question
+
+    def run(indexes: Iterable[int], choice: int | None = None) -> Iterator[str]:
+        """Draw each step of a demo, but only the last step of each run of a decision."""
+        shown = part.steps(choice)
+        replays = [index for index in indexes if shown[index].kind == "replay"]
+        for group in filter(None, [replays] if part.runs else [[index] for index in replays]):
+            recording.add(Place(number, group[-1], "", choice))
+            captions = _paragraphs(*(shown[index].caption for index in group))
+            yield (
+                f'<figure class="cl-run"><figcaption>{captions}</figcaption>'
+                '<div class="cl-still"></div></figure>'
+            )
+
+    yield _body(part.slide.body)
+    yield from run(range(min(part.vote_step, len(steps))))
+    if poll is None:
+        return
+    options = "".join(f"<li>{escape(option)}</li>" for option in poll.options)
+    yield f'<div class="cl-asked">{_paragraphs(*poll.situation)}<h3>{escape(poll.question)}</h3>'
+    yield f'<ol type="A">{options}</ol></div>'
+    after = range(part.vote_step + 2, part.run_step)
+    yield from run(after)
+    yield from (_body(steps[index].body) for index in after)
+    for option, replays in enumerate(part.runs):
+        yield f"<h3>What if we choose {LETTERS[option]}?</h3>"
+        yield from run(range(part.run_step, part.run_step + len(replays)), option)
+    yield _answer(poll)
+
+
+def _answer(poll: Poll) -> str:
+    if poll.answer is None:
+        return ""
+    answer = f"<h3>Answer: {LETTERS[poll.answer]}. {escape(poll.options[poll.answer])}</h3>"
+    hints = (f"Why not {LETTERS[option]}? {hint}" for option, hint in poll.hints.items())
+    return f'<div class="cl-answer">{answer}{_paragraphs(poll.explanation, *hints)}</div>'
+
+
+def _body(html: str) -> str:
+    return html and f'<div class="cl-body">{html}</div>'
+
+
+def _paragraphs(*texts: str) -> str:
+    return "".join(f"<p>{escape(text)}</p>" for text in texts if text)
