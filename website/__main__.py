@@ -5,14 +5,7 @@ import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.website.visit import (
-    SMOKE_LAB,
-    SMOKE_LECTURE,
-    extra_test,
-    reload_repeatedly,
-    smoke_test,
-    visit,
-)
+from tests.website.visit import SMOKE_LAB, extra_test, reload_repeatedly, smoke_test, visit
 from website import browser, game, lab_pages, lectures, manual
 from website.paths import SITE, WORK
 from website.tools import install_tools
@@ -80,7 +73,7 @@ def main() -> None:
         game.build_python(SITE, WORK)
     if not (options.game or options.lite):
         _report("Saving the lectures' questions and handouts ...")
-        lectures.build(SITE, [SMOKE_LECTURE] if is_sample else ())
+        lectures.build(SITE, is_sample=is_sample)
     if not options.game:
         _build(with_pages=not options.lite, with_lite=is_whole or options.lite)
     if is_sample:

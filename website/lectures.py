@@ -1,6 +1,6 @@
 """The lectures' moments and handouts as pages of the site, and their index."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from html import escape
 from pathlib import Path
 
@@ -28,11 +28,15 @@ neighbors discuss. When the class plays a node, press 1 to choose the run of opt
 so on.</p>"""
 
 
-def build(site: Path, names: Iterable[str] = ()) -> None:
-    """Write the pages of these built-in lectures, by default of all, and the index."""
-    folder = site / LECTURES
+def build(site: Path, *, is_sample: bool = False) -> None:
+    """Write the built-in lectures' pages and the index. A sample has only Raft's first question."""
+    folder, sections = site / LECTURES, []
     folder.mkdir(parents=True, exist_ok=True)
-    sections = [_write(folder, name, load_slides(built_in()[name])) for name in names or built_in()]
+    for name in ["raft"] if is_sample else built_in():
+        slides = load_slides(built_in()[name])
+        if is_sample:
+            slides = [slides[0], *next(iter(find_moments(slides).values())).slides]
+        sections.append(_write(folder, name, slides))
     index = html_document(TITLE, f"<main>{INTRODUCTION}{''.join(sections)}</main>", CSS)
     (folder / "index.html").write_text(index, encoding="utf-8")
 

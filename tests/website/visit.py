@@ -31,8 +31,6 @@ Check = Callable[[Page, str], None]
 
 SMOKE_LAB = "14"
 """The lab whose recording the checks look at."""
-SMOKE_LECTURE = "raft"
-"""The only lecture whose pages a smoke build has."""
 COURSE_MAP = "course.html"
 LIMIT_MS = 120_000
 SAVED_MS = 120_000

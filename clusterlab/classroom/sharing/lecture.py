@@ -166,7 +166,7 @@ class Lecture:
                 self._cluster, self._attacked_slide = _start(attack), self.route.place.slide
                 self._damage, self._before_repair = "", None
             if shown["kind"] == "attack":
-                self._undo_repair()
+                self._undo_repair(shown)
                 self.room.show(self._cluster, hide=attack.hide)
                 self.room.let("act")
                 self._stage.set_slide(**shown)
@@ -184,9 +184,10 @@ class Lecture:
         while not isinstance(self._cluster, Simulation) and not self._commands.empty():
             self._commands.get()  # real processes take a while, and impatient presses would skip
 
-    def _undo_repair(self) -> None:
+    def _undo_repair(self, shown: dict[str, Any]) -> None:
         """Bring the class's faults back. Real processes can't be rewound, so they stay repaired."""
         if self._before_repair and isinstance(self._cluster, Simulation):
+            self._stage.set_slide(**shown, caption="Undoing the repair …")
             with suppress(ScenarioError):  # neither can nodes that aren't deterministic
                 self._cluster._rewind(*self._before_repair)
         self._damage, self._before_repair = "", None

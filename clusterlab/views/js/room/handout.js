@@ -2,6 +2,7 @@
 // drawn while the page loads, so that it can be printed at once.
 
 import { html } from "../dom.js";
+import { paragraphs } from "./poll.js";
 import { Recording } from "./recording.js";
 import { Screen } from "./screen.js";
 import { drawCharts } from "./slide.js";
@@ -19,22 +20,30 @@ function copyOf(element) {
   return copy;
 }
 
+// Draw the view now. If the lecture gives no position, this is the end of the run, and `caption` gets its steps.
+function drawStill(view, position, caption) {
+  const chapters = view.chapters?.chapters ?? [];
+  if (!position) caption.append(...paragraphs(undefined, ...chapters.map(({ text }) => text)));
+  if (chapters.length) view.chapters.open(position?.chapter ?? chapters.length - 1);
+  else view.toEnd();
+  view.width = view.root.clientWidth;
+  for (const laterMs of [0, 1000, 2000]) view.tick(performance.now() + laterMs); // the layout settles
+}
+
 export function drawHandout(main) {
   drawCharts(main);
+  for (const details of main.querySelectorAll("details")) details.open = true;
+  const figures = main.querySelectorAll("section > .cl-run");
   const recording = new Recording();
   const easel = main.appendChild(html("div", { class: "cl-easel" }));
   const screen = new StillScreen(easel, () => {});
-  const stills = recording.frames.map((frame) => {
+  for (const [i, frame] of recording.frames.entries()) {
+    const [caption, still] = figures[i].children;
     recording.frame = null; // start each figure afresh, without an animation from the previous one
     recording.show(screen, frame);
-    const { view } = screen.cluster;
-    view.chapters?.open(frame.position?.chapter ?? view.chapters.chapters.length - 1);
-    if (!view.chapters) view.toEnd();
-    view.width = view.root.clientWidth;
-    for (const laterMs of [0, 1000, 2000]) view.tick(performance.now() + laterMs); // the layout settles
-    return copyOf(easel.firstChild);
-  });
+    drawStill(screen.cluster.view, frame.position, caption);
+    still.append(copyOf(easel.firstChild));
+  }
   screen.cluster.setOpen(false);
   easel.remove();
-  main.querySelectorAll("section > .cl-run > .cl-still").forEach((place, i) => place.append(stills[i]));
 }
