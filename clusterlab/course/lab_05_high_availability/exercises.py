@@ -152,6 +152,10 @@ QUORUM_RULE = "the manager waits for all but one of the up-to-date servers, in a
 
 def _every_size() -> Iterator[UnitTest]:
     """Yield tests with three to seven servers, of which only some are up to date."""
+    explanation = (
+        "The manager asks only the servers in `self.complete`, which leaves out any that failed "
+        "earlier. Every ticket is on at least two of the servers in that list."
+    )
     for size in (3, 4, 5, 7):
         members = tuple(f"s{number}" for number in range(1, size + 1))
         for count in range(2, size + 1):
@@ -159,7 +163,6 @@ def _every_size() -> Iterator[UnitTest]:
             ends = [(node, (1, length)) for length, node in enumerate(complete[1:], 3)]
             for answers in (ends, ends[::-1]):
                 for replies in (answers[:-1], answers):
-                    explanation = "The manager asks only the servers in `self.complete`."
                     yield _manager_test("", members, complete, replies, explanation)
 
 

@@ -21,7 +21,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId, durable
 from clusterlab.core.spec import Buy
-from clusterlab.course.lab_09_split_brain.models import DISK_MODELS, WITNESS_MODELS, is_possible
+from clusterlab.course.lab_09_split_brain.models import DISK_MODELS, WITNESS_MODELS
 from clusterlab.exercises.assertions import AssertionsFromReference, has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -328,14 +328,12 @@ def _witness(epoch: int = 0, last: int = 0, length: int = 0) -> Any:
 def _every_claim() -> Iterator[Case]:
     """Yield claims for several epochs, with logs behind, equal to and ahead of the witness's."""
     logs = ((0, 0), *product((1, 2, 3), (1, 2, 3, 4)))
-    claims = [Claim(epoch, *log) for log, epoch in product(logs, (1, 2, 3, 4))]
+    claims = [Claim(epoch, *log) for log, epoch in product(logs, (1, 2, 3, 4, 9)) if log[0] < epoch]
     like_reference = same(*WITNESS_FIELDS)
     for claim in claims:
-        if is_possible(claim, 2, 2, 3):
-            yield (Deliver("n2", claim),), like_reference
+        yield (Deliver("n2", claim),), like_reference
     for claim in claims:
-        if is_possible(claim, 3, 2, 3):
-            yield (Deliver("n2", Claim(3, 2, 3)), Deliver("n1", claim)), like_reference
+        yield (Deliver("n2", Claim(3, 2, 3)), Deliver("n1", claim)), like_reference
 
 
 def _every_position() -> Iterator[UnitTest]:
@@ -345,9 +343,8 @@ def _every_position() -> Iterator[UnitTest]:
     late = (Claim(300, 299, 500), Claim(301, 299, 499), Claim(301, 299, 500), Claim(301, 300, 501))
     cases += [(300, (299, 500), claim) for claim in late]
     for epoch, stored, claim in cases:
-        if is_possible(claim, epoch, *stored):
-            witness, events = _witness(epoch, *stored), (Deliver("n1", claim),)
-            yield UnitTest("", witness, events, same(*WITNESS_FIELDS), CLAIM_RULE, WITNESS_EVENTS)
+        witness, events = _witness(epoch, *stored), (Deliver("n1", claim),)
+        yield UnitTest("", witness, events, same(*WITNESS_FIELDS), CLAIM_RULE, WITNESS_EVENTS)
 
 
 WITNESS_FIELDS = ("epoch", "last", "length")

@@ -38,25 +38,18 @@ DISK_MODELS = tuple(
 EPOCH_MAX = 3
 
 
-def is_possible(claim: Claim, epoch: int, last: int, length: int) -> bool:
-    """Whether a witness with these fields can receive a claim.
-
-    A server claims the epoch after its own, and knows only of epochs that the witness has granted.
-    A log from an epoch after `last` extends the confirmed log, because its primary needed a grant.
-    """
-    is_known = claim.last < claim.epoch <= epoch + 1
-    return is_known and (claim.last <= last or claim.length > length)
-
-
 def _witness_events(witness: Any, _: Sequence[Event]) -> Iterator[Event]:
-    """Yield every possible claim with a short log, and the current primary's reports."""
+    """Yield every claim with a short log, and the current primary's reports.
+
+    The exercise states its rule for any claim. So these include claims that two servers can cause
+    only if a disk is lost, such as one that skips an epoch.
+    """
     epoch = witness.epoch
     if epoch > EPOCH_MAX:
         return
-    logs = ((0, 0), *product(range(1, epoch + 1), (1, 2, 3)))
-    for claimed, src, log in product(range(1, epoch + 2), ("n1", "n2"), logs):
-        if is_possible(claim := Claim(claimed, *log), epoch, witness.last, witness.length):
-            yield Deliver(src, claim)
+    for claimed in range(1, epoch + 3):
+        logs = ((0, 0), *product(range(1, min(claimed, epoch + 1)), (1, 2, 3)))
+        yield from (Deliver(src, Claim(claimed, *log)) for src, log in product(("n1", "n2"), logs))
     if epoch:
         lengths = range(witness.length + 1, 4)
         yield from (Deliver(witness.granted_to, Vouch(epoch, length)) for length in lengths)

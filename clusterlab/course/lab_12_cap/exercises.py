@@ -100,14 +100,19 @@ class MergeTest:
             returned = f"the same data in a different structure: {abbreviate(found, exact=True)}"
         return (
             f"{setup}, `merge` should return {should}, but it returns {returned}. "
-            f"{self.explanation}{_describe_tags(expected, found)}"
+            f"{self.explanation}{_describe_difference(expected, found)}"
         )
 
 
-def _describe_tags(expected: Registers, found: Any) -> str:
-    """List the tags of a key whose versions are correct but out of order. Return "" if none is."""
+def _describe_difference(expected: Registers, found: Any) -> str:
+    """Describe a version that is missing, or the tags of versions that are only out of order."""
     with suppress(TypeError, ValueError):
         for (key, versions), (_, actual) in zip(expected, found, strict=True):
+            for missing in (version for version in versions if version not in actual):
+                return (
+                    f" No other version supersedes {missing.value!r}, whose vector is "
+                    f"{dict(missing.vector)}, so it must stay."
+                )
             if versions != tuple(actual) and Counter(versions) == Counter(actual):
                 tags = join_with_and(f"{version.tag} for {version.value!r}" for version in versions)
                 return f" The tags of {key or repr(key)} are {tags}."

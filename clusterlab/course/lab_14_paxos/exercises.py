@@ -243,7 +243,7 @@ ACCEPTOR_STEPS = StepRule(
     lambda a: f"has promised ballot {a.promised} and accepted {_proposal(a.accepted)}",
     ACCEPTOR_EVENTS,
     "An acceptor promises only a ballot that is higher than `self.promised`, and accepts any "
-    "ballot that is at least as high.",
+    "ballot that is at least as high. Only an Accept changes `self.accepted`.",
 )
 
 
