@@ -6,6 +6,7 @@ from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from enum import Enum
+from io import BytesIO
 from itertools import product
 from typing import Any, NamedTuple, TypeAlias, TypeVar
 
@@ -20,6 +21,7 @@ from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, run_in_place, step
 from clusterlab.core.values import copy_value
+from clusterlab.core.values.shapes import constant_name
 from clusterlab.exercises.assertions import (
     Assertion,
     AssertionsFromReference,
@@ -42,7 +44,7 @@ T = TypeVar("T")
 REPETITIONS = 12
 """How many times a test redelivers its last message. The state must stop changing by then."""
 OWN_REPETITIONS = 300
-"""How many times it does so while only the learner's own fields change, to see if they matter."""
+"""How many times an `OwnStateTest` does so, to see if the learner's own fields matter."""
 EVENTS_MAX = 10
 """If a failed test has more events than this, its message lists only the first and last three."""
 ARGUMENT_MAX = 600
@@ -55,14 +57,32 @@ UNIT_TEST_FAILED = "a step by hand"
 """The property name that is reported if an answer fails a generated unit test."""
 
 
+_constants: dict[int, Any] = {}
+
+
+def _constant(key: int) -> Any:
+    return _constants[key]
+
+
+class _KeepsConstants(pickle.Pickler):
+    """Pickles a constant, such as `NO_VOTE = Marker()`, as a reference to the same object."""
+
+    def reducer_override(self, part: Any) -> Any:
+        if not constant_name(part):
+            return NotImplemented
+        _constants[id(part)] = part
+        return _constant, (id(part),)
+
+
 def as_received(value: T) -> T:
     """Return a value as it would arrive from another process: equal, but not the same object.
 
-    Without this, an answer that compares with `is` would pass. A value that has no equal copy is
-    returned as it is.
+    Without this, an answer that compares with `is` would pass. Constants keep their identity, as
+    they do on every engine. A value that has no equal copy is returned as it is.
     """
     with suppress(Exception):
-        copy: T = pickle.loads(pickle.dumps(value))  # noqa: S301 - pickled on the same line
+        _KeepsConstants(file := BytesIO()).dump(value)
+        copy: T = pickle.loads(file.getvalue())  # noqa: S301 - pickled on the line before
         if copy == value:
             return copy
     return value
@@ -156,30 +176,23 @@ class UnitTest:
         after = "After" if initial_state else "after"
         return f"{initial_state}{after} {join_with_and(happened)}, " if happened else initial_state
 
-    def _check_idempotent(self, node: Node, answer: Answer) -> str:
+    def _check_idempotent(self, node: Node, answer: Answer) -> str:  # noqa: ARG002 - for subclasses
         """Report state that keeps changing as the last message is redelivered.
 
-        Returns "" if the state stops changing. Fields that the learner has added may keep changing,
-        as long as the node handles each duplicate in the same way.
+        Returns "" if the state stops changing.
         """
         last = self.events[-1]
         if not isinstance(last, Deliver):
             return ""
-        given = reference_class(answer)._assignable
-        growing, outcomes = set(node.state()), list[Any]()
-        for count in range(1, OWN_REPETITIONS + 1):
-            before, node = node.state(), node.copy()
+        growing = set(node.state())
+        for _ in range(REPETITIONS):
+            before = node.state()
             try:
-                effects = run_in_place(node, as_received(last), Env())
+                node, _ = step(node, as_received(last))
             except NodeError as error:
                 return f"when the same {type(last.msg).__name__} was delivered again, {error}"
-            after = node.state()
-            growing &= {name for name, value in after.items() if value != before[name]}
-            visible = [effect for effect in effects if not isinstance(effect, Note | Save)]
-            outcomes.append((visible, {name: after[name] for name in after if name in given}))
-            if count >= REPETITIONS and (not growing or outcomes[-1] != outcomes[1]):
-                break
-        if not growing or outcomes[-1] == outcomes[1]:
+            growing &= {name for name, value in node.state().items() if value != before[name]}
+        if not growing:
             return ""
         change = "changes" if len(growing) == 1 else "change"
         fields = join_with_and(f"`{name}`" for name in sorted(growing))
@@ -188,6 +201,29 @@ class UnitTest:
             "The network can duplicate messages, so your handler must be idempotent: a duplicate "
             "must not change the state."
         )
+
+
+class OwnStateTest(UnitTest):
+    """A unit test in which duplicates may keep changing the fields that the learner has added.
+
+    The node must still handle each duplicate in the same way. Use it only in an exercise whose
+    other checks send duplicates before every other event, since another handler may read the field.
+    """
+
+    def _check_idempotent(self, node: Node, answer: Answer) -> str:
+        last, problem = self.events[-1], super()._check_idempotent(node, answer)
+        if not problem or not isinstance(last, Deliver):
+            return problem
+        given, outcomes, node = reference_class(answer)._assignable, list[Any](), node.copy()
+        for _ in range(OWN_REPETITIONS):
+            try:
+                effects = run_in_place(node, as_received(last), Env())
+            except NodeError:
+                return problem
+            visible = [effect for effect in effects if not isinstance(effect, Note | Save)]
+            state = {name: copy_value(v) for name, v in node.state().items() if name in given}
+            outcomes.append((visible, state))
+        return "" if outcomes[-1] == outcomes[1] else problem
 
 
 def _describe_error(error: NodeError, event: Event) -> str:

@@ -1,19 +1,20 @@
 """Exercises are tested in the states that running nodes reach."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import pytest
 
-from clusterlab import Raft, check_exercise
+from clusterlab import Message, Node, Raft, check_exercise
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.effects import Deliver, Start
 from clusterlab.core.node import durable, volatile
+from clusterlab.exercises.assertions import sends
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
 from clusterlab.exercises.in_place import check_in_place
 from clusterlab.exercises.simulated_runs import RunTest, histories
 from clusterlab.exercises.small_models import SmallModelCheck
-from clusterlab.exercises.unit_tests import GeneratedTests
+from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest, as_received
 from clusterlab.notebook.overview import progress
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.shared_storage import Fenced, Storage
@@ -115,6 +116,43 @@ def test_a_shortcut_that_works_in_small_cases_fails(name, check, words, expected
 def test_duplicates_may_change_an_answers_own_field_if_its_behavior_stays_the_same():
     (answer,) = (one for one in answers("01/deadline")[0] if "arrived" in one._volatile)
     assert not any(test.problem(answer) for test in find_exercise("01/deadline").tests)
+
+
+class Pay(Message):
+    amount: object
+
+
+@dataclass(frozen=True)
+class Price:
+    name: str
+
+
+FREE = Price("free")
+
+
+class Till(Node):
+    def on_pay(self, src, m):
+        self.send(src, Pay(m.amount is FREE))
+
+
+class AddsUp(Till):
+    total: int = durable(0)
+
+    def on_pay(self, src, m):
+        self.total += m.amount
+
+
+def test_a_teachers_test_keeps_constants_but_copies_other_values():
+    for price, is_free in ((FREE, True), (Price("free"), False)):
+        events, assertions = (Deliver("c", Pay(price)),), (sends("c", Pay(is_free)),)
+        assert not UnitTest("", lambda till: till("n1"), events, assertions).problem(Till)
+    copy = as_received(order := [FREE, Price("free")])
+    assert (copy[0] is FREE, copy[1] is order[1]) == (True, False)
+
+
+def test_a_teachers_test_reports_an_own_field_that_grows_with_each_duplicate():
+    test = UnitTest("", lambda till: till("n1"), (Deliver("c", Pay(5)),), ())
+    assert "`total` changes each time the same Pay arrives" in test.problem(AddsUp)
 
 
 def in_small_models(name, answer):

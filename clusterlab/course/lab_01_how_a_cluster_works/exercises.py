@@ -26,6 +26,7 @@ from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
     GeneratedTests,
+    OwnStateTest,
     UnitTest,
     in_every_case,
 )
@@ -225,7 +226,7 @@ DEADLINE = Exercise(
     methods=("on_done", "on_deadline_over"),
     source="Dean and Barroso 2013, “good enough” results",
     tests=(
-        UnitTest(
+        OwnStateTest(
             "the leader responds when the last part arrives",
             _leader(deadline_ms=50),
             (*_scatter_events(1), _part_reply(1, 0), _part_reply(1, 1), _part_reply(1, 2)),
@@ -233,7 +234,7 @@ DEADLINE = Exercise(
             "`self.respond(number)` combines the parts received so far and sends the response.",
             EVENT_LABELS,
         ),
-        UnitTest(
+        OwnStateTest(
             "the leader waits while parts are missing",
             _leader(deadline_ms=50),
             (*_scatter_events(1), _part_reply(1, 2)),
