@@ -4,6 +4,8 @@ Source: Budhiraja, Marzullo, Schneider and Toueg, "The Primary-Backup Approach" 
 databases replicate this way by default.
 """
 
+from typing import ClassVar
+
 from clusterlab.protocols.primary_backup import PrimaryBackup
 
 __all__ = ["AsynchronousPair"]
@@ -11,6 +13,10 @@ __all__ = ["AsynchronousPair"]
 
 class AsynchronousPair(PrimaryBackup):
     """A server in a pair whose primary acknowledges writes without waiting for the backup."""
+
+    _meanings: ClassVar = {
+        "committable_length": "{node} replicates asynchronously, and doesn't wait for a backup"
+    }
 
     def committable_length(self) -> int:
         """Return the length of the whole log, regardless of how much the backup has."""

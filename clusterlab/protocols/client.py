@@ -19,7 +19,7 @@ would mistake its new operations for duplicates.
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import count
-from typing import Any, Self, TypeAlias
+from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
@@ -151,6 +151,13 @@ class BaseClient(Node):
     redirected: bool = volatile(False)
     begun: int = volatile(0)
     queue: tuple[Message, ...] = volatile(())
+
+    _meanings: ClassVar = {
+        "redirect": "{src} said that it isn't the leader, and named {self.server} instead",
+        "on_try_again": "{node} had asked a server that wasn't the leader, and now tries "
+        "{self.server}",
+        "begin": "{node} has a new request, and starts by asking {self.server}",
+    }
 
     @classmethod
     def for_servers(cls, name: NodeId, servers: tuple[NodeId, ...]) -> Self:

@@ -15,7 +15,7 @@ The store assumes that when a replica restarts with an empty disk, its clock has
 
 from __future__ import annotations
 
-from typing import Any, Self, TypeAlias
+from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import pluralize
@@ -69,6 +69,16 @@ class ConvergentStore(Node):
 
     # client -> serial of its latest write here. Durable, because a retry may arrive after a crash.
     sessions: dict[NodeId, int] = durable({})
+
+    _meanings: ClassVar = {
+        "on_gossip_due": "{node} compares its data with a random replica's every "
+        "{self.gossip_ms} ms, in case an update was lost",
+        "self.payload != m.registers": "{node} has updates that {src} lacked",
+        "Rumor": "{node} has accepted a write, and updates the other replicas in the background",
+        "write": "{node} accepted a write from {src}",
+        "on_rumor": "{node} merged an update from {src}",
+        "on_request": "{node} answers from its own replica, without asking the others",
+    }
 
     @classmethod
     def group(cls, size: int = 3, **options: Any) -> list[Self]:

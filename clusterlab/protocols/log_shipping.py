@@ -6,6 +6,8 @@ A backup uses epochs to check whether its log is a prefix of the primary's. This
 the primary of an epoch writes records in that epoch, and its first record is always a no-op.
 """
 
+from typing import ClassVar
+
 from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import Message, NodeId, Timer, durable
@@ -50,6 +52,12 @@ class Replicator(LogServer):
 
     epoch: int = durable(0)
     log: tuple[Record, ...] = durable(())
+
+    _meanings: ClassVar = {
+        "not follows": "{node} can't tell whether its log matches that of the primary, {src}",
+        "not m.at <= len(self.log)": "{node} lacks the records before the ones that {src} sent",
+        "ReplicateAck": "{node} is a backup, and has stored what the primary, {src}, sent",
+    }
 
     def store_records(self, src: NodeId, m: Replicate) -> None:
         """Store the primary's records, and discard local records that the primary doesn't have."""

@@ -21,7 +21,7 @@ For agreement on a sequence of values (§3), see `multi_paxos`.
 """
 
 from collections.abc import Collection
-from typing import Any, NamedTuple, Self, cast
+from typing import Any, ClassVar, NamedTuple, Self, cast
 
 from clusterlab.core.delays import scaled
 from clusterlab.core.display import draw
@@ -144,6 +144,12 @@ class Acceptor(Node):
     promised: Ballot = durable(ZERO)
     accepted: Proposal | None = durable(None)
 
+    _meanings: ClassVar = {
+        "reject_ballot": "{node} has promised ballot {self.promised}, which rules out {m.ballot}",
+        "on_prepare": "{node} hadn't promised a ballot higher than {m.ballot}",
+        "on_accept": "{node} hadn't promised a ballot higher than {m.ballot}",
+    }
+
     def on_prepare(self, src: NodeId, m: Prepare) -> None:
         """Phase 1b: promise to reject lower ballots, and report the last accepted proposal."""
         if self.may_promise(m.ballot):
@@ -227,6 +233,13 @@ class Learner(Node):
 
     votes: dict[Ballot, set[NodeId]] = volatile({})
     chosen: Proposal | None = volatile(None)
+
+    _meanings: ClassVar = {
+        "is_majority(votes, self.acceptors)": "{node} had heard from a majority ({0})",
+        "not is_majority(votes, self.acceptors)": "{node} has heard only from {0}, which is no "
+        "majority",
+        "Prepare": "{node} is starting a ballot, and needs promises before it may propose",
+    }
 
     def on_accepted(self, src: NodeId, m: Accepted) -> None:
         """Count an acceptor's vote, and learn the value once its ballot has a quorum."""

@@ -23,7 +23,7 @@ Both designs use:
   primary doesn't have.
 """
 
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from clusterlab.core.delays import scaled
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
@@ -115,6 +115,20 @@ class PrimaryBackup(Replicator):
     was_up: bool = durable(False)  # distinguishes a restart from the first start
     alone: bool = volatile(False)  # True on a primary whose backup isn't responding
     copied: int = volatile(0)  # on the primary: how many records the backup has confirmed
+
+    _meanings: ClassVar = {
+        "self.alone": "{node} assumed that its silent backup was down, and went on alone",
+        "on_replicate_ack": "{node}'s backup had confirmed it",
+        "m.epoch < self.epoch": "{src} is still in epoch {0}, and {node} is already in epoch {1}",
+        "src < self.id": "{src} is also the primary of epoch {m.epoch}, and the lower ID wins",
+        "step_down": "{node} learned from {src} that epoch {m.epoch} has begun",
+        "on_replicate_due": "{node} is the primary, and sends a heartbeat every "
+        "{self.heartbeat_ms} ms so that its backup doesn't take over",
+        "take_over": "{node} heard from no primary before its timeout expired",
+        "self.append_request(src, m, self.epoch, self.partner)": "{node} is the primary, and "
+        "passes each new request on to its backup",
+        "replicate_all": "{node}'s backup may lack records, so it sends the whole log",
+    }
 
     @classmethod
     def pair(cls, **options: Any) -> list[Self]:
@@ -274,6 +288,13 @@ class Witnessed(PrimaryBackup):
     witness: NodeId = "w"
     vouched: int = volatile(0)  # on the primary: the log length that the witness has confirmed
 
+    _meanings: ClassVar = {
+        "on_granted": "{node} had been granted epoch {m.epoch} by the witness",
+        "Claim": "{node} wants to take over, and needs the witness's consent",
+        "Vouch": "{node}'s backup is silent, so the witness must confirm its log instead",
+        "on_vouched": "the witness had confirmed it in place of the silent backup",
+    }
+
     @classmethod
     def with_witness(cls, **options: Any) -> list[Node]:
         """Create servers n1 and n2, and their witness w."""
@@ -319,6 +340,16 @@ class Witness(AuxiliaryNode):
     epoch: int = durable(0)
     last: int = durable(0)  # the epoch of the last record in the confirmed log
     length: int = durable(0)  # the length of that log
+
+    _meanings: ClassVar = {
+        "not (m.last, m.length) >= (self.last, self.length)": "{src}'s log may lack entries "
+        "that {node} has confirmed",
+        "(m.last, m.length) >= (self.last, self.length)": "nobody had epoch {m.epoch} yet, and "
+        "{src}'s log has every entry that {node} has confirmed",
+        "m.epoch <= self.epoch": "{node} has already granted epoch {1}",
+        "m.epoch < self.epoch": "{src} is still in epoch {0}, and {node} has granted epoch {1}",
+        "Vouched": "{node} has granted no epoch after {src}'s",
+    }
 
     def on_claim(self, src: NodeId, m: Claim) -> None:
         """Grant each epoch at most once, and only to a server whose log is up to date."""

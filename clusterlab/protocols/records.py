@@ -5,7 +5,7 @@ The servers in `primary_backup`, `shared_storage`, `replicated_log` and `view_se
 a shared disk, on a majority of replicas, or just on the primary.
 """
 
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.display.words import pluralize
@@ -62,6 +62,8 @@ class LogServer(Node):
     machine: Any = volatile(None)
     sessions: dict[NodeId, tuple[int, Any]] = volatile({})  # client -> (latest serial, result)
     waiting: dict[NodeId, int] = volatile({})  # client -> serial of its pending request
+
+    _meanings: ClassVar = {"self.role != PRIMARY": "{node} isn't the primary"}
 
     def on_start(self) -> None:
         """Start with nothing committed. Subclasses decide which server becomes primary."""

@@ -24,7 +24,7 @@ The controller is a single node, and it can no longer appoint leaders if it lose
 replicates its controller with Raft.
 """
 
-from typing import Any
+from typing import Any, ClassVar
 
 from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
@@ -316,6 +316,12 @@ class Controller(AuxiliaryNode):
     epoch: int = durable(0)
     leader: NodeId | None = durable(None)
     ends: dict[NodeId, tuple[int, int]] = volatile({})  # replica -> (last epoch, log length)
+
+    _meanings: ClassVar = {
+        "on_log_end": "{node} had heard where enough logs end, and picked {self.leader}",
+        "on_order_due": "{node} repeats its announcement every {self.heartbeat_ms} ms, and "
+        "treats the replies as a health check",
+    }
 
     def on_start(self) -> None:
         """Start the first election, or continue from the stored state after a restart."""

@@ -16,9 +16,11 @@ A view's "Why?" reruns a single step, and follows its expressions instead of its
 | question | module |
 |---|---|
 | What is being asked? | `explainer`, with `aspects` |
-| Which step is it about? | `why`, `why_not`, with `step_history` |
+| What are the `causes`? | `why`, `why_not`, `why_replicas`, `why_results`, `circumstances` |
+| Which step is it about? | `step_history` |
 | What did each expression come to? | `probe`, with `instrument` |
-| Which expressions decided? | `reasons`, `forcing` |
+| Which expressions decided? | `deciding`, with `reasons` and `forcing` |
+| How is a cause said? | `wording` |
 | What may the reader see? | `quoting`, `disclosure` |
 | What have the learner's methods decided? | `own_decisions` |
 """

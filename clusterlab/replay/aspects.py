@@ -1,18 +1,26 @@
 """The things about a node that one can ask about, read from what any protocol declares."""
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from operator import attrgetter
 from typing import Any
 
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display import draw
-from clusterlab.core.node import Node
+from clusterlab.core.node import Message, Node
+from clusterlab.core.quorum import majority
 from clusterlab.core.values import canonical_key, equal
+from clusterlab.replay.changes import fields_of
 from clusterlab.replay.probe import Aspect, read
 
 
 def role_of(node: Node) -> Any:
     """Return the role that a node declares."""
     return node.status().get("role")
+
+
+def leads(node: Node) -> bool:
+    """Whether a node acts as a leader."""
+    return read(role_of, node) in LEADER_ROLES
 
 
 def figures_of(node: Node) -> list[draw.Figure]:
@@ -39,6 +47,28 @@ def entry_at(log: draw.Log, index: int) -> Any:
     if isinstance(log.entries, Mapping):
         return log.entries.get(index)
     return log.entries[index - log.start - 1] if log.start < index <= last_index(log) else None
+
+
+def operation_in(entry: Any, depth: int = 3) -> Message | None:
+    """Return the client's operation inside a log entry."""
+    if isinstance(entry, Message):
+        return entry
+    parts = entry if isinstance(entry, tuple) else fields_of(entry).values()
+    return next(filter(None, (operation_in(part, depth - 1) for part in parts if depth)), None)
+
+
+def indexes_of(log: draw.Log, fits: Callable[[Message], bool]) -> list[int]:
+    """Return the indexes of the entries whose operations pass a test."""
+    indexes = range(log.start + 1, last_index(log) + 1)
+    return [i for i in indexes if (found := operation_in(entry_at(log, i))) and fits(found)]
+
+
+def quorum_of(node: Node) -> tuple[int, int] | None:
+    """Return how many responses a node says that it needs, and out of how many."""
+    for figure in figures_of(node):
+        if isinstance(figure, draw.Quorum):
+            return figure.need or majority(len(figure.of)), len(figure.of)
+    return None
 
 
 def first_replaced(old: draw.Log, new: draw.Log) -> int | None:

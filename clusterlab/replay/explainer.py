@@ -1,52 +1,133 @@
 """The questions that a view can ask about a run, and the way to their answers."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.spec import Buy
 from clusterlab.core.trace_events import AnyEvent, InvokeEvent, StateEvent
-from clusterlab.replay import aspects
+from clusterlab.replay import aspects, why, why_replicas, why_results
 from clusterlab.replay.agreement import OUTPUTS, STEPS
+from clusterlab.replay.causes import Cause, cause
 from clusterlab.replay.changes import fields_of, glimpse
+from clusterlab.replay.circumstances import is_routine, loss, outage, sender_of, trigger
+from clusterlab.replay.data_flow import leaves
 from clusterlab.replay.disclosure import Disclosure, is_puzzle
 from clusterlab.replay.drawings import OBSERVER, Drawings
 from clusterlab.replay.figures import distinct_line
+from clusterlab.replay.own_decisions import describe_changes
 from clusterlab.replay.probe import read
-from clusterlab.replay.quoting import Part, Question
+from clusterlab.replay.quoting import Part, Question, listing
 from clusterlab.replay.step_history import StepHistory, Undetermined
-from clusterlab.replay.why import SENDS, Answer, about, describe_changes, quoted, time_of
-from clusterlab.replay.why_not import WhyNot
+from clusterlab.replay.why_not import Wait
+from clusterlab.replay.why_results import Damage
+from clusterlab.replay.wording import Wording, about, name_order, quoted, with_article
 
 SUGGESTIONS_MAX = 6
+OVERDUE_MS = 150
+"""A wait is worth a question once it has lasted this long, or if the player moves the messages."""
+RECENT_EVENTS = 1_000
+"""How far back to look for messages and results to suggest."""
+
+Found = tuple[str, list[Cause]]
+"""A question in words, and its causes."""
 
 
-class Explainer(WhyNot):
-    """Answers one question."""
+@dataclass
+class Answer:
+    """What a view shows in reply to a question."""
+
+    title: str = ""
+    parts: list[Part] = field(default_factory=list)
+    """The sentence that answers the question, the chain of causes, and then the quoted code."""
+    seq: int | None = None
+    """The event that the answer is about."""
+    listing: list[dict[str, Any]] = field(default_factory=list)
+    is_undetermined: bool = False
+
+
+class Explainer:
+    """Answers questions about a run. `find` returns the causes, and `reply` also words them."""
 
     def __init__(
-        self, history: StepHistory, disclosure: Disclosure, drawings: Drawings | None = None
+        self,
+        history: StepHistory,
+        disclosure: Disclosure,
+        drawings: Drawings | None = None,
+        damage: Sequence[Damage] = (),
     ) -> None:
-        super().__init__(history, disclosure)
+        self.history, self.trace, self.disclosure = history, history.trace, disclosure
         self.drawings = drawings or Drawings(history.trace)
+        self.damage = damage
+        self.answer = Answer()
 
     @skipping_breakpoints()
     def reply(self, question: Question) -> Answer:
         """Answer a question about the moment just after the event `question["seq"]`."""
         try:
-            seq = min(int(question["seq"]), len(self.trace) - 1)
-            self._check_run(seq)
-            self._dispatch(question, seq)
-            if not self.answer.parts:
-                raise Undetermined("No step and no message of this run bears on it.")  # noqa: TRY301
+            title, causes = self.find(question)
         except Undetermined as reason:
-            self.answer.is_undetermined = True
-            self.say(f"The cause can't be determined. {reason}")
+            text = f"The cause can't be determined. {reason}"
+            self.answer = Answer(parts=[Part(text=text)], is_undetermined=True)
+            return self.answer
+        parts = Wording(self.disclosure, [node.id for node in self.trace.nodes]).parts(causes)
+        self.answer = Answer(title, parts, parts[0].get("seq"))
+        for one in [one.facts["decision"] for one in causes if one.kind == "decision"][:1]:
+            self.answer.listing = listing(one.probe, one.reasons, self.disclosure)
         return self.answer
+
+    def find(self, question: Question) -> Found:
+        """Return a question in words, and its causes."""
+        seq = min(int(question["seq"]), len(self.trace) - 1)
+        self._check_run(seq)
+        history, node, log = self.history, str(question.get("node")), question.get("log")
+        match question:
+            case {"violation": str(text)}:
+                lead, *context = why_results.violation(history, self.trace[seq], text)
+                last = self._event(self.trace[seq])[1]
+                return "Why is the property violated?", [lead, last[0], *context, *last[-1:]]
+            case {"ask": "event"}:
+                return self._lost(seq, question.get("moment", -1)) or self._event(self.trace[seq])
+            case {"ask": "latest"}:
+                steps = (e for e in history.back_from(seq) if e.kind in (*STEPS, "drop"))
+                real = (e for e in steps if not (e.kind == "drop" and e.cause == e.seq - 1))
+                return self._event(next(real, self.trace[0]))
+            case {"ask": "field", "name": str(name)}:
+                value = read(attrgetter(name), history.node_at(node, seq))
+                causes = why.changed(history, node, aspects.field_aspect(name), seq)
+                return f"Why is {node}'s {name} {glimpse(value)}?", causes
+            case {"ask": "value", "name": str(name)}:
+                drawn = aspects.values_named(history.node_at(node, seq), name)
+                values = join_with_and(glimpse(one.value) for one in drawn) or "nothing"
+                causes = why.changed(history, node, aspects.value_aspect(name), seq)
+                return f"Why does {node} have {values} as “{name}”?", causes
+            case {"ask": "entry", "index": int(index)}:
+                return self._entry(node, index, seq, log)
+            case {"ask": "replaced", "index": int(index)}:
+                causes = why_replicas.replaced(history, node, index, seq, log)
+                return f"Why did {node} discard its entry {index}?", causes
+            case {"ask": "commit", "index": int(index)}:
+                return self._commit(node, index, seq, log)
+            case {"ask": "method", "name": str(name)}:
+                causes = why.method_result(history, self.trace[seq], name)
+                return f"What did your {name} decide on {self.trace[seq].node}?", causes
+            case {"ask": "role"}:
+                causes = why_replicas.role(history, node, seq)
+                return self._why_role(node, seq, is_old=causes[0].kind.startswith("still")), causes
+            case {"ask": "leader"}:
+                return f"Why hasn't {node} won?", Wait(history, seq).not_leader(node)
+            case {"ask": "result"}:
+                return self._result(node, seq)
+            case {"ask": "stake", "name": str(name)}:
+                return self._stake(name, seq, question.get("kind"))
+        raise Undetermined("The view asked an unknown question. Run the cell again.")
 
     def _check_run(self, seq: int) -> None:
         if seq < 0:
@@ -57,134 +138,177 @@ class Explainer(WhyNot):
         if self.trace.meta.get("record") is False or any(full):
             raise Undetermined("The trace leaves out the messages and timers of this moment.")
 
-    def _dispatch(self, question: Question, seq: int) -> None:
-        answer, node, log = self.answer, str(question.get("node")), question.get("log")
-        match question:
-            case {"ask": "event"}:
-                self._event(self.trace[seq])
-            case {"ask": "latest"}:
-                steps = (e for e in self.history.back_from(seq) if e.kind in (*STEPS, "drop"))
-                self._step(next((e for e in steps if not self._is_lost_at_once(e)), self.trace[0]))
-            case {"ask": "field", "name": str(name)}:
-                value = read(attrgetter(name), self.history.node_at(node, seq))
-                answer.title = f"Why is {node}'s {name} {glimpse(value)}?"
-                self.changed(node, aspects.field_aspect(name), seq)
-            case {"ask": "value", "name": str(name)}:
-                drawn = aspects.values_named(self.history.node_at(node, seq), name)
-                values = join_with_and(glimpse(one.value) for one in drawn) or "nothing"
-                answer.title = f"Why does {node} have {values} as “{name}”?"
-                self.changed(node, aspects.value_aspect(name), seq)
-            case {"ask": "entry", "index": int(index)}:
-                entry = aspects.entry_at(
-                    aspects.log_of(self.history.node_at(node, seq), log), index
-                )
-                verb = "no" if entry is None else "this"
-                answer.title = f"Why does {node} have {verb} entry {index}?"
-                self.changed(node, aspects.entry_aspect(index, log), seq, tells_changes=True)
-            case {"ask": "commit", "index": int(index)}:
-                self._commit(node, index, seq, log)
-            case {"ask": "method", "name": str(name)}:
-                answer.title = f"What did your {name} decide on {self.trace[seq].node}?"
-                self.decided(self.trace[seq], name)
-            case {"ask": "leader"}:
-                answer.title = f"Why hasn't {node} won?"
-                self.not_leader(node, seq)
-            case {"ask": "result"}:
-                self._result(node, seq)
-            case _:
-                raise Undetermined("The view asked an unknown question. Run the cell again.")
+    # --- Entries ---
 
-    def _is_lost_at_once(self, event: AnyEvent) -> bool:
-        return event.kind == "drop" and event.cause == event.seq - 1
+    def _entry(self, node: NodeId, index: int, seq: int, name: str | None) -> Found:
+        entry = aspects.entry_at(aspects.log_of(self.history.node_at(node, seq), name), index)
+        title = f"Why does {node} have {'no' if entry is None else 'this'} entry {index}?"
+        return title, why_replicas.stored(self.history, node, index, seq, name)
 
-    def _commit(self, node: NodeId, index: int, seq: int, name: str | None) -> None:
-        log = aspects.log_of(self.history.node_at(node, seq), name)
-        if log.committed is not None and log.committed >= index:
-            self.answer.title = f"Why did {node} commit entry {index}?"
-            self.changed(node, aspects.commit_aspect(index, name), seq)
-        elif log.committed is None or aspects.entry_at(log, index) is None:
-            self._dispatch({"ask": "entry", "node": node, "index": index, "log": name}, seq)
-        else:
-            self.answer.title = _why_uncommitted(node, index)
-            self.uncommitted(node, index, seq, name)
+    def _commit(self, node: NodeId, index: int, seq: int, name: str | None) -> Found:
+        """Answer a click on an entry with whatever is most remarkable about it."""
+        history, state = self.history, self.history.node_at(node, seq)
+        log = aspects.log_of(state, name)
+        entry = aspects.entry_at(log, index)
+        if log.committed is None or entry is None:
+            return self._entry(node, index, seq, name)
+        if log.committed < index:
+            return _why_uncommitted(node, index), Wait(history, seq).uncommitted(node, index, name)
+        causes = why_replicas.committed(history, node, index, seq, name)
+        if causes[0].kind == "overwrote":
+            return f"Why does {node} have this entry {index}?", causes
+        order = aspects.operation_in(entry)
+        first = why_replicas.earlier_order(state, order, name)
+        if first and first[1] != order:
+            facts = {"node": node, "operation": order, "first": first[1], "index": first[0]}
+            return f"Why was {name_order(order)} refused?", [cause("seat taken", **facts), *causes]
+        if why_replicas.is_noop(entry):
+            origin = why_replicas.stored(history, node, index, seq, name)[0]
+            while origin.kind == "copied" and origin.event:
+                origin = why_replicas.stored(
+                    history, origin.facts["src"], index, origin.event.seq, name
+                )[0]
+            return f"Why is entry {index} a no-op?", [origin, *causes]
+        return f"Why is entry {index} committed?", causes
 
-    def _event(self, event: AnyEvent) -> None:
+    # --- Events ---
+
+    def _lost(self, seq: int, moment: int) -> Found | None:
+        """If a message that was sent at `seq` is lost by the moment on display, say why."""
+        later = self.trace.events[seq + 1 : moment + 1] if self.trace[seq].kind == "send" else ()
+        drop = next((event for event in later if event.kind == "drop" and event.cause == seq), None)
+        return drop and self._event(drop)
+
+    def _event(self, event: AnyEvent) -> Found:
+        history, node = self.history, event.node or ""
+        if mark := next((mark for mark in self.damage if mark.seq == event.seq), None):
+            return self._damage(mark, mark.operations)
         if event.kind == "duplicate" and event.cause is not None:
-            self.say(f"The network made a copy of this message at {time_of(event)}.")
-            self._event(self.trace[event.cause])
-        elif event.kind in SENDS:
-            self.answer.title = _why_sent(event)
-            self.sent(event)
-        elif event.kind == "state" and self._is_new_role(event):
-            self.answer.title = _why_role(event)
-            self.changed(event.node or "", aspects.role_of, event.seq)
-        elif event.kind in OUTPUTS and event.cause is not None:
-            self._step(self.trace[event.cause])
-        elif event.fault is not None:
-            self.answer.title = f"{event.fault.describe()}. Why?"
-            self.say("This fault came from outside the protocol. No node's code decided it.")
-        else:
-            self._step(event)
-
-    def _step(self, event: AnyEvent) -> None:
-        """Explain the most important thing that a step did."""
+            title, causes = self._event(self.trace[event.cause])
+            return title, [causes[0], cause("copied by network", event), *causes[1:]]
         if event.kind == "drop":
-            self.answer.title = f"Why didn't {quoted(event.data['msg'])} reach {event.node}?"
-            ask = None if event.cause is None else about(self.trace[event.cause])
-            self.say(f"{event.data['src']} sent it, but {self.loss(event)}.", ask)
-            return
+            facts = {"message": event.data["msg"], "src": event.data["src"], "nodes": [node]}
+            fault, sent = loss(history, event), sender_of(history, event)
+            causes = [cause("never arrived", event, **facts, why=fault), fault]
+            if sent is not None:
+                causes.append(why.sent(history, sent)[0]._replace(kind="sent before"))
+            return f"Why didn't {quoted(event.data['msg'])} reach {node}?", causes
+        if event.kind == "return" and event.data["outcome"] == "info":
+            return self._result(node, event.seq)
+        if event.kind in why.SENDS:
+            if served := why_results.served_by(history, event):
+                return _why_result(served), why_results.result(history, served)
+            return _why_sent(event), why.sent(history, event)
+        if event.kind == "state" and self._is_new_role(event):
+            title = f"Why did {node} become {with_article(event.data)}?"
+            return title, why_replicas.role(history, node, event.seq)
+        if event.kind in OUTPUTS and event.cause is not None:
+            return self._step(self.trace[event.cause])
+        if event.fault is not None:
+            return f"{event.fault.describe()}. Why?", [cause("injected", event)]
+        return self._step(event)
+
+    def _step(self, event: AnyEvent) -> Found:
+        """Explain the most important thing that a step did."""
         step, node = self.history.step_of(event), event.node or ""
         outputs = self.history.outputs(event)
-        sends = [e for e in outputs if e.kind in SENDS]
+        marked = [e for e in outputs if any(mark.seq == e.seq for mark in self.damage)]
+        sends = [e for e in outputs if e.kind in why.SENDS]
         replies = [e for e in sends if answer_of(e.data.get("msg")) is not None]
         roles = [e for e in outputs if e.kind == "state" and self._is_new_role(e)]
         before, after = (aspects.log_of(one) for one in (step.before, step.after))
-        replaced = aspects.first_replaced(before, after)
-        if replaced is not None:
-            self._dispatch({"ask": "entry", "node": node, "index": replaced}, event.seq)
-        elif (after.committed or 0) > (before.committed or 0) and not replies:
-            self._commit(node, after.committed or 0, event.seq, None)
-        elif sends or roles:
-            self._event([*replies, *roles, *sends][0])
-        else:
-            changes = join_with_and(describe_changes(step)[:2])
-            self.answer.title = f"Why did {node} {'send' if step.changed else 'do'} nothing?"
-            if any(e.kind == "error" for e in outputs):
-                self.answer.title = f"Why did {node}'s code fail?"
-            elif changes:
-                self.answer.title = f"{node} {changes}, and sends nothing. Why?"
-            self.ignored(step)
+        if marked:
+            return self._event(marked[0])
+        if (replaced := aspects.first_replaced(before, after)) is not None:
+            return self._entry(node, replaced, event.seq, None)
+        if (after.committed or 0) > (before.committed or 0) and not replies and not roles:
+            index = after.committed or 0
+            causes = why_replicas.committed(self.history, node, index, event.seq)
+            return f"Why is entry {index} committed?", causes
+        if sends or roles:
+            return self._event([*replies, *roles, *sends][0])
+        title = f"Why did {node} {'send' if step.changed else 'do'} nothing?"
+        if any(e.kind == "error" for e in outputs):
+            title = f"Why did {node}'s code fail?"
+        elif changes := join_with_and(describe_changes(step)[:2]):
+            title = f"{node} {changes}, and sends nothing. Why?"
+        return title, why.ignored(self.history, step)
 
     def _is_new_role(self, event: StateEvent) -> bool:
         before = self.history.latest(event.seq - 1, event.node, "state")
         return before is not None and before.data.get("role") != event.data.get("role")
 
-    def _result(self, node: NodeId, seq: int) -> None:
+    def _why_role(self, node: NodeId, seq: int, *, is_old: bool = False) -> str:
+        status, down = self.history.status(node, seq), outage(self.history, node, seq)
+        if down and (down.kind == "crashed" or status.get("role") not in LEADER_ROLES):
+            return f"Why is {node} {'down' if down.kind == 'crashed' else 'paused'}?"
+        return f"Why is {node} {'still ' if is_old else ''}{with_article(status)}?"
+
+    # --- Operations and damage ---
+
+    def _stake(self, name: str, seq: int, kind: object) -> Found:
+        """Explain the damage to something that clients were granted, or else who has it."""
+        for mark in sorted(self.damage, key=lambda mark: (mark.kind != kind, -mark.seq)):
+            own = [at for at in mark.operations if getattr(self._operation(at), "key", 0) == name]
+            if own and mark.seq <= seq:
+                return self._damage(mark, own)
+        for event in self.history.back_from(seq):
+            if event.kind == "return" and event.data["value"] is True:
+                served = why_results.served_by(self.history, event)
+                if served and getattr(served.operation, "key", None) == name:
+                    return self._event(event)
+        raise Undetermined(f"Nobody has been granted {name}.")
+
+    def _operation(self, seq: int) -> Any:
+        return self.trace[seq].data.get("operation")
+
+    def _damage(self, mark: Damage, invoked: Sequence[int]) -> Found:
+        return self._why_damage(mark, invoked), why_results.damage(self.history, mark, invoked)
+
+    def _why_damage(self, mark: Damage, invoked: Sequence[int]) -> str:
+        match mark.kind, invoked:
+            case "oversold", [*_, last]:
+                return f"Why was {self._operation(last).key} sold twice?"
+            case "lost", [*_, last]:
+                return f"Why was {name_order(self._operation(last), is_acknowledged=True)} lost?"
+            case "stale", [*_, last]:
+                return f"Why did {self.trace[last].node} get a stale value?"
+        return f"What led to this {'duplicate' if mark.kind == 'duplicate' else 'violation'}?"
+
+    def _result(self, node: NodeId, seq: int) -> Found:
         """Explain why a node's latest operation has no result, or why its value isn't chosen."""
-        invoked = self.history.latest(seq, node, "invoke")
+        history = self.history
+        invoked = history.latest(seq, node, "invoke")
         if invoked is None or invoked.kind != "invoke":
             raise Undetermined(f"{node} hasn't asked for anything.")
-        self.answer.title = self._why_waiting(invoked, seq)
+        title = self._why_waiting(invoked, seq)
         chosen, requested = self._chosen(seq), _requested_value(invoked)
-        if chosen:
-            self.say(f"Enough nodes have voted for {join_with_and(chosen)} to choose it.")
-        if chosen is not None:
-            for event in self.between(invoked.seq, seq):
-                fields = fields_of(event.data["msg"]) if event.kind == "send" else {}
-                if event.node == node and "value" in fields and not self._is_reply(event):
-                    if distinct_line(fields["value"]) == requested:
-                        break
-                    self.say(f"{node} itself sent {quoted(event.data.get('msg'))}.", about(event))
-                    self.sent(event)
-                    return
-        ended = self.history.latest(seq, node, "invoke", "return")
-        if ended is not None and ended.kind == "return":
-            if ended.data["outcome"] != "info" and not (chosen and requested not in chosen):
-                self._event(ended)
-                return
-            self.say(f"{node} stopped waiting at {time_of(ended)}.", about(ended))
-            seq = max(invoked.seq, (ended.cause or ended.seq) - 1)
-        self.unanswered(invoked, seq)
+        known = [cause("chosen", values=chosen)] if chosen else []
+        for event in history.between(invoked.seq, seq) if chosen is not None else ():
+            fields = fields_of(event.data["msg"]) if event.kind == "send" else {}
+            if event.node == node and "value" in fields and not self._is_reply(event):
+                if (value := distinct_line(fields["value"])) == requested:
+                    break
+                inputs = (e for e in history.between(invoked.seq, event.seq) if e.node == node)
+                reports = (
+                    e
+                    for e in inputs
+                    if e.kind == "deliver" and leaves(fields["value"]) <= leaves(e.data["msg"])
+                )
+                lead = cause(
+                    "gave way", event, node=node, value=value, why=next(map(trigger, reports), None)
+                )
+                return title, [lead, *known, why.sent(history, event)[-1]]
+        ended = history.latest(seq, node, "invoke", "return")
+        if ended is None or ended.kind != "return":
+            return title, [*known, *Wait(history, seq).unanswered(invoked)]
+        if known and requested not in (chosen or ()):
+            return title, known
+        if ended.data["outcome"] != "info":
+            return self._event(ended)
+        lead, *rest = Wait(history, max(invoked.seq, (ended.cause or 0) - 1)).unanswered(invoked)
+        lead = cause("gave up because", ended, node=node, why=lead)
+        return f"Why did {node} give up?", [lead, trigger(self.trace[ended.cause or 0]), *rest]
 
     def _is_reply(self, event: AnyEvent) -> bool:
         """Whether a message only passes on the value that its step received."""
@@ -218,21 +342,30 @@ class Explainer(WhyNot):
             if "index" in question:
                 title = f"Why does {node} have this entry {question['index']}?"
                 found[title] = {**question, "ask": "entry"}
+            latest = {mark.kind: mark for mark in self.damage if mark.seq <= seq and not node}
+            for mark in latest.values():
+                found[self._why_damage(mark, mark.operations)] = about(self.trace[mark.seq])
             found |= list(self._open_matters(seq, node))[: SUGGESTIONS_MAX // 2]
+            found |= self._roles(seq, node)
             found |= self._recent_events(seq, node)
         found.pop(self.answer.title, None)
         return [Part(text=text, ask=ask) for text, ask in found.items()][:SUGGESTIONS_MAX]
 
+    def _is_overdue(self, event: AnyEvent, seq: int) -> bool:
+        waited_ms = self.trace[seq].at_ms - event.at_ms
+        return bool(self.trace.meta.get("by_hand")) or waited_ms >= OVERDUE_MS
+
     def _open_matters(self, seq: int, only: NodeId | None) -> Iterator[tuple[str, Question]]:
         for name, node in self.history.servers_at(seq).items():
-            if only not in (None, name) or self.outage(name, seq):
+            if only not in (None, name) or outage(self.history, name, seq):
                 continue
-            role, log = read(aspects.role_of, node), aspects.log_of(node)
-            if role == "candidate":
+            log = aspects.log_of(node)
+            if read(aspects.role_of, node) == "candidate":
                 yield f"Why hasn't {name} won?", {"ask": "leader", "node": name, "seq": seq}
-            if log.committed is not None and (role == "leader" or only):
-                index = log.committed + 1
-                if aspects.entry_at(log, index) is not None:
+            index = (log.committed or 0) + 1
+            if log.committed is not None and aspects.leads(node) and aspects.entry_at(log, index):
+                stored = self.history.last_change(name, aspects.entry_aspect(index), seq)
+                if only or stored is None or self._is_overdue(stored.event, seq):
                     ask = {"ask": "commit", "node": name, "index": index, "seq": seq}
                     yield _why_uncommitted(name, index), ask
         operations = [e for e in self.trace.of("invoke", "return", node=only) if e.seq <= seq]
@@ -241,25 +374,56 @@ class Explainer(WhyNot):
         chosen = self._chosen(seq)
         for client, event in invoked.items():
             has_lost = bool(chosen) and _requested_value(event) not in (None, *(chosen or ()))
-            if has_lost or latest[client].data.get("outcome", "info") == "info":
+            is_open = latest[client].data.get("outcome", "info") == "info"
+            if has_lost or (is_open and (only or self._is_overdue(event, seq))):
                 yield self._why_waiting(event, seq), {"ask": "result", "node": client, "seq": seq}
 
+    def _roles(self, seq: int, only: NodeId | None) -> Iterator[tuple[str, Question]]:
+        """Offer the role of each running leader, or of the one server that was clicked."""
+        leaders = list(why_replicas.leaders_at(self.history, seq))
+        for name in [only] if only else leaders:
+            down = outage(self.history, name, seq)
+            states = self.trace.of("state", node=name)
+            has_role = len({str(state.data.get("role")) for state in states}) > 1 or any(
+                leader
+                in (name, *why_replicas.peers_of(self.history, self.history.node_at(name, seq)))
+                for leader in leaders
+            )
+            if (has_role or down) if only else not (down and down.kind == "crashed"):
+                is_old = name in leaders[:-1] and why_replicas.role(self.history, name, seq)[
+                    0
+                ].kind.startswith("still")
+                yield (
+                    self._why_role(name, seq, is_old=is_old),
+                    {"ask": "role", "node": name, "seq": seq},
+                )
+
     def _recent_events(self, seq: int, only: NodeId | None) -> dict[str, Question]:
-        """Offer the latest message of each kind and the latest new roles. Refusals come first."""
-        kinds: dict[Any, tuple[int, str, Question]] = {}
-        for event in self.between(-1, seq):
-            if event.kind == "send" and only in (None, event.node) and event.data["dst"] != WORLD:
-                agrees = answer_of(event.data["msg"])
-                if (kind := (type(event.data["msg"]), agrees)) not in kinds:
-                    kinds[kind] = 0 if agrees is False else 2, _why_sent(event), about(event)
-        roles: dict[NodeId | None, Any] = {}
-        for state in (e for e in self.trace.of("state", node=only) if e.seq <= seq):
-            role = state.data.get("role")
-            if roles.setdefault(state.node, role) != role:
-                roles[state.node] = role
-                kinds[repr(role)] = 1 if role == "leader" else 2, _why_role(state), about(state)
-        ranked = sorted(kinds.values(), key=lambda item: (item[0], -item[2]["seq"]))
-        return {text: ask for _, text, ask in ranked}
+        """Offer the latest results and refusals, and other messages that aren't routine."""
+        sends: dict[tuple[type, bool | None], AnyEvent] = {}
+        results: dict[bool, AnyEvent] = {}
+        for event in self.history.between(seq - RECENT_EVENTS, seq):
+            if only in (None, event.node) and event.kind == "return":
+                if event.data["outcome"] != "info":
+                    is_granted = event.data["outcome"] == "ok" and event.data["value"] is not False
+                    results.setdefault(is_granted, event)
+            elif only in (None, event.node) and event.kind == "send" and event.data["dst"] != WORLD:
+                sends.setdefault((type(event.data["msg"]), answer_of(event.data["msg"])), event)
+        found: dict[str, Question] = {}
+        for event in [*(results[key] for key in sorted(results)), *sends.values()]:
+            if served := why_results.served_by(self.history, event):
+                found.setdefault(_why_result(served), about(event))
+            elif event.kind == "return" or answer_of(event.data.get("msg")) is False:
+                found[_why_sent(event)] = about(event)
+        has_log = any(
+            aspects.log_of(node).entries for node in self.history.servers_at(seq).values()
+        )
+        for event in sends.values() if only or not (has_log or results) else ():
+            if not is_routine(self.history, event) and not why_results.served_by(
+                self.history, event
+            ):
+                found[_why_sent(event)] = about(event)
+        return found
 
 
 def _requested_value(invoked: InvokeEvent) -> str | None:
@@ -271,8 +435,13 @@ def _why_uncommitted(node: NodeId, index: int) -> str:
     return f"Why hasn't {node} committed entry {index}?"
 
 
-def _why_role(event: StateEvent) -> str:
-    return f"Why did {event.node} become {event.data.get('title') or event.data.get('role')}?"
+def _why_result(served: why_results.Served) -> str:
+    order = served.operation
+    if isinstance(order, Buy) and type(served.value) is bool:
+        verb = "did {} get" if served.value else "was {} refused"
+        return f"Why {verb.format(order.customer)} {order.key}?"
+    reply = quoted(served.reply.data.get("msg"))
+    return f"Why did {served.server} answer {quoted(order)} with {reply}?"
 
 
 def _why_sent(event: AnyEvent) -> str:

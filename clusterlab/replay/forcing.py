@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from clusterlab.core.node import Send
 from clusterlab.replay.probe import Line, Probe
-from clusterlab.replay.reasons import REASONS_MAX, Reason, callers, conditions
+from clusterlab.replay.reasons import callers
 
 VALUES_MAX = 25_000
 """The most expressions to evaluate in the search for one blocking branch."""
@@ -39,11 +39,11 @@ def best_round(blocker: Line, is_exact: Goal) -> Line:
     return blocker
 
 
-def _branches(probe: Probe) -> list[Line]:
+def branches(probe: Probe, end: int | None = None) -> list[Line]:
     """Return a step's branches, last first, without those inside another branch's condition."""
     outermost = {
         line.syntax: line
-        for line in probe.lines
+        for line in probe.lines[:end]
         if [caller for caller in callers(line) if caller.truth is not None] == [line]
     }
     return sorted(outermost.values(), key=lambda line: -line.number)
@@ -52,12 +52,12 @@ def _branches(probe: Probe) -> list[Line]:
 def find_blocker(probes: list[Probe], goal: Goal) -> Line | None:
     """Return the first step's branch that is in the way of a goal, alone or else with a second."""
     budget, missed = VALUES_MAX, []
-    for line in (line for probe in probes for line in _branches(probe)):
+    for line in (line for probe in probes for line in branches(probe)):
         forced = Probe(line.frame.probe.step, forced=[line.number], has_texts=False)
         if goal(forced):
             return line
         known = {other.syntax for other in line.frame.probe.lines}
-        missed += [(line, new.number) for new in _branches(forced) if new.syntax not in known]
+        missed += [(line, new.number) for new in branches(forced) if new.syntax not in known]
         if (budget := budget - forced.count) < 0:
             return None
     for line, second in missed:
@@ -67,16 +67,3 @@ def find_blocker(probes: list[Probe], goal: Goal) -> Line | None:
         if (budget := budget - forced.count) < 0:
             break
     return None
-
-
-def reasons_for_silence(probe: Probe) -> list[Reason]:
-    """Return why a step did no more: its last branch, and any that skipped a send before that."""
-    branches = _branches(probe)
-    found = conditions(branches[0]) if branches else []
-    for line in branches[1:]:
-        if line.truth is False and line.frame is branches[0].frame:
-            forced = Probe(probe.step, forced=[line.number], has_texts=False)
-            leaves = isinstance(line.syntax.body[-1], ast.Return) and branches[0].truth
-            if not leaves and len(sends_of(forced)) > len(sends_of(probe)):
-                found = conditions(line) + found
-    return found[-REASONS_MAX:]

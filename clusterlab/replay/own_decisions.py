@@ -14,14 +14,14 @@ from typing import NamedTuple
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.node import Node, NodeId, Send
 from clusterlab.replay.agreement import STEPS
+from clusterlab.replay.changes import describe_difference
 from clusterlab.replay.disclosure import is_users_function
 from clusterlab.replay.forcing import sends_of
-from clusterlab.replay.probe import Frame, Probe
+from clusterlab.replay.probe import Frame, Probe, read
 from clusterlab.replay.reasons import callers, is_users
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.step_history import StepHistory, Undetermined, step_at
 from clusterlab.replay.steps import RecordedStep
-from clusterlab.replay.why import describe_changes
 
 METHODS_MAX = 8
 
@@ -79,7 +79,7 @@ class OwnDecisions:
         probe = Probe(self._history.verified(step), has_texts=False)
         frames = {line.frame.function.__name__: line.frame for line in reversed(probe.lines)}
         for name, frame in reversed(frames.items()):
-            if name in self.methods and is_users(frame) and (deed := _deed(frame)):
+            if name in self.methods and is_users(frame) and (deed := deed_of(frame)):
                 yield OwnDecision(step.event.seq, name, f"Your {name} on {step.node} {deed}.")
 
 
@@ -87,7 +87,17 @@ def _replies(sends: list[Send], to: NodeId | None) -> set[bool | None]:
     return {answer_of(send.msg) for send in sends if send.dst == to}
 
 
-def _deed(frame: Frame) -> str:
+def describe_changes(step: RecordedStep, names: list[str] | None = None) -> list[str]:
+    """Say what a step changed, in the protocol's own words if it has any."""
+    phrases: list[str] = []
+    for name in step.changed if names is None else names:
+        own = read(lambda node: node.describe_change(name, step.before), step.after)  # noqa: B023
+        old, new = step.before.__dict__[name], step.after.__dict__[name]
+        phrases += describe_difference(name, old, new) if own is None else [own]
+    return [phrase for phrase in phrases if phrase]
+
+
+def deed_of(frame: Frame) -> str:
     """Say what a call did, or return "" if it did nothing."""
     probe, step = frame.probe, frame.probe.step
     inside = {line for line in probe.lines if any(up.frame is frame for up in callers(line))}

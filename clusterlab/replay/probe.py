@@ -60,6 +60,8 @@ class Value:
     additions: tuple[Value, ...] = ()
     """What else went into a variable, such as appended items or the collection of a loop."""
     callee: Frame | None = None
+    raised: bool = True
+    """Whether an exception ended the evaluation."""
 
     def walk(self) -> Iterator[Value]:
         """Yield this value and all of its parts."""
@@ -135,7 +137,7 @@ class Frame:
         probe = self.probe
         value = probe.open[depth]
         del probe.open[depth:]
-        value.value = result
+        value.value, value.raised = result, False
         if probe.has_texts and not (callable(result) or isinstance(result, Node | ModuleType)):
             with suppress(Exception):  # a `__repr__` may fail, and an array has no truth value
                 value.text = glimpse(result)

@@ -3,7 +3,7 @@
 import ast
 import inspect
 import linecache
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 from typing import Any, NotRequired, TypeAlias, TypedDict
@@ -29,6 +29,9 @@ class Part(TypedDict):
     text: str
     ask: NotRequired[Question | None]
     """The question that a click asks next."""
+    seq: NotRequired[int]
+    """The event that a sentence is about."""
+    at_ms: NotRequired[float]
     function: NotRequired[str]
     code: NotRequired[str]
     result: NotRequired[str]
@@ -36,7 +39,7 @@ class Part(TypedDict):
     withheld: NotRequired[str]
 
 
-def quote(reasons: list[Reason], disclosure: Disclosure) -> list[Part]:
+def quote(reasons: Sequence[Reason], disclosure: Disclosure) -> list[Part]:
     """Describe reasons, the last one first. Withheld ones are merged, as their number is a hint."""
     parts: list[Part] = []
     for part in (_quote(reason, disclosure) for reason in reversed(reasons)):
@@ -55,7 +58,7 @@ def quote(reasons: list[Reason], disclosure: Disclosure) -> list[Part]:
 
 def _quote(reason: Reason, disclosure: Disclosure) -> Part:
     value, frame = reason.value, reason.value.line.frame
-    level, withheld = _level(frame, disclosure)
+    level, withheld = level_of(frame, disclosure)
     roots = [value] if reason.is_condition else [value, *chosen_by(value)]
     inputs: dict[str, Part] = {}
     for shown in (shown for root in roots for shown in _inputs(root, set())):
@@ -64,7 +67,7 @@ def _quote(reason: Reason, disclosure: Disclosure) -> Part:
     part = Part(text="", function=title, values=[*inputs.values()][:INPUTS_MAX])
     if level >= Level.WORDS:
         lines = [value.line, *(root.line for root in roots)]
-        if _level(reason.line.frame, disclosure)[0] >= Level.WORDS and not is_users(frame):
+        if level_of(reason.line.frame, disclosure)[0] >= Level.WORDS and not is_users(frame):
             lines += [reason.line] if reason.line.truth else []
         part["text"] = next(filter(None, map(comment_on, lines)), "") or _summary(frame, disclosure)
     if level is Level.CODE:
@@ -85,16 +88,16 @@ def _quote(reason: Reason, disclosure: Disclosure) -> Part:
     return part
 
 
-def _level(frame: Frame, disclosure: Disclosure) -> tuple[Level, str]:
-    """A function inside another function is as secret as that one."""
+def level_of(frame: Frame, disclosure: Disclosure) -> tuple[Level, str]:
+    """Return what may be shown of a call. A function inside another is as secret as that one."""
     level = disclosure.level(frame.function, frame.probe.node)
     if frame.call is not None and frame.function.__qualname__.split(".")[-2:-1] == ["<locals>"]:
-        return min(level, _level(frame.call.line.frame, disclosure))
+        return min(level, level_of(frame.call.line.frame, disclosure))
     return level
 
 
 def _title(frame: Frame, disclosure: Disclosure) -> str:
-    is_yours = is_users(frame) and _level(frame, disclosure)[0] is Level.CODE
+    is_yours = is_users(frame) and level_of(frame, disclosure)[0] is Level.CODE
     return f"your {frame.function.__name__}" if is_yours else frame.function.__name__
 
 
@@ -102,7 +105,7 @@ def _summary(frame: Frame, disclosure: Disclosure) -> str:
     """Return a docstring. A function that only passes a result on knows best what it is for."""
     call = frame.call
     if call and call in call.line.parts and isinstance(call.line.syntax, ast.Return):
-        is_open = _level(call.line.frame, disclosure)[0] >= Level.WORDS
+        is_open = level_of(call.line.frame, disclosure)[0] >= Level.WORDS
         if is_open and not is_users(frame) and (outer := _summary(call.line.frame, disclosure)):
             return outer
     return " ".join(inspect.cleandoc(frame.function.__doc__ or "").split("\n\n")[0].split())
@@ -110,6 +113,8 @@ def _summary(frame: Frame, disclosure: Disclosure) -> str:
 
 def _result(value: Value, *, is_condition: bool) -> str:
     """Say what an expression came to, as in `(1, 2) >= (1, 3) is false`."""
+    if value.raised:
+        return "raises an exception"
     if isinstance(value.syntax, ast.Compare | ast.Call) and type(value.value) is bool:
         filled = _filled(value)
         is_useful = filled != ast.unparse(value.syntax) and len(filled) <= FILLED_MAX
@@ -227,7 +232,9 @@ def _who_set(value: Value) -> Question | None:
     return None
 
 
-def listing(probe: Probe, reasons: list[Reason], disclosure: Disclosure) -> list[dict[str, Any]]:
+def listing(
+    probe: Probe, reasons: Sequence[Reason], disclosure: Disclosure
+) -> list[dict[str, Any]]:
     """Return every line that ran, function by function. A repeated line is listed once."""
     marked = {line for reason in reasons for line in (reason.line, reason.value.line)}
     shown: dict[ast.stmt, Line] = {}
@@ -240,7 +247,7 @@ def listing(probe: Probe, reasons: list[Reason], disclosure: Disclosure) -> list
     )
     functions = []
     for _, (*own,) in groupby(lines[:LINES_MAX], attrgetter("frame.source.tree")):
-        level, withheld = _level(own[0].frame, disclosure)
+        level, withheld = level_of(own[0].frame, disclosure)
         rows = [[_source(line), _remark(line), line in marked] for line in own]
         title = _title(own[0].frame, disclosure)
         functions.append(

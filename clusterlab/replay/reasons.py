@@ -2,8 +2,7 @@
 
 A line ran because of its guards: the conditions around it, and the earlier ones that could have
 left the function. A guard is followed through `and`, `or`, `not`, variables and calls, down to the
-comparisons that settled it, as in dynamic program slicing. All of these comparisons had a part in
-the outcome, so the ranking only chooses among true reasons.
+comparisons that settled it, as in dynamic program slicing. `deciding.py` chooses among them.
 """
 
 import ast
@@ -32,27 +31,62 @@ class Reason(NamedTuple):
     """False for an expression that chose a value."""
 
 
-def reasons_for(line: Line, message: object = None) -> list[Reason]:
-    """Return why a line ran, or why the message that it sent says what it says."""
+def reasons_for(line: Line) -> list[Reason]:
+    """Return what made a line's nearest guard let it run."""
+    return [reason for guard, _ in islice(guards_of(line), 1) for reason in conditions(guard)]
+
+
+def pickers(line: Line, message: object = None) -> tuple[list[Reason], bool]:
+    """Return the expressions that chose what a line sends or stores, and whether they suffice.
+
+    They do if they picked a yes or a no, or the kind of message.
+    """
     flags = [
         Reason(atom, line)
         for part in _fields_of(line, message)
         if type(part.value) is bool
         for atom in atoms(part)
     ]
-    if any(isinstance(flag.value.syntax, ast.Compare) for flag in flags):
-        return _distinct(flags)[-REASONS_MAX:]
+    inputs = [value for part in line.parts for value in inputs_of(part)]
+    tests = [
+        Reason(atom, line)
+        for value in inputs
+        if isinstance(value.syntax, ast.IfExp) and type(value.value) is type(message)
+        for atom in atoms(value.parts[0])
+    ]
+    if tests or any(isinstance(flag.value.syntax, ast.Compare) for flag in flags):
+        return _distinct(tests or flags)[-REASONS_MAX:], True
+    if failure := _failure_before(line):
+        return [Reason(failure, failure.line)], True
     selections = () if answer_of(message) is False else islice(_selections(line), 1)
-    found = (flags or [reason for value in selections for reason in _choice(value)])[-2:]
-    guards = list(_guards(line))
-    scores = {guard: _score(guard, n, encloses) for n, (guard, encloses) in enumerate(guards)}
-    for rank, guard in enumerate(sorted(scores, key=lambda guard: scores[guard], reverse=True)):
-        more = _distinct([*found, *conditions(guard)])
-        if not rank:
-            found += more[len(found) :][len(found) - REASONS_MAX :]
-        elif scores[guard] > 0 and len(more) <= REASONS_MAX:
-            found = more
-    return sorted(found, key=lambda reason: reason.line.number)
+    return (flags or [reason for value in selections for reason in _choice(value)])[-2:], False
+
+
+def lookups(line: Line) -> list[Reason]:
+    """Return the lookup in a `try` block that would have led elsewhere if it had failed."""
+    sources = {value.line.syntax for part in line.parts for value in inputs_of(part)}
+    for block in (one for one in line.frame.lines if isinstance(one.syntax, ast.Try)):
+        if any(_contains(block.syntax, source) for source in sources):
+            tried = (one for one in line.frame.lines if one.syntax in block.syntax.body)
+            values = (value for one in tried for part in one.parts for value in part.walk())
+            return [Reason(v, line) for v in values if isinstance(v.syntax, ast.Subscript)][:1]
+    return []
+
+
+def _failure_before(line: Line) -> Value | None:
+    """Return the expression whose exception led to a line, unless a `raise` statement did."""
+    sources = (value.line for part in line.parts for value in inputs_of(part))
+    for one in dict.fromkeys((*callers(line), *sources)):
+        if not one.frame.function.__code__.co_exceptiontable:
+            continue
+        handlers = (n for n in ast.walk(one.frame.source.tree) if isinstance(n, ast.ExceptHandler))
+        for handler in (n for n in handlers if _contains(n, one.syntax)):
+            ran = one.frame.lines[: one.frame.lines.index(one) + 1]
+            first = next(other for other in reversed(ran) if other.syntax is handler.body[0])
+            failed = one.frame.probe.lines[first.number - 1]
+            unfinished = [value for part in failed.parts for value in part.walk() if value.raised]
+            return unfinished[-1] if unfinished else None
+    return None
 
 
 def reasons_within(frame: Frame) -> list[Reason]:
@@ -141,9 +175,17 @@ def callers(line: Line) -> Iterator[Line]:
         yield (line := line.frame.call.line)
 
 
-def _guards(line: Line) -> Iterator[tuple[Line, bool]]:
+def guards_of(line: Line) -> Iterator[tuple[Line, bool]]:
+    """Yield a line's guards, nearest first, and whether each encloses it.
+
+    A `match` that picked one of the line's values counts too.
+    """
     for caller in callers(line):
         yield from _local_guards(caller)
+    sources = {value.line: None for part in line.parts for value in inputs_of(part)}
+    for guard, encloses in (pair for source in sources for pair in _local_guards(source)):
+        if encloses and isinstance(guard.syntax, ast.Match):
+            yield guard, True
 
 
 def _local_guards(line: Line) -> Iterator[tuple[Line, bool]]:
@@ -167,15 +209,16 @@ def _local_guards(line: Line) -> Iterator[tuple[Line, bool]]:
                 yield guard, False
 
 
-def _contains(outer: ast.stmt, inner: ast.stmt) -> bool:
+def _contains(outer: ast.stmt | ast.ExceptHandler, inner: ast.stmt) -> bool:
     return outer.lineno <= inner.lineno <= (outer.end_lineno or 0)
 
 
-def _score(guard: Line, distance: int, encloses: bool) -> float:
+def score(guard: Line, distance: int, *, encloses: bool) -> float:
     """Rate how much a guard tells a reader. Bookkeeping, such as a test for None, tells little."""
     tests = [reason.value for reason in conditions(guard)]
     inputs = [part for test in tests for part in inputs_of(test)]
     operators = [operator for test in tests for operator in getattr(test.syntax, "ops", ())]
+    counted = [part for part in inputs if isinstance(part.syntax, ast.Call)]
     settings = guard.frame.probe.node._config
     if all(test.field_name in settings for test in tests):
         return -10
@@ -190,6 +233,7 @@ def _score(guard: Line, distance: int, encloses: bool) -> float:
         (-1, bool(operators) and all(isinstance(op, ast.Is | ast.IsNot) for op in operators)),
         (-2.5, all(ast.unparse(test.syntax).startswith("isinstance(") for test in tests)),
         (-2.5, isinstance(guard.syntax, ast.While)),
+        (1, any(ast.unparse(part.syntax).startswith(("len(", "sum(")) for part in counted)),
     ]
     return sum(weight for weight, applies in points if applies) - 0.5 - 0.1 * distance
 

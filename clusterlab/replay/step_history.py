@@ -1,13 +1,14 @@
 """Find single steps of a long or growing run, without rerunning all steps before them."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache, partial
-from itertools import islice, starmap
+from itertools import islice, starmap, takewhile
+from typing import Any
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import CancelTimer, Node, NodeId, Step, step
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches
 from clusterlab.replay.checkpoints import Checkpoints
@@ -18,7 +19,9 @@ from clusterlab.replay.steps import RecordedStep
 
 CHOICES_MAX = 500
 """The most combinations of random choices to try for one step."""
-RECENT_EVENTS = 4_000
+WINDOW = 5_000
+"""The most events to search for messages that went missing."""
+RECENT_EVENTS = 500
 """How far back every step is searched for a change. Before that, checkpoints are compared first."""
 
 
@@ -33,6 +36,9 @@ class StepHistory:
         self.trace = trace
         self._checkpoints = checkpoints or Checkpoints(trace)
         self._stretch = lru_cache(maxsize=32)(lambda *given: list(self._rerun(*given)))
+        self._first = lru_cache(maxsize=512)(lambda *given: next(self._rerun(*given), None))
+        self._faults: list[AnyEvent] = []
+        self._searched = 0
 
     def _rerun(self, node: NodeId, start: Reconstruction, end: int) -> Iterator[RecordedStep]:
         return starmap(step_at, start._alone(node, end))
@@ -46,6 +52,22 @@ class StepHistory:
         """Yield the event `seq` and all earlier ones, newest first."""
         events = self.trace.events
         return (events[at] for at in range(seq, -1, -1))
+
+    def between(self, start: int, end: int) -> Iterator[AnyEvent]:
+        """Yield the latest events after `start` and up to `end`, newest first."""
+        return takewhile(lambda event: event.seq > start, islice(self.back_from(end), WINDOW))
+
+    def faults(self, seq: int) -> list[AnyEvent]:
+        """Return the faults and errors up to an event, newest first."""
+        new = self.trace.events[self._searched : seq + 1]
+        self._faults += [e for e in new if e.kind in FAULT_KINDS or e.kind == "error"]
+        self._searched += len(new)
+        return [event for event in reversed(self._faults) if event.seq <= seq]
+
+    def status(self, node: NodeId | None, seq: int) -> Mapping[str, Any]:
+        """Return what a node last reported about itself, up to an event."""
+        state = self.latest(seq, node, "state")
+        return state.data if state else {}
 
     def latest(self, seq: int, node: NodeId | None, *kinds: str) -> AnyEvent | None:
         """Return a node's latest event of these kinds, up to `seq`."""
@@ -88,7 +110,7 @@ class StepHistory:
         now, at = read(aspect, self.node_at(node, seq)), seq
         while at >= 0:
             start, end = self._checkpoints._around(at)
-            first = next(self._rerun(node, start, end), None)
+            first = self._first(node, start, min(end, len(self.trace)))
             if first and (seq - at < RECENT_EVENTS or read(aspect, first.before) != now):
                 for recorded in reversed(self.steps_near(node, at)):
                     if recorded.event.seq <= seq and read(aspect, recorded.before) != now:

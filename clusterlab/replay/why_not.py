@@ -1,8 +1,8 @@
-"""Answer "why not?" about something that a node is waiting for.
+"""Find out why something that a node is waiting for hasn't happened.
 
-An answer has two halves. The first is the node's latest step that could have reached the goal,
-which is found by rerunning its steps with one branch forced the other way, or else two. The second
-is what became of the messages that the node has exchanged since it began to wait.
+An answer has two halves. The first is the condition that stopped the node's latest step, which is
+found by rerunning its steps with one branch forced the other way, or else two. The second is what
+became of the messages that the node has exchanged since it began to wait.
 """
 
 from collections import defaultdict
@@ -10,216 +10,284 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any, NamedTuple
 
+from clusterlab.core.cluster import LEADER_ROLES
+from clusterlab.core.display import draw
 from clusterlab.core.display.sentences import answer_of
-from clusterlab.core.display.words import join_with_and, join_with_or
-from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace_events import AnyEvent, SendEvent
 from clusterlab.core.values import equal
 from clusterlab.replay import aspects
-from clusterlab.replay.changes import fields_of, glimpse
-from clusterlab.replay.forcing import (
-    Goal,
-    best_round,
-    fields_set_by,
-    find_blocker,
-    reasons_for_silence,
-    sends_of,
-)
+from clusterlab.replay.causes import Cause, cause
+from clusterlab.replay.changes import glimpse
+from clusterlab.replay.circumstances import loss, merged, obstacle, outage, trigger
+from clusterlab.replay.deciding import Decision
+from clusterlab.replay.figures import term_of
+from clusterlab.replay.forcing import Goal, best_round, fields_set_by, find_blocker, sends_of
 from clusterlab.replay.probe import Probe, read
-from clusterlab.replay.reasons import REASONS_MAX, conditions, reasons_for
-from clusterlab.replay.why import (
-    WINDOW,
-    Why,
-    about,
-    describe_input,
-    describe_restart,
-    quoted,
-    sending_line,
-    time_of,
-)
+from clusterlab.replay.reasons import REASONS_MAX, conditions
+from clusterlab.replay.step_history import WINDOW, StepHistory
+from clusterlab.replay.steps import RecordedStep
+from clusterlab.replay.why import ignored, origins, rerun, sent
+from clusterlab.replay.why_replicas import entry_facts, holders_of, leaders_at, peers_of, role
 
 STEPS_MAX = 16
 """How many of a node's latest different steps are examined, besides the first few of its wait."""
-FATES_MAX, ENTRIES_MAX = 5, 200
+FATES_MAX = 4
 ENDS = ("deliver", "drop")
-PEERS = "\0"
-"""Stands for the other nodes in a sentence, so that equal sentences can be merged."""
+MISSING = ("never arrived", "on its way")
 
 
-class Fate(NamedTuple):
-    """What became of a message."""
+class Wait:
+    """The causes of something that hasn't happened by event `seq`."""
 
-    peer: NodeId
-    text: str
-    event: AnyEvent
-    """The message that is missing, the step that didn't reply, or the reply."""
-    is_missing: bool = False
-    is_lost: bool = False
+    def __init__(self, history: StepHistory, seq: int) -> None:
+        self.history, self.trace, self.seq = history, history.trace, seq
 
-
-class WhyNot(Why):
-    """Writes one answer about something that hasn't happened by event `seq`."""
-
-    def uncommitted(self, node: NodeId, index: int, seq: int, log: str | None = None) -> None:
+    def uncommitted(self, node: NodeId, index: int, log: str | None = None) -> list[Cause]:
         """Explain why a node doesn't consider an entry committed."""
-        entry, is_committed = aspects.entry_aspect(index, log), aspects.commit_aspect(index, log)
-        nodes = self.history.servers_at(seq) | {node: self.history.node_at(node, seq)}
-        holders = [name for name in nodes if entry(nodes[name]) == entry(nodes[node])]
-        lacking = [
-            name
-            for name, other in nodes.items()
-            if type(other) is type(nodes[node])
-            and name not in holders
-            and aspects.log_of(other, log).start < index
-        ]
-        but = f", but not on {join_with_or(lacking)}" if lacking else ""
-        self.say(f"Entry {index} has been stored on {join_with_and(holders)}{but}.")
-        leaders = [name for name in holders if read(aspects.role_of, nodes[name]) == "leader"]
-        if knowing := [name for name in holders if is_committed(nodes[name])]:
-            self.say(f"It has been committed by {join_with_and(knowing)}, but {node} doesn't know.")
-            self._outages(seq, *knowing)
-        elif leaders and node not in leaders:
-            node = min(leaders, key=lambda name: bool(self.outage(name, seq)))
-            self.say(f"Its leader, {node}, hasn't committed it either.")
-        elif not leaders:
-            self.say("None of the nodes that have it is a leader.")
-        self._outages(seq, node)
-        stored = self.history.last_change(node, entry, seq)
-        since = self._after_restart(node, stored.event.seq if stored else 0, seq)
-        if node in leaders and (elected := self.history.last_change(node, aspects.role_of, seq)):
-            since = max(since, elected.event.seq)
-        fields = aspects.commit_fields(nodes[node], log)
+        history, seq, is_committed = self.history, self.seq, aspects.commit_aspect(index, log)
+        holders = holders_of(history, node, index, seq, log)
+        facts: dict[str, Any] = {"entry": entry_facts(holders[node], index, log)}
+        facts["holders"], leaders = list(holders), list(leaders_at(history, seq))
+        if knowing := [name for name in holders if is_committed(holders[name])]:
+            src = max(knowing, key=lambda name: name in leaders)
+            why = obstacle(history, src, node, seq)
+            return [cause("unaware", node=node, src=src, why=why, **facts), *filter(None, [why])]
+        if restart := self._restart(node, 0):
+            earlier, entry = (
+                history.node_at(node, restart.seq - 1),
+                aspects.entry_aspect(index, log),
+            )
+            if is_committed(earlier) and entry(earlier) == entry(holders[node]):
+                return [cause("forgot commit", node=node, **facts), trigger(restart)]
+        leading = [name for name in leaders if name in holders]
+        if leading and node not in leading:
+            node = leading[-1]
+        if down := outage(history, node, seq):
+            return [cause("stranded", node=node, why=down, **facts), down]
+        if not leading and any(e.data.get("role") in LEADER_ROLES for e in self.trace.of("state")):
+            return [cause("leaderless", **facts)]
+        return self._short_of_commit(holders, node, index, log, facts)
+
+    def _short_of_commit(
+        self,
+        holders: dict[NodeId, Node],
+        node: NodeId,
+        index: int,
+        name: str | None,
+        facts: dict[str, Any],
+    ) -> list[Cause]:
+        """Explain what a running node that may commit an entry still lacks."""
+        history, seq, state = self.history, self.seq, holders[node]
+        is_committed, fields = (
+            aspects.commit_aspect(index, name),
+            aspects.commit_fields(state, name),
+        )
+        changes = (aspects.entry_aspect(index, name), aspects.role_of)
+        steps = filter(None, (history.last_change(node, aspect, seq) for aspect in changes))
+        since = max((step.event.seq for step in steps), default=0)
+        fates = self._among_servers(node, since)
+        # The replies that are in flight show whether waiting for them would be enough.
+        coming = list(self._upcoming(state, fates))
+        will_commit = any(is_committed(probe.node) for probe in coming)
 
         def commits(probe: Probe) -> bool:
             return is_committed(probe.node) or not fields.isdisjoint(fields_set_by(probe))
 
         def commits_no_more(probe: Probe) -> bool:
-            return aspects.log_of(probe.node, log).committed == index
+            return aspects.log_of(probe.node, name).committed == index
 
-        self._stopped(node, since, seq, commits, "commit", commits_no_more)
-        self._report(fates := self._among_servers(node, since, seq))
-        if not knowing:
-            self._outages(seq, *sorted({*lacking} - {fate.peer for fate in fates}))
+        stopped = self._stopped(node, since, commits, commits_no_more)
+        log, quorum = aspects.log_of(state, name), aspects.quorum_of(state)
+        peers = peers_of(history, state)
+        unconfirmed = [peer for peer in peers if peer not in holders]
+        if log.match_index is not None:
+            unconfirmed = [peer for peer, at in log.match_index.items() if at < index]
+        blocked = [obstacle(history, node, peer, seq) for peer in unconfirmed]
+        facts |= {"node": node, "faults": merged(blocked), "lacking": unconfirmed}
+        leaders = list(leaders_at(history, seq))
+        later = leaders[leaders.index(node) + 1 :] if node in leaders else []
+        facts["rivals"] = [name for name in later if name in unconfirmed][-1:]
+        status, term = history.status(node, seq), term_of(aspects.entry_at(log, index))
+        is_old = term is not None and status.get("epoch", term) != term
+        age = [cause("older entry", node=node, term=term, status=status)] if is_old else []
+        if quorum is None:
+            kind = "only on" if unconfirmed else "confirming" if will_commit else "held back"
+            facts["why"] = next(iter(stopped), None)
+        else:
+            facts |= {"need": quorum[0], "total": quorum[1]}
+            confirmed = quorum[1] - len(unconfirmed)
+            is_stuck = quorum[1] - sum(map(bool, blocked)) < quorum[0]
+            if len(holders) < quorum[0]:
+                kind = "blocked short" if is_stuck else "short"
+            elif will_commit or (confirmed < quorum[0] and not is_old):
+                kind = "unconfirmed"
+                facts |= {"confirmed": confirmed, "faults": facts["faults"] if is_stuck else []}
+            else:
+                kind, facts["why"] = "not enough", next(iter((*age, *stopped)), None)
+                return [cause(kind, **facts), *stopped]
+        missing = [fate for fate in fates if fate.kind in MISSING[: 1 if any(blocked) else 2]]
+        return [cause(kind, **facts), *age, *facts["faults"], *self._report(missing), *stopped]
 
-    def not_leader(self, node: NodeId, seq: int) -> None:
+    def _upcoming(self, node: Node, fates: list[Cause]) -> Iterator[Probe]:
+        """Yield what a node would do with the messages that are on their way to it."""
+        for fate in fates:
+            if fate.kind == "on its way" and fate.event and fate.facts["nodes"] == [node.id]:
+                data = {"src": fate.event.node, "msg": fate.facts["message"]}
+                arrival: Any = fate.event._replace(kind="deliver", node=node.id, data=data)  # type: ignore[arg-type]
+                step = RecordedStep(0, arrival, node, node, now_ms=int(self.trace[self.seq].at_ms))
+                yield (probe := Probe(step, has_texts=False))
+                node = probe.node
+
+    def not_leader(self, node: NodeId) -> list[Cause]:
         """Explain why a node's latest attempt to become leader hasn't succeeded."""
-        self._outages(seq, node)
-        states = (e for e in self.between(-1, seq) if e.node == node and e.kind == "state")
-        candidacy = next((e for e in states if e.data.get("role") == "candidate"), None)
-        began = self.history.last_change(node, aspects.role_of, candidacy.seq if candidacy else seq)
-        since = began.event.seq if began else 0
-        role = read(aspects.role_of, self.history.node_at(node, seq))
-        if candidacy and role != "candidate":
-            self.say(f"{node} is now a {role}, and no longer a candidate.")
-            self.changed(node, aspects.role_of, seq)
-            seq = (self.answer.seq or seq) - 1
-        self._stopped(node, since, seq, _leads, "win")
-        self._report(self._among_servers(node, since, seq))
+        history, seq = self.history, self.seq
+        state = history.node_at(node, seq)
+        if read(aspects.role_of, state) != "candidate" or outage(history, node, seq):
+            return role(history, node, seq)
+        status = history.status(node, seq)
+        states = (e for e in history.between(-1, seq) if e.node == node and e.kind == "state")
+        same = [e for e in states if e.data.get("epoch") == status.get("epoch")]
+        began = history.last_change(node, aspects.role_of, seq)
+        since = max(same[-1].cause or 0 if same else 0, began.event.seq if began else 0)
+        fates = self._among_servers(node, since)
+        stopped = self._stopped(node, since, lambda probe: aspects.leads(probe.node))
+        refusals = [
+            sent(history, fate.event)
+            for fate in fates
+            if fate.kind == "replied" and fate.event and answer_of(fate.facts["message"]) is False
+        ]
+        peers = peers_of(history, state)
+        faults = merged(obstacle(history, node, peer, seq) for peer in peers)
+        reasons = [*(causes[0] for causes in refusals[:1]), *faults]
+        coming = [fate for fate in fates if fate.kind == "on its way"]
+        if any(not obstacle(history, f.facts["src"], f.facts["nodes"][0], seq) for f in coming):
+            reasons.append(cause("votes in flight"))
+        lead = cause(
+            "not won", node=node, reasons=reasons or self._report(fates)[:1] or stopped[:1]
+        )
+        for votes in aspects.figures_of(state):
+            if isinstance(votes, draw.Quorum) and (quorum := aspects.quorum_of(state)):
+                have = votes.have if isinstance(votes.have, int) else len(votes.have)
+                if have < quorum[0]:
+                    lead = cause("too few votes", **lead.facts, have=have, need=quorum[0])
+                break
+        code = [causes[-1] for causes in refusals[:1]]
+        return [lead, *self._report(fates), *code, *stopped]
 
-    def unanswered(self, invoked: AnyEvent, seq: int) -> None:
+    def unanswered(self, invoked: AnyEvent) -> list[Cause]:
         """Explain why an operation has no result."""
-        node, since = invoked.node or "", invoked.cause or invoked.seq
-        self._outages(seq, node)
-        if self._after_restart(node, since, seq) != since:
-            return
-        sent = [e for e in self._events(since, seq) if e.kind == "send" and e.node == node]
-        last = next(reversed(self._requests(sent)), None)
+        history, node, since = self.history, invoked.node or "", invoked.cause or invoked.seq
+        if down := outage(history, node, self.seq):
+            return [down]
+        if restart := self._restart(node, since):
+            return [trigger(restart)]
+        sends = [e for e in self._events(since) if e.kind == "send" and e.node == node]
+        last = next(reversed(self._requests(sends)), None)
         if last is None:
-            self.ignored(self.history.step_of(invoked))
-            return
-        asked = type(last.data.get("msg"))
+            return ignored(history, history.step_of(invoked))
 
         def moves_on(probe: Probe) -> bool:
-            sent = (effect.msg for effect in sends_of(probe))
-            return probe.step.src is not None and any(type(m) is not asked for m in sent)
+            kinds = (type(effect.msg) for effect in sends_of(probe))
+            return probe.step.src is not None and any(
+                k is not type(last.data["msg"]) for k in kinds
+            )
 
-        self._stopped(node, last.seq, seq, moves_on, "go on")
-        fates = self._fates_since(node, since, seq)
-        silent = [fate for fate in fates if fate.event.kind == "deliver"]
-        if silent and not self.reasons:  # redirects and retries only led up to this request
-            request = max(silent, key=lambda fate: fate.event.seq)
-            self._report([request], cites_refusals=False)
-            self._no_reply(request.event, invoked, seq)
-            fates = [fate for fate in fates if fate.is_missing]
-        self._report(fates)
+        fates = self._fates_since(node, since)
+        is_broadcast = sum(event.cause == last.cause for event in sends) > 1
+        stopped = self._stopped(node, last.seq, moves_on) if is_broadcast else []
+        if not is_broadcast and (missing := self._missing_leader(node)):
+            return [*missing, *self._report(fates)]
+        silent = [fate for fate in fates if fate.kind == "no reply"]
+        if silent and not stopped:  # redirects and retries only led up to this request
+            request = max((fate.event for fate in silent if fate.event), key=lambda e: e.seq)
+            lead, *rest = self._no_reply(request, invoked)
+            return [lead, trigger(request), *rest, *self._report(fates)]
+        report = self._report(fates)
+        latest = sorted(fates, key=lambda fate: fate.event.seq if fate.event else 0)[-1:]
+        reasons = report[:2] if is_broadcast else latest
+        lead = cause("waits", node=node, reasons=reasons, why=next(iter(stopped), None))
+        return [lead, *report, *stopped]
 
-    def _no_reply(self, request: AnyEvent, invoked: AnyEvent, seq: int) -> None:
+    def _missing_leader(self, client: NodeId) -> list[Cause]:
+        """If every leader is down or out of a client's reach, return why."""
+        leaders = list(leaders_at(self.history, self.seq))
+        faults = [obstacle(self.history, client, leader, self.seq) for leader in leaders]
+        if not leaders or not all(faults) or faults[-1] is None:
+            return []
+        if (down := outage(self.history, leaders[-1], self.seq)) is None:
+            return [cause("cut off", node=client, leader=leaders[-1], why=faults[-1]), faults[-1]]
+        servers = self.history.servers_at(self.seq)
+        candidates = [n for n in servers if read(aspects.role_of, servers[n]) == "candidate"]
+        election = self.not_leader(candidates[0])[:1] if candidates else []
+        return [cause("no leader", node=client, why=down), down, *election]
+
+    def _no_reply(self, request: AnyEvent, invoked: AnyEvent) -> list[Cause]:
         """Explain why a server hasn't replied to a request that it received."""
-        server, client = request.node or "", invoked.node
-        log = aspects.log_of(self.history.node_at(server, seq))
-        waiting = () if log.committed is None else range(aspects.last_index(log), log.committed, -1)
-        for index in islice(waiting, ENTRIES_MAX):
-            if _contains(aspects.entry_at(log, index), invoked.data.get("operation")):
-                self.say(f"The request is entry {index} in {server}'s log, and isn't committed.")
-                self.uncommitted(server, index, seq)
-                return
-        self._outages(seq, server)
-        copies = (e for e in self.trace.events[invoked.seq : seq + 1] if e.kind == "deliver")
+        history, server, client = self.history, request.node or "", invoked.node
+        if (down := outage(history, server, self.seq)) is not None:
+            return [cause("went down", node=server, why=down), down]
+        log = aspects.log_of(history.node_at(server, self.seq))
+        own = aspects.indexes_of(log, lambda other: equal(other, invoked.data.get("operation")))
+        if own and log.committed is not None and own[-1] > log.committed:
+            lead, *rest = self.uncommitted(server, own[-1])
+            return [cause("pending", node=server, why=lead), *rest]
         first = next(
             e
-            for e in copies
-            if e.node == server
+            for e in self.trace.events[invoked.seq : self.seq + 1]
+            if e.kind == "deliver"
+            and (e.node, e.data["src"]) == (server, client)
             and equal(e.data["msg"], request.data.get("msg"))
-            and e.data["src"] == client
         )
-        step = self.history.verified(self.history.step_of(first))
-        since = self._after_restart(server, first.seq, seq)
-        if not step.sends and since == first.seq:
-            self.ignored(step)
+        if restart := self._restart(server, first.seq):
+            return [cause("went down", node=server, why=trigger(restart)), trigger(restart)]
 
         def replies(probe: Probe) -> bool:
             return probe.step.src != client and any(m.dst == client for m in sends_of(probe))
 
-        self._stopped(server, since + 1, seq, replies, f"answer {client}")
+        step = history.verified(history.step_of(first))
+        if not step.sends and not step.changed:
+            return ignored(history, step)
+        stopped = self._stopped(server, first.seq + 1, replies)
+        fates = [f for f in self._fates_since(server, first.seq) if client not in f.facts["nodes"]]
+        report = self._report([fate for fate in fates if fate.facts.get("src") != client])
         clients = self.trace.meta.get("clients", ())
-        fates = (fate for fate in self._fates_since(server, since, seq) if fate.peer != client)
-        self._report([fate for fate in fates if fate.is_missing or fate.peer not in clients])
-        others = (name for name in clients if name != client)
-        self._outages(seq, *islice(others, FATES_MAX))
+        down_too = merged(outage(history, name, self.seq) for name in clients)
+        if not stopped and not step.sends:
+            return [*ignored(history, step), *down_too]
+        lead = cause("waits", node=server, reasons=report[:1], why=next(iter(stopped), None))
+        return [lead, *report, *down_too, *stopped]
 
-    def _outages(self, seq: int, *nodes: NodeId) -> None:
-        for outage in filter(None, (self.outage(node, seq) for node in nodes)):
-            self.say(f"{outage}.")
+    def _restart(self, node: NodeId, since: int) -> AnyEvent | None:
+        """Return a node's latest restart, if it came after an event."""
+        faults = (event for event in self.history.faults(self.seq) if event.seq > since)
+        return next((e for e in faults if (e.node, e.kind) == (node, "restart")), None)
 
-    def _events(self, since: int, seq: int) -> list[AnyEvent]:
+    def _events(self, since: int) -> list[AnyEvent]:
         """Return the events of a wait. The middle of a long wait is left out."""
-        middle = min(seq + 1, since + WINDOW)
-        events = self.trace.events
-        return events[since:middle] + events[max(middle, seq + 1 - WINDOW) : seq + 1]
+        middle, events = min(self.seq + 1, since + WINDOW), self.trace.events
+        return events[since:middle] + events[max(middle, self.seq + 1 - WINDOW) : self.seq + 1]
 
     # --- The condition that stopped it ---
 
     def _stopped(
-        self,
-        node: NodeId,
-        since: int,
-        seq: int,
-        goal: Goal,
-        deed: str,
-        is_exact: Goal | None = None,
-    ) -> None:
-        """Cite the condition that kept the latest possible step from reaching a goal."""
-        probes = [probe for probe in self._different_steps(node, since, seq) if not goal(probe)]
-        if blocker := find_blocker(probes, goal):
-            blocker = best_round(blocker, is_exact) if is_exact else blocker
-            probe = self.rerun(blocker.frame.probe.step)
-            event = probe.step.event
-            when = f"at {time_of(event)}, when {describe_input(event)}"
-            self.say(f"{node} had a chance to {deed} {when}.", about(event))
-            self.cite(probe, conditions(probe.lines[blocker.number])[-REASONS_MAX:])
+        self, node: NodeId, since: int, goal: Goal, is_exact: Goal | None = None
+    ) -> list[Cause]:
+        """Return the condition that kept the latest possible step from reaching a goal."""
+        probes = [probe for probe in self._different_steps(node, since) if not goal(probe)]
+        if (blocker := find_blocker(probes, goal)) is None:
+            return []
+        blocker = best_round(blocker, is_exact) if is_exact else blocker
+        probe = rerun(self.history, blocker.frame.probe.step)
+        reasons = conditions(probe.lines[blocker.number])[-REASONS_MAX:]
+        decision = Decision(probe, reasons, reasons)
+        faults = (one for one in origins(self.history, decision) if one.kind != "field set")
+        return [cause("decision", probe.step.event, decision=decision, is_blocker=True), *faults]
 
-    def _after_restart(self, node: NodeId, since: int, seq: int) -> int:
-        """Return where a node's memory of a wait begins."""
-        for event in self.faults(seq):
-            if event.seq > since and (event.node, event.kind) == (node, "restart"):
-                self.say(describe_restart(event))
-                return event.seq
-        return since
-
-    def _different_steps(self, node: NodeId, since: int, seq: int) -> Iterator[Probe]:
+    def _different_steps(self, node: NodeId, since: int) -> Iterator[Probe]:
         """Rerun a node's steps, newest first, and skip those that repeat a later one's branches."""
         inputs: dict[str, list[AnyEvent]] = defaultdict(list)
-        for event in self._events(since, seq):
+        for event in self._events(since):
             if event.node == node and event.kind in ("deliver", "fire"):
                 inputs[glimpse(event.data)].append(event)
         seqs = sorted({e.seq for same in inputs.values() for e in (same[0], same[-1])})
@@ -234,30 +302,30 @@ class WhyNot(Why):
 
     # --- The messages ---
 
-    def _report(self, fates: list[Fate], *, cites_refusals: bool = True) -> None:
-        """Say what became of some messages, the missing ones first."""
-        merged: dict[str, list[Fate]] = defaultdict(list)
-        cited = (reason.line.frame.probe.step for reason in self.reasons)
-        agreeing = {step.src for step in cited if answer_of(step.message) and step.changed}
-        for fate in sorted(fates, key=lambda fate: not fate.is_missing):
-            if fate.peer not in agreeing or fate.is_lost:  # its yes has been quoted already
-                merged[fate.text].append(fate)
-        for text, (fate, *alike) in islice(merged.items(), FATES_MAX):
-            peers = join_with_and(dict.fromkeys(one.peer for one in (fate, *alike)))
-            self.say(text.replace(PEERS, peers), about(fate.event))
-            for one in (fate, *alike[:FATES_MAX]) if cites_refusals else ():
-                if not one.is_missing and len(self.reasons) < REASONS_MAX:
-                    self._cite_refusal(one.event)
+    def _report(self, fates: list[Cause]) -> list[Cause]:
+        """Combine the fates that differ only in their node, and put the missing messages first."""
+        alike: dict[Any, Cause] = {}
+        for fate in sorted(fates, key=lambda f: (f.kind != MISSING[0], f.kind != MISSING[1])):
+            why, message = fate.facts.get("why"), fate.facts["message"]
+            content = type(message) if fate.kind in MISSING else glimpse(message)
+            key = fate.kind, fate.facts.get("src"), content, why and why.kind
+            first = alike.setdefault(key, fate)
+            facts = {**first.facts, "nodes": sorted({*first.facts["nodes"], *fate.facts["nodes"]})}
+            if why and "nodes" in why.facts:
+                facts["why"] = merged([first.facts["why"], why])[0]
+            alike[key] = first._replace(facts=facts)
+        return list(islice(alike.values(), FATES_MAX))
 
-    def _among_servers(self, node: NodeId, since: int, seq: int) -> list[Fate]:
-        clients = self.trace.meta.get("clients", ())
-        return [fate for fate in self._fates_since(node, since, seq) if fate.peer not in clients]
+    def _among_servers(self, node: NodeId, since: int) -> list[Cause]:
+        clients = {*self.trace.meta.get("clients", ())}
+        fates = self._fates_since(node, since)
+        return [f for f in fates if clients.isdisjoint((f.facts.get("src"), *f.facts["nodes"]))]
 
-    def _fates_since(self, node: NodeId, since: int, seq: int) -> list[Fate]:
+    def _fates_since(self, node: NodeId, since: int) -> list[Cause]:
         """Describe a node's latest exchange with each other node."""
         sends: dict[tuple[NodeId, NodeId], list[SendEvent]] = defaultdict(list)
         ends: dict[int | None, AnyEvent] = {}
-        for event in self.trace.events[since : seq + 1]:
+        for event in self.trace.events[since : self.seq + 1]:
             if event.kind == "send" and node in (event.node, event.data["dst"]):
                 sends[event.node or "", event.data["dst"]].append(event)
             elif event.kind in ENDS and event.cause is not None:
@@ -267,7 +335,7 @@ class WhyNot(Why):
                     ends[original] = event
         peers = sorted({name for route in sends for name in route} - {WORLD})
         requests = self._requests([event for peer in peers for event in sends[node, peer]])
-        exchanges = (_Exchange(self, peer, sends[peer, node], ends, seq) for peer in peers)
+        exchanges = (_Exchange(self.history, peer, sends[peer, node], ends) for peer in peers)
         return [fate for exchange in exchanges for fate in exchange.fates(requests)]
 
     def _requests(self, sends: list[SendEvent]) -> list[SendEvent]:
@@ -279,43 +347,30 @@ class WhyNot(Why):
         }
         return [event for event in sends if type(event.data["msg"]) in kinds]
 
-    def _cite_refusal(self, event: AnyEvent) -> None:
-        """Cite the reason for a no. A step that changes nothing and doesn't say yes is a no too."""
-        step = self.history.step_of(event)
-        agrees = answer_of(event.data["msg"]) if event.kind == "send" else None
-        if agrees or (agrees is None and step.changed):
-            return
-        probe = self.rerun(step)
-        if event.kind == "send":
-            line, message = sending_line(probe, event)
-            reasons = [r for r in reasons_for(line, message) if r.is_condition][-1:] if line else []
-        else:
-            reasons = reasons_for_silence(probe)[:1]
-        cited = {reason.value.syntax for reason in self.reasons}
-        self.cite(probe, [reason for reason in reasons if reason.value.syntax not in cited])
-
 
 class _Exchange(NamedTuple):
     """The messages between a waiting node and one peer."""
 
-    why: Why
+    history: StepHistory
     peer: NodeId
     from_peer: list[SendEvent]
     ends: dict[int | None, AnyEvent]
     """The delivery or loss of each message, by the event that sent it."""
-    seq: int
 
-    def fates(self, sends: list[SendEvent]) -> list[Fate]:
+    def fates(self, sends: list[SendEvent]) -> list[Cause]:
         """Describe the latest request that is no longer in flight, and one missing message."""
         to_peer = [event for event in sends if event.data["dst"] == self.peer]
         kind = type(to_peer[-1].data["msg"]) if to_peer else None
         requests = [event for event in to_peer if type(event.data["msg"]) is kind]
         latest = (self._ended(requests) or requests)[-1:]
         fates = [self._fate(request) for request in latest]
-        if any(fate.is_missing for fate in fates):
+        if any(fate.kind in MISSING for fate in fates):
             first = self._fate(requests[0])  # later ones may be mere heartbeats
-            is_alike = first.is_missing and first.event.node == fates[0].event.node == self.peer
-            return [first] if is_alike and first.is_lost == fates[0].is_lost else fates
+            is_alike = (first.kind, first.facts.get("src")) == (
+                fates[0].kind,
+                fates[0].facts["src"],
+            )
+            return [first] if is_alike else fates
         others = [
             request
             for request in (*requests[-1:], *requests[:1])
@@ -323,48 +378,26 @@ class _Exchange(NamedTuple):
         ]
         inbound = [*self._ended(self.from_peer)[-1:], *self.from_peer[-1:]]
         candidates = [*map(self._fate, others), *map(self._missing, inbound)]
-        return fates + [fate for fate in candidates if fate and fate.is_missing][:1]
+        return fates + [fate for fate in candidates if fate and fate.kind in MISSING][:1]
 
     def _ended(self, sends: list[SendEvent]) -> list[SendEvent]:
         return [event for event in sends if event.seq in self.ends]
 
-    def _fate(self, sent: SendEvent) -> Fate:
-        if missing := self._missing(sent):
+    def _fate(self, request: SendEvent) -> Cause:
+        if missing := self._missing(request):
             return missing
-        arrived = self.ends[sent.seq]
+        arrived = self.ends[request.seq]
         reply = next((event for event in self.from_peer if event.seq > arrived.seq), None)
         if reply is None:
-            text = f"{PEERS} received {quoted(sent.data['msg'])}, and sent nothing back."
-            crashes = (e for e in self.why.faults(self.seq) if e.kind in ("kill", "error"))
-            crash = next((e for e in crashes if e.node == self.peer and e.seq > arrived.seq), None)
-            text += f" {self.peer} crashed at {time_of(crash)}." if crash else ""
-            return Fate(self.peer, text, arrived)
-        verb = "answered" if reply.cause == arrived.seq else "sent"
-        answered = Fate(self.peer, f"{PEERS} {verb} {quoted(reply.data['msg'])}.", reply)
-        return self._missing(reply) or answered
+            return cause("no reply", arrived, nodes=[self.peer], message=request.data["msg"])
+        replied = cause("replied", reply, nodes=[self.peer], message=reply.data["msg"])
+        return self._missing(reply) or replied
 
-    def _missing(self, sent: SendEvent) -> Fate | None:
-        end, dst = self.ends.get(sent.seq), sent.data["dst"]
-        if sent.node == self.peer:
-            message = f"{quoted(sent.data['msg'])} from {PEERS} to {dst}"
-        else:
-            message = f"{sent.node}'s {type(sent.data['msg']).__name__} to {PEERS}"
+    def _missing(self, send: SendEvent) -> Cause | None:
+        end = self.ends.get(send.seq)
+        facts = {"message": send.data["msg"], "src": send.node, "nodes": [send.data["dst"]]}
         if end is None:
-            outage = self.why.outage(dst, self.seq)
-            text = f"{message} is still on its way{outage and f', and {outage}'}."
-        elif end.kind == "drop":
-            text = f"{message} never arrived: {self.why.loss(end)}."
-        else:
-            return None
-        return Fate(self.peer, text, sent, is_missing=True, is_lost=end is not None)
-
-
-def _leads(probe: Probe) -> bool:
-    return bool(read(aspects.role_of, probe.node) == "leader")
-
-
-def _contains(entry: Any, operation: Any, depth: int = 3) -> bool:
-    inside = entry if type(entry) is tuple else fields_of(entry).values()
-    return equal(entry, operation) or (
-        depth > 0 and any(_contains(part, operation, depth - 1) for part in inside)
-    )
+            return cause("on its way", send, **facts)
+        if end.kind == "drop":
+            return cause("never arrived", send, **facts, why=loss(self.history, end))
+        return None

@@ -11,11 +11,12 @@ from clusterlab.core.errors import is_user_code
 from clusterlab.core.trace import Trace
 from clusterlab.replay.disclosure import Disclosure, classes_of, is_puzzle
 from clusterlab.replay.drawings import Drawings
-from clusterlab.replay.explainer import Explainer
+from clusterlab.replay.explainer import Answer, Explainer
 from clusterlab.replay.own_decisions import OwnDecisions
 from clusterlab.replay.quoting import Part, Question
 from clusterlab.replay.step_history import StepHistory
-from clusterlab.replay.why import Answer, time_of
+from clusterlab.replay.why_results import Damage
+from clusterlab.views.damage import damage_in
 from clusterlab.views.values import FieldHistory
 from clusterlab.workspace.progress import latest_values
 
@@ -25,7 +26,7 @@ REPLAY_S = 10.0
 """The time budget for counting the decisions of a recorded run."""
 SAVED_MAX = 60
 """The most chapters whose answers a page stores."""
-OWN_CAUSES_MAX = 3
+OWN_CAUSES_MAX = 4
 _OUTPUT_CALLS = frozenset(("print", "debug", "info", "warning", "error"))
 
 
@@ -118,7 +119,9 @@ class Explanations:
         earlier = [decision for decision in self._decisions.found if decision.seq <= seq]
         return [
             Part(
-                text=f"{time_of(self._trace[at])}: {text}",
+                text=text,
+                seq=at,
+                at_ms=self._trace[at].at_ms,
                 ask={"ask": "method", "name": method, "seq": at},
             )
             for at, method, text in earlier[-OWN_CAUSES_MAX:]
@@ -128,10 +131,13 @@ class Explanations:
         self, question: Question, disclosure: Disclosure, *, suggests: bool = False
     ) -> dict[str, Any]:
         try:
-            explainer = Explainer(self._history, disclosure, self.drawings)
+            marks = (mark for mark in damage_in(self._trace) if mark.amount > 0)
+            damage = [Damage(mark.seq, mark.kind, mark.text, mark.operations) for mark in marks]
+            explainer = Explainer(self._history, disclosure, self.drawings, damage)
             answer = Answer() if question["ask"] == "list" else explainer.reply(question)
-            if question.get("is_violation"):
-                answer.parts[:0] = self._own_causes(int(question["seq"]))
+            if "violation" in question and (own := self._own_causes(int(question["seq"]))):
+                lead, *rest = answer.parts
+                answer.parts = [lead, *own, *(part for part in rest if "function" in part)]
             return {**asdict(answer), "others": explainer.suggestions(question) if suggests else []}
         except Exception as error:  # noqa: BLE001 - a click has no cell to show a traceback
             text = f"The cause can't be determined, because rerunning the step raised {error!r}."

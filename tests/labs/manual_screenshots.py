@@ -57,7 +57,7 @@ def take_screenshots(page: Page) -> None:
         page.wait_for_timeout(1600)
     view.screenshot(path=FOLDER / "guided-replay.png")
     view.locator("[data-do=why]").click()
-    view.locator(".cl-whyquote").wait_for()
+    view.locator(".cl-whylead").wait_for()
     view.locator(".cl-why").screenshot(path=FOLDER / "why.png")
     view = run_next_cell(page)
     page.locator(".cl-violating").wait_for()

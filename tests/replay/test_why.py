@@ -1,5 +1,6 @@
 """The answers to "why?" and "why not?" come from the code, are true, and give nothing away."""
 
+import inspect
 import json
 import linecache
 from dataclasses import asdict, replace
@@ -9,6 +10,7 @@ import pytest
 
 from clusterlab import (
     Buy,
+    Client,
     Cluster,
     Message,
     Network,
@@ -21,18 +23,21 @@ from clusterlab import (
     volatile,
 )
 from clusterlab._authoring.release import exercise_table
-from clusterlab.core.node import Save
+from clusterlab.core.node import WORLD, Save
 from clusterlab.course import puzzles
+from clusterlab.course.lab_12_cap.puzzles import available_store
 from clusterlab.course.lab_21_bug_hunt.exercises import RUNS
 from clusterlab.course.lab_21_bug_hunt.models import ForgetsCommitsAsCandidate
 from clusterlab.fuzz.fuzzer import run_seed
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.paxos import Propose, paxos_cluster
+from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.replay.disclosure import TABLE, Disclosure
 from clusterlab.replay.explainer import Explainer
 from clusterlab.replay.own_decisions import OwnDecisions
 from clusterlab.replay.probe import Probe
 from clusterlab.replay.step_history import StepHistory
+from clusterlab.views.damage import damage_in
 
 EXERCISES = [row["name"] for row in json.loads(TABLE.read_text(encoding="utf-8"))]
 GRADUATE, BEGINNER = Disclosure(EXERCISES, True), Disclosure((), True)
@@ -120,7 +125,8 @@ def test_a_candidate_learns_of_the_refusal_and_of_the_crash():
     trace = stale_candidate()
     answer = ask(trace, ask="leader", node=refusals(trace)[0].data["dst"])
     assert "(1, 1) >= (1, 2) is false" in results(answer)
-    assert f"never arrived: {trace.of('kill')[0].node} crashed" in sentences(answer)
+    assert "log is less up to date" in answer.parts[0]["text"]
+    assert f"{trace.of('kill')[0].node} crashed" in answer.parts[0]["text"]
 
 
 def figure_8():
@@ -145,8 +151,7 @@ def test_a_waiting_client_is_traced_to_the_partition_without_disturbing_the_clus
         cluster.run(100)
         if is_asked:
             answer = ask(cluster.trace, ask="result", node="c1")
-            assert f"The request is entry 3 in {leader}'s log" in sentences(answer)
-            assert "never arrived: the network was partitioned" in sentences(answer)
+            assert "1 of 3 servers and needs 2, but a partition" in answer.parts[0]["text"]
             assert results(answer) == ["2 > 2 is false"]
         cluster.run(1000)
         traces.append(cluster.trace.digest())
@@ -162,7 +167,7 @@ def test_a_value_is_not_chosen_for_lack_of_votes_or_because_another_was_reported
     cluster.run(40)
     answer = ask(cluster.trace, ask="result", node="p1")
     assert answer.title == "Why isn't p1's value Ada chosen?"
-    assert "the link from p1 to a2 was blocked" in sentences(answer)
+    assert "the link from p1 to a2 and a3 was blocked" in sentences(answer)
     cluster.kill("p1")
     cluster.submit("p2", Propose("Bob"))
     cluster.run(90)
@@ -223,7 +228,7 @@ def knock(body, cell, *, nested=False):
 
     cluster = Cluster([(House if nested else names["Door"])("door"), Guest("g")], engine="sim")
     cluster.run(100)
-    return cluster.trace, {"ask": "event", "seq": cluster.trace.of("send", node="door")[0].seq}
+    return cluster.trace, {"ask": "event", "seq": cluster.trace.of("deliver", node="door")[0].seq}
 
 
 @pytest.mark.parametrize("nested", [False, True])
@@ -231,6 +236,24 @@ def knock(body, cell, *, nested=False):
 def test_every_way_of_writing_a_rule_gives_its_comparison(style, nested):
     trace, question = knock(STYLES[style], f"<cell {style}>", nested=nested)
     assert results(ask(trace, **question))[0] == "15 < 18 is true"
+
+
+PICKED = {
+    "branches": "if m.age < self.limit:\n r = Verdict(False)\nelse:\n r = m\nself.send(src, r)",
+    "expression": "self.send(src, Verdict(False) if m.age < self.limit else m)",
+    "helper": "def pick():\n if m.age < self.limit:\n  return Verdict(False)\n return m\n"
+    "self.send(src, pick())",
+    "raise": "try:\n if m.age < self.limit:\n  raise KeyError\nexcept KeyError:\n self.no(src)",
+    "idle guard": "if m.age < self.limit:\n if src:\n  self.no(src)\n else:\n  self.no(src)",
+    "silence": "if not m.age < self.limit:\n self.no(src)\nif self.limit > 99:\n self.limit = 0",
+}
+
+
+@pytest.mark.parametrize("style", PICKED)
+def test_the_first_sentence_names_the_condition_that_changes_the_outcome(style):
+    trace, _ = knock(PICKED[style], f"<cell picked {style}>")
+    answer = ask(trace, ask="event", seq=trace.of("deliver", node="door")[0].seq)
+    assert answer.parts[0]["text"].endswith("the message's age (15) is less than its limit (18).")
 
 
 @pytest.mark.parametrize("edit", [("<", "<="), ("class", "\n\nclass"), ("not young", "young")])
@@ -265,6 +288,64 @@ def test_a_probe_does_exactly_what_the_original_functions_do(name):
             .reply({"ask": "event", "seq": event.seq})
             .is_undetermined
         )
+
+
+# --- Causes across nodes ---
+
+
+def causes(trace, **question):
+    marks = [mark for mark in damage_in(trace) if mark.amount > 0]
+    return Explainer(StepHistory(trace), BEGINNER, None, marks).find(
+        {"seq": len(trace), **question}
+    )[1]
+
+
+def kinds(found):
+    return [cause.kind for cause in found]
+
+
+def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
+    pair = Cluster(PrimaryBackup.pair(), engine="sim")
+    pair.run_until_leader()
+    for office, server in (("west", "n1"), ("east", "n2")):
+        pair.add_client(Client(office, servers=(server,)))
+    pair.run(150)
+    pair.partition(["n1"], ["n2"])
+    pair.run(300)
+    for office, seat, customer in (("west", 7, "Ada"), ("east", 7, "Bob"), ("east", 7, "Cy")):
+        pair.invoke(office, Buy(seat, customer))
+    twice = causes(pair.trace, ask="stake", name="seat 7")
+    assert kinds(twice) == ["sold twice", "alone", "alone", "partition", "took over"]
+    refusal = causes(pair.trace, ask="result", node="east")[0]
+    assert refusal.facts["first"] == Buy(7, "Bob")
+    crown = causes(pair.trace, ask="role", node="n1")[0]
+    assert (crown.facts["rival"], crown.facts["why"].kind) == ("n2", "partition")
+
+    pair.heal()
+    pair.run(200)
+    lost = causes(pair.trace, ask="stake", name="seat 7", kind="lost")[0]
+    assert (lost.facts["operation"], lost.facts["leader"]) == (Buy(7, "Ada"), "n2")
+    assert kinds(causes(pair.trace, ask="commit", node="n1", index=2))[0] == "overwrote"
+    offered = Explainer(StepHistory(pair.trace), BEGINNER).suggestions({"seq": 10**6, "node": "n2"})
+    assert not [part for part in offered if "nothing to add" in part["text"]]
+
+
+def test_a_stale_read_is_traced_to_the_update_in_flight():
+    game = available_store()
+    for route in (("west", "n1"), ("n1", "west"), (WORLD, "east"), ("east", "n3"), ("n3", "east")):
+        game.deliver(*route)
+    stale = causes(game.trace, ask="latest")[0]
+    assert (stale.kind, stale.facts["why"].kind) == ("stale", "in flight")
+
+
+def test_every_declared_meaning_is_about_code_that_exists():
+    classes, pending = set(), [Node]
+    while pending:
+        classes.add(cls := pending.pop())
+        pending += cls.__subclasses__()
+    for cls in (cls for cls in classes if cls.__module__.startswith("clusterlab.protocols")):
+        for key in vars(cls).get("_meanings", ()):
+            assert key.removeprefix("not ") in inspect.getsource(inspect.getmodule(cls)), cls
 
 
 # --- Giving nothing away ---

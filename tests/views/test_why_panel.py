@@ -38,6 +38,7 @@ def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
     panel.get_by_role("button", name="No, I do not vote").click()
     relay(screen, view)
     assert panel.locator("samp").inner_text() == "1 >= 2 is false"
+    assert "according to your is_up_to_date" in panel.locator(".cl-whylead").inner_text()
     refused_at = screen.js("view.cursor.seq")
 
     panel.get_by_role("button", name="last_log_index = 2").click()
@@ -51,7 +52,7 @@ def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
     box = page.locator("svg text", has_text="x=1").last.bounding_box()
     page.mouse.click(box["x"] + 4, box["y"] + 4)
     relay(screen, view)
-    assert "entry 2?" in panel.locator("strong").inner_text()
+    assert "entry 2" in panel.locator("strong").inner_text()
 
     page.keyboard.press("Escape")
     assert panel.is_hidden()
@@ -104,9 +105,11 @@ def test_a_counterexample_leads_to_the_learners_line(name, answer):
     def parts(question):
         return explanations.answer({"view": "", "number": 1, "question": question})["parts"]
 
-    violation = parts({"ask": "event", "seq": len(feedback.trace) - 1, "is_violation": True})
-    decision = [part for part in violation if ": Your " in part["text"]][-1]
-    assert parts(decision["ask"])[1]["result"] == "1 >= 1 is true"
+    violation = parts(
+        {"ask": "event", "seq": len(feedback.trace) - 1, "violation": "It is violated"}
+    )
+    decision = [part for part in violation if part["text"].startswith("Your ")][-1]
+    assert "1 >= 1 is true" in [part.get("result") for part in parts(decision["ask"])]
     assert not feedback.trace.nodes, "the view must not run the learner's code unasked"
 
 

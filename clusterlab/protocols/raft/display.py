@@ -11,6 +11,32 @@ from clusterlab.core.spec import Buy, Put
 from clusterlab.protocols.raft.interface import RaftServer
 from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, Entry
 
+MEANINGS = {
+    "m.term < self.current_term": "{src} is still in term {0}, and {node} is already in term {1}",
+    "not self.voted_for in (None, candidate)": "{node} has already voted for {0} in term {m.term}",
+    "not self.is_up_to_date(m)": "{src}'s log is less up to date than {node}'s",
+    "self.is_up_to_date(m)": "{node} hadn't voted for anyone else in term {m.term}, and {src}'s "
+    "log is up to date",
+    "term > self.current_term": "{node} learned from {src} that the newer term {0} has begun",
+    "self.is_quorum(self.votes)": "{node} got the votes of a majority ({0})",
+    "not self.is_quorum(self.votes)": "{node} has only the votes of {0}, which is no majority",
+    "not self.has_entry(m.prev_log_index, m.prev_log_term)": "{node} doesn't have the entry that "
+    "comes just before the new ones (entry {0} of term {1})",
+    "acknowledge": "{node} accepts {src} as the leader, and its log now matches {src}'s as far "
+    "as the message reaches",
+    "follow": "{src} has won the election for term {m.term}",
+    "become_candidate": "{node}'s election timeout expired, so it started an election for term "
+    "{self.current_term}",
+    "replicate": "{node} is the leader, and has entries that this follower hasn't confirmed",
+    "on_heartbeat_due": "{node} is the leader, and sends a heartbeat every {self.heartbeat_ms} ms "
+    "so that its followers don't start an election",
+    "self.role != LEADER": "{node} isn't the leader",
+    "not self.is_current(m.term)": "the reply is from the earlier term {0}",
+    "not self.role == CANDIDATE": "{node} is no longer a candidate",
+    "not m.granted": "{src} refused its vote",
+}
+"""What Raft's conditions and methods mean, for the answers to "Why?"."""
+
 
 def status(server: RaftServer) -> dict[str, Any]:
     """The role, term and label that views show for a server."""

@@ -86,6 +86,8 @@ class Raft(Node):
     entries_max: int = 256
     batch_delay_ms: int | None = None
 
+    _meanings = display.MEANINGS
+
     # --- 1. State ---------------------------------------------------------------------------------
 
     # Fig. 2: "Persistent state on all servers: (Updated on stable storage before responding to

@@ -17,11 +17,17 @@ falls back to asynchronous replication.
 
 from __future__ import annotations
 
+from typing import ClassVar
+
 from clusterlab.protocols.replication.store import Store
 
 
 class Asynchronous(Store):
     """A store that acknowledges a write as soon as the primary has it."""
+
+    _meanings: ClassVar = {
+        "committable_length": "{node} replicates asynchronously, and doesn't wait for a backup"
+    }
 
     def committable_length(self) -> int:
         """Return the length of the whole log, regardless of how much the standbys have."""

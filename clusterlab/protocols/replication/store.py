@@ -15,7 +15,7 @@ cold standby has to boot. `warm_up_ms` models this delay.
 from abc import abstractmethod
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Any
+from typing import Any, ClassVar
 
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
@@ -67,6 +67,17 @@ class Store(Replicator):
     sent: int = volatile(0)  # on the leader: how many records it has sent
     copied: dict[NodeId, int] = volatile({})  # standby -> number of records it has confirmed
     transfer_to: NodeId | None = volatile(None)  # the target of a switchover in progress
+
+    _meanings: ClassVar = {
+        "on_warmed_up": "{node} had been promoted by the manager, and had warmed up",
+        "m.leader == self.id": "{node} had been promoted by the manager",
+        "enter_epoch": "{node} learned from {src} that epoch {m.epoch} has begun",
+        "on_copy_out": "{node}'s replication lag of {self.lag_ms} ms had passed for a new record",
+        "on_replicate_due": "{node} has records that this backup hasn't confirmed",
+        "on_replicate_ack": "{src} had confirmed it",
+        "LogEnd": "the manager is starting a new epoch, and has asked where {node}'s log ends",
+        "Led": "{node} answers each of the manager's health checks, to show that it is up",
+    }
 
     @classmethod
     def group(

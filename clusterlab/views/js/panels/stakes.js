@@ -25,13 +25,22 @@ export class StakesRow {
     const safe = model.granted.filter(([thing]) => !damage.harmed.has(thing));
     const room = count - Math.min(1, safe.length);
     const kept = harmed.length > room ? harmed.slice(1 - room) : harmed;
-    const tiles = kept.map(([thing, harm]) => harmedTile(thing, harm));
+    const tiles = kept.map(([thing, harm]) =>
+      this.asking(harmedTile(thing, harm), thing, harm.lost.size ? "lost" : "oversold"),
+    );
     if (kept.length < harmed.length) tiles.unshift(tile("more", "", `${harmed.length - kept.length} more`));
     const latest = safe.slice(Math.max(0, safe.length + tiles.length - count));
-    tiles.push(...latest.map(([thing, owner]) => tile("granted", thing, owner)));
+    tiles.push(...latest.map(([thing, owner]) => this.asking(tile("granted", thing, owner), thing)));
     if (!tiles.length && wanted) tiles.push(tile("wanted", wanted[0], "ordered"));
     while (tiles.length < count) tiles.push(html("li", { "aria-hidden": "true" }));
     this.element.replaceChildren(...tiles);
+  }
+
+  // The keyboard reaches the same questions through the list that "Why?" offers.
+  asking(element, thing, kind) {
+    element.onpointerdown = (event) => event.button === 0 && this.view.why.askStake(thing, kind);
+    element.classList.toggle("cl-asks", this.view.why.canAsk);
+    return element;
   }
 }
 

@@ -1,11 +1,12 @@
 // The "Why?" panel. It sends a question about the moment on display, and shows the answer (see replay/explainer.py).
 // `past.why` is true if a kernel can answer. In a saved page, it holds the answers for the chapters.
 
-import { button, html, pushButton, put } from "../dom.js";
+import { button, html, msText, pushButton, put } from "../dom.js";
+import { reveals } from "../hiding.js";
 
 const SLOW_MS = 400; // after this long without an answer, the panel says that it is waiting
 const SETTLE_MS = 150; // how long the cursor must rest before the panel asks about the new moment
-const INVITATION = "Click a node, a message or an entry, or choose a question.";
+const INVITATION = "Click a node, a crown, a message or an entry, or choose a question.";
 
 export class WhyPanel {
   constructor(view) {
@@ -61,9 +62,21 @@ export class WhyPanel {
     this.ask({ ask: "list", node });
   }
 
-  askMark({ node, log, index, name }) {
+  // Ask about a seat, or anything else that clients were granted. `kind` is the damage that its tile shows.
+  askStake(name, kind) {
+    if (this.canAsk) this.ask({ ask: "stake", name, kind });
+  }
+
+  // Returns whether a click on a crown has asked. Otherwise, it counts as a click on the node.
+  askCrown(node) {
+    const asks = this.canAsk && (this.isOpen || !(this.view.canAct || this.view.game));
+    if (asks) this.ask({ ask: "role", node });
+    return asks;
+  }
+
+  askMark({ node, log, index, name, isGone }) {
     if (!this.canAsk || node === null) return;
-    if (index !== undefined) this.ask({ ask: "commit", node, log, index });
+    if (index !== undefined) this.ask({ ask: isGone ? "replaced" : "commit", node, log, index });
     else if (name !== undefined) this.ask({ ask: "value", node, name });
     else if (this.isOpen) this.askAbout(node);
   }
@@ -73,7 +86,7 @@ export class WhyPanel {
     const { chapters, game, timeline, anchor } = this.view;
     const chapter = chapters?.chapters[chapters.index];
     if (chapter && (!this.canAsk || timeline.count === chapters.countOf(chapters.index)))
-      this.ask({ ask: "event", seq: chapter.seq, is_violation: Boolean(chapter.violation) });
+      this.ask({ ask: "event", seq: chapter.seq, violation: chapter.violation ? chapter.text : undefined });
     else if (anchor !== null) this.ask({ ask: "event", seq: anchor });
     else this.ask({ ask: game?.position.moves && game.markers ? "latest" : "list" });
   }
@@ -156,10 +169,17 @@ export class WhyPanel {
     if (hadFocus) this.element.focus({ preventScroll: true });
   }
 
-  show({ title, parts, listing, others, is_undetermined }) {
+  show({ title, parts, listing, others }) {
+    const [lead, ...chain] = parts.filter((part) => !part.function);
+    const quoted = parts.filter((part) => part.function);
+    const code = quoted.map((part) => this.quotation(part));
+    if (listing.length) code.push(fold("Every line that ran", false, ...listing.flatMap(functionLines)));
+    const showsCode =
+      reveals(this.view.past.hidden, "code") ||
+      quoted.some((part) => part.function.startsWith("your ") || (this.view.game && part.withheld));
     // In a game, what a move has failed to achieve matters as much as what it did.
     const [first] = others;
-    const isPressing = this.view.game && parts.length && ["commit", "leader"].includes(first?.ask.ask);
+    const isPressing = this.view.game && parts.length && ["commit", "leader", "result"].includes(first?.ask.ask);
     if (isPressing) others = others.slice(1);
     const questions = html("ul", { class: "cl-whyothers" }, ...others.map((other) => html("li", {}, this.link(other))));
     this.replace(
@@ -170,9 +190,10 @@ export class WhyPanel {
         html("strong", { role: "status", text: title || (parts.length ? "Why?" : INVITATION) }),
         button("why-close", "×", "Close (Escape)", () => this.close()),
       ),
-      ...parts.map((part) => (part.function ? this.quotation(part) : this.sentence(part))),
+      lead && html("p", { class: "cl-whylead", text: lead.text }),
+      chain.length && html("ol", { class: "cl-whychain" }, ...chain.map((part) => this.sentence(part))),
       isPressing && html("p", {}, this.link(first)),
-      listing.length && fold("Every line that ran", is_undetermined, ...listing.flatMap(functionLines)),
+      code.length && fold("The code that decided", showsCode, ...code),
       others.length && (parts.length ? fold("Other questions", false, questions) : questions),
     );
     if (this.isNew && !this.view.dock?.docked) this.element.scrollIntoView({ block: "nearest" });
@@ -184,9 +205,15 @@ export class WhyPanel {
     return pushButton({ ...attributes, text, onclick: () => this.ask(ask, { isFollowUp: true, travels: true }) });
   }
 
-  sentence({ text, ask }) {
+  // A sentence of the chain. A click on it shows its moment, and keeps the answer.
+  sentence({ text, ask, seq, at_ms }) {
+    const time = at_ms === undefined || this.view.game ? null : html("time", { text: msText(at_ms) });
+    const moment = { class: "cl-whymoment", title: "Show this moment", onclick: () => this.moveTo(seq) };
+    const isReachable = seq >= this.view.timeline.records[0].seq;
+    const element = isReachable ? pushButton(moment) : html("span", {});
+    element.append(...[time, text].filter(Boolean));
     const more = { class: "cl-whylink", "aria-label": `Why? ${text}` };
-    return html("p", {}, `${text} `, ask && this.canAsk ? this.link({ text: "Why?", ask }, more) : null);
+    return html("li", {}, element, ask && this.canAsk ? this.link({ text: "Why?", ask }, more) : null);
   }
 
   quotation({ text, function: name, code, result, values, withheld }) {

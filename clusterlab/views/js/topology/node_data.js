@@ -112,7 +112,7 @@ export class NodeData {
       const [node, figure = "", part = ""] = key.split("\u0000");
       const [, kind, name] = figure.match(/^(log|value) (.*)$/) ?? [];
       const index = part.match(/^(?:was |lost )?(\d+)/)?.[1];
-      if (kind === "log" && index) return { node, log: name, index: Number(index) };
+      if (kind === "log" && index) return { node, log: name, index: Number(index), isGone: /^(was|lost) /.test(part) };
       if (kind === "value") return { node, name };
     }
     return { node: this.nodeAt(x, y) };

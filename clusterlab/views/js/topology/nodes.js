@@ -55,7 +55,7 @@ export class Nodes {
         role: "button",
         tabindex: this.parts.size ? "-1" : "0",
         "aria-haspopup": "menu",
-        onclick: () => this.on.choose(name),
+        onclick: (event) => this.on.choose(name, event.target === parts.crown),
         onkeydown: (event) => this.on.key(event, name),
         onfocus: () => this.on.focus(name),
       },

@@ -36,7 +36,8 @@ export class Stage {
     this.height = STAGE_HEIGHT;
     this.pointerInput = new Pointer(this, view);
     this.nodes = new Nodes({
-      choose: (name) => this.pointerInput.choose(name) || view.touch(name),
+      choose: (name, isCrown) =>
+        this.pointerInput.choose(name) || (isCrown && view.why.askCrown(name)) || view.touch(name),
       key: (event, name) => this.pointerInput.key(event, name) || view.key(event, name),
       focus: (name) => this.select(name),
     });

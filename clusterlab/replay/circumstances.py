@@ -1,0 +1,174 @@
+"""Causes that the trace shows without any code: faults, lost messages and timeouts."""
+
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from typing import Any
+
+from clusterlab.core.faults import DropMessage, Heal, Isolate, Link, Partition, Restart
+from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.trace_events import AnyEvent, DropEvent, fault_of
+from clusterlab.core.values import equal
+from clusterlab.replay.causes import Cause, cause
+from clusterlab.replay.step_history import StepHistory
+
+HOPS_MAX = 30
+"""How many steps back to look for the timeout that started something."""
+
+
+def trigger(event: AnyEvent) -> Cause:
+    """Return how a step began."""
+    node, data = event.node, event.data
+    if event.kind == "fire":
+        return cause("fired", event, node=node, timer=data.get("timer"))
+    if event.kind == "restart":
+        has_disk = fault_of(event, Restart).disk != "lose"
+        return cause("restarted" if has_disk else "wiped", event, node=node)
+    if event.kind != "deliver":
+        return cause("started" if event.cause is None else "restarted", event, node=node)
+    src, message = event.data["src"], event.data["msg"]
+    if src == WORLD:
+        return cause("asked", event, node=node, message=getattr(message, "operation", message))
+    return cause("received", event, node=node, message=message, src=src)
+
+
+def outage(history: StepHistory, node: NodeId, seq: int) -> Cause | None:
+    """Return the fault because of which a node isn't running."""
+    for event in (event for event in history.faults(seq) if event.node == node):
+        if event.kind in ("restart", "resume"):
+            break
+        if event.kind in ("kill", "error", "pause"):
+            return cause("paused" if event.kind == "pause" else "crashed", event, nodes=[node])
+    return None
+
+
+def network_fault(history: StepHistory, src: NodeId, dst: NodeId, seq: int) -> Cause | None:
+    """Return the fault that blocks the messages from one node to another."""
+    is_partition_known = is_link_known = False
+    for event in history.faults(seq):
+        match event.fault:
+            case Heal():
+                break
+            case Partition(groups=groups) if not is_partition_known:
+                is_partition_known = True
+                named = (src, dst, *history.trace.meta.get("servers", ()))
+                apart = (group for group in groups if src in group or dst in group)
+                sides = [sorted(name for name in group if name in named) for group in apart]
+                if len(sides) > 1:
+                    return cause("partition", event, src=tuple(sides[0]), nodes=sides[1])
+            case Isolate(node=node) if node in (src, dst):
+                return cause("isolated", event, nodes=[node])
+            case Link() as link if (link.src, link.dst) == (src, dst) and not is_link_known:
+                is_link_known = True
+                if link.block:
+                    return cause("blocked", event, src=src, nodes=[dst])
+    return None
+
+
+def obstacle(history: StepHistory, src: NodeId, dst: NodeId, seq: int) -> Cause | None:
+    """Return the earliest fault that keeps one node from hearing from another at an event."""
+    down = (outage(history, node, seq) for node in (src, dst))
+    faults = filter(None, (network_fault(history, src, dst, seq), *down))
+    return min(faults, key=lambda fault: fault.event.seq if fault.event else 0, default=None)
+
+
+def merged(faults: Iterable[Cause | None]) -> list[Cause]:
+    """Combine faults of the same kind, as in "n3 and n4 crashed"."""
+    kinds: dict[Any, Cause] = {}
+    for fault in filter(None, faults):
+        first = kinds.setdefault(key := (fault.kind, fault.facts.get("src")), fault)
+        nodes = sorted({*first.facts["nodes"], *fault.facts["nodes"]})
+        kinds[key] = first._replace(facts={**first.facts, "nodes": nodes})
+    return list(kinds.values())
+
+
+def loss(history: StepHistory, drop: DropEvent) -> Cause:
+    """Return the fault that dropped a message."""
+    src, dst, why = drop.data["src"], drop.node or "", drop.data["why"]
+    if why == "dead":
+        return outage(history, dst, drop.seq) or cause("down", drop, node=dst)
+    if why != "lost" and (fault := network_fault(history, src, dst, drop.seq)):
+        return fault
+    for event in history.faults(drop.seq):
+        match event.fault:
+            case DropMessage(message=message) if message == drop.cause:
+                return cause("dropped", event)
+            case Heal():
+                break
+            case Link() as link if (link.src, link.dst) == (src, dst):
+                if link.loss:
+                    return cause("lossy", event, src=src, dst=dst)
+                break
+    return cause("lost", drop)
+
+
+def sender_of(history: StepHistory, event: AnyEvent) -> AnyEvent | None:
+    """Return the event that sent a delivered or dropped message."""
+    if event.kind not in ("deliver", "drop", "duplicate") or event.cause is None:
+        return None
+    sent = history.trace[event.cause]
+    return sender_of(history, sent) if sent.kind == "duplicate" else sent
+
+
+def setter_of(history: StepHistory, fired: AnyEvent) -> AnyEvent | None:
+    """Return the input of the step that last set a timer."""
+    seq = None if fired.cause is None else history.trace[fired.cause].cause
+    return None if seq is None else history.trace[seq]
+
+
+def timeout(history: StepHistory, fired: AnyEvent) -> Cause | None:
+    """If a timer fired because another node fell silent, return that silence and its fault."""
+    setter = setter_of(history, fired) if fired.kind == "fire" else None
+    peer = setter and _awaited(history, fired, setter)
+    if setter is None or peer is None:
+        return None
+    node, drops = fired.node or "", []
+    for event in history.between(setter.seq, fired.seq):
+        if event.kind == "deliver" and (event.node, event.data["src"]) == (node, peer):
+            return None
+        if event.kind == "drop" and {event.node, event.data["src"]} == {node, peer}:
+            drops.append(event)
+    why = obstacle(history, peer, node, fired.seq) or (loss(history, drops[-1]) if drops else None)
+    if why and why.kind == "paused" and why.facts["nodes"] == [node]:
+        return None
+    return cause("silence", fired, node=node, peer=peer, ms=fired.at_ms - setter.at_ms, why=why)
+
+
+def _awaited(history: StepHistory, fired: AnyEvent, setter: AnyEvent) -> NodeId | None:
+    """Return the server that a client has asked, or the node whose messages reset a timer."""
+    operation = history.latest(fired.seq, fired.node, "invoke", "return")
+    if operation is not None and operation.kind == "invoke":
+        asked = [event.data["dst"] for event in history.outputs(setter) if event.kind == "send"]
+        if len(asked) == 1:
+            return asked[0]
+    src = setter.data["src"] if setter.kind == "deliver" else None
+    if src is None or src in (WORLD, *history.trace.meta.get("clients", ())):
+        return None
+    for event in history.between(-1, setter.seq):
+        if event.node == fired.node and equal(event.data.get("timer"), fired.data.get("timer")):
+            reset = history.trace[event.cause or 0]
+            is_same = type(reset.data.get("msg")) is type(setter.data.get("msg"))
+            is_reset = event.kind == "set_timer" and reset.data.get("src") == src and is_same
+            return src if is_reset else None
+    return None
+
+
+def steps_behind(history: StepHistory, event: AnyEvent) -> Iterator[AnyEvent]:
+    """Yield a step's input, the input of the step that sent or set it, and so on among servers."""
+    for _ in range(HOPS_MAX):
+        yield event
+        sent = sender_of(history, event)
+        earlier = history.trace[sent.cause or 0] if sent else None
+        earlier = setter_of(history, event) if event.kind == "fire" else earlier
+        if earlier is None or earlier.node in history.trace.meta.get("clients", ()):
+            return
+        event = earlier
+
+
+def is_routine(history: StepHistory, sent: AnyEvent) -> bool:
+    """Whether a message is a heartbeat or its reply: a timer's work that changes nothing."""
+    for event in islice(steps_behind(history, history.trace[sent.cause or 0]), 2):
+        if event.kind == "fire":
+            timers = (e.data["timer"] for e in history.outputs(event) if e.kind == "set_timer")
+            repeats = any(equal(timer, event.data["timer"]) for timer in timers)
+            return repeats and not any(e.kind in ("state", "save") for e in history.outputs(event))
+    return False

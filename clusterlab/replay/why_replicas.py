@@ -1,0 +1,230 @@
+"""Find out why a server has its role, and why it has stored or committed an entry."""
+
+from itertools import takewhile
+from typing import Any
+
+from clusterlab.core.cluster import LEADER_ROLES
+from clusterlab.core.node import Node, NodeId
+from clusterlab.core.spec import Buy
+from clusterlab.core.trace_events import AnyEvent
+from clusterlab.replay import aspects
+from clusterlab.replay.causes import Cause, cause
+from clusterlab.replay.circumstances import (
+    obstacle,
+    outage,
+    sender_of,
+    steps_behind,
+    timeout,
+    trigger,
+)
+from clusterlab.replay.figures import label_of, term_of
+from clusterlab.replay.step_history import StepHistory, Undetermined
+from clusterlab.replay.why import changed
+
+# --- Roles ---
+
+
+def leaders_at(history: StepHistory, seq: int) -> dict[NodeId, AnyEvent]:
+    """Return the nodes that last reported to lead, oldest first, each with its promotion."""
+    leaders: dict[NodeId, AnyEvent] = {}
+    for event in history.trace.events[: seq + 1]:
+        if event.kind == "state" and event.data.get("role") in LEADER_ROLES:
+            leaders.setdefault(event.node or "", event)
+        elif event.kind == "state":
+            leaders.pop(event.node or "", None)
+    return leaders
+
+
+def role(history: StepHistory, node: NodeId, seq: int) -> list[Cause]:
+    """Explain a node's role, or why it isn't running."""
+    leaders, status = leaders_at(history, seq), history.status(node, seq)
+    down = outage(history, node, seq)
+    if down and down.event and down.kind == "crashed":
+        error = down.event.data.get("error")
+        kind = "raised" if error else "killed"
+        return [cause(kind, down.event, node=node, error=str(error).rstrip("."))]
+    if node in leaders:
+        later = [name for name in leaders if leaders[name].seq > leaders[node].seq]
+        for rival in reversed(later):
+            causes = promotion(history, leaders[rival])
+            if node in causes[0].facts.get("deposed", ()):
+                why = obstacle(history, rival, node, seq)
+                theirs = leaders[rival].data
+                is_behind = status.get("epoch") != theirs.get("epoch")
+                kind = "still unaware" if is_behind else "still leads for now"
+                facts = {"node": node, "rival": rival, "status": status, "theirs": theirs}
+                return [cause("still leads" if why else kind, **facts, why=why), *causes]
+        return promotion(history, leaders[node])
+    if down:
+        return [cause("frozen", down.event, node=node)]
+    states = [e for e in history.trace.events[: seq + 1] if e.kind == "state" and e.node == node]
+    kept = takewhile(lambda state: state.data.get("role") == status.get("role"), states[::-1])
+    taken = min((state.seq for state in kept), default=seq)
+    first, *rest = changed(history, node, aspects.role_of, taken)
+    peers = peers_of(history, history.node_at(node, seq))
+    running = [name for name in leaders if name in peers and not outage(history, name, seq)]
+    if "why" not in first.facts or first.event is None or first.event.kind == "start":
+        since = [first] if first.kind in ("restarted", "wiped") else []
+        kind = "restarted as" if since else "started as"
+        return [cause(kind, first.event, node=node, status=status, leaders=running[-1:]), *since]
+    return [cause("became", first.event, **first.facts, status=status), *rest]
+
+
+def promotion(history: StepHistory, state: AnyEvent) -> list[Cause]:
+    """Explain how a node came to lead: the fault, the timeout, and the step that settled it."""
+    node, began = state.node or "", history.trace[state.cause or 0]
+    first, *rest = changed(history, node, aspects.role_of, state.seq)
+    facts: dict[str, Any] = {"node": node, "status": state.data}
+    if "why" not in first.facts or began.kind == "start":
+        return [cause("started as", began, **facts, leaders=[])]
+    steps = list(steps_behind(history, began))
+    silence = next(filter(None, (timeout(history, step) for step in steps)), None)
+    earlier = [name for name in leaders_at(history, began.seq) if name != node]
+    start = silence.event if silence and silence.event else began
+    if silence and silence.facts["peer"] in leaders_at(history, start.seq):
+        deposed = [silence.facts["peer"]]
+        fault = silence.facts["why"]
+    else:  # its timer may have been reset by another candidate
+        deposed = [name for name in earlier if _were_in_contact(history, name, node, began.seq)]
+        faults = (obstacle(history, name, node, start.seq) for name in deposed[-1:])
+        silence, fault = None, next(faults, None)
+    facts |= {"why": first.facts["why"], "deposed": deposed, "fault": fault, "silence": silence}
+    if silence is None and fault is None:
+        timers = [trigger(step) for step in steps[1:] if step.kind == "fire"]
+        return [cause("became", began, **facts), *timers[:1], *rest]
+    is_direct = silence is not None and silence.event is began
+    kind = "took over" if is_direct else "succeeded" if fault else "suspected"
+    lead = cause(kind, began, **facts)
+    return [lead, *filter(None, (fault, None if is_direct else silence)), rest[-1]]
+
+
+def _were_in_contact(history: StepHistory, leader: NodeId, node: NodeId, seq: int) -> bool:
+    """Whether a node has had messages from a leader, as opposed to one of another shard."""
+    events = history.back_from(seq)
+    return any(e.kind == "deliver" and (e.node, e.data["src"]) == (node, leader) for e in events)
+
+
+# --- Log entries ---
+
+
+def entry_facts(node: Node, index: int, name: str | None = None) -> Cause:
+    """Return an entry in a form that a sentence can name."""
+    entry = aspects.entry_at(aspects.log_of(node, name), index)
+    if operation := aspects.operation_in(entry):
+        return cause("operation", operation=operation)
+    return cause("no-op" if is_noop(entry) else "entry", index=index)
+
+
+def is_noop(entry: Any) -> bool:
+    """Whether the views label an entry as a no-op."""
+    return entry is not None and label_of(entry) == "no-op"
+
+
+def holders_of(
+    history: StepHistory, node: NodeId, index: int, seq: int, name: str | None = None
+) -> dict[NodeId, Node]:
+    """Return the servers that have the same entry as a node."""
+    entry, own = aspects.entry_aspect(index, name), history.node_at(node, seq)
+    nodes = history.servers_at(seq) | {node: own}
+    return {other: state for other, state in nodes.items() if entry(state) == entry(own)}
+
+
+def stored(
+    history: StepHistory, node: NodeId, index: int, seq: int, name: str | None = None
+) -> list[Cause]:
+    """Explain how an entry came into a log, or left it."""
+    first, *rest = changed(history, node, aspects.entry_aspect(index, name), seq)
+    if "why" not in first.facts or first.event is None:
+        return [first, *rest]
+    step = history.step_of(first.event)
+    old, new = (aspects.entry_at(aspects.log_of(n, name), index) for n in (step.before, step.after))
+    facts = {**first.facts, "entry": entry_facts(step.after, index, name), "src": step.src}
+    if old is not None and index > aspects.log_of(step.after, name).start:
+        facts |= {"old": entry_facts(step.before, index, name), "index": index}
+        kind = "deleted" if new is None else "overwrote"
+        sent = sender_of(history, step.event)
+        if sent and (state := leaders_at(history, sent.seq).get(sent.node or "")):
+            theirs = aspects.log_of(history.node_at(sent.node or "", sent.seq), name)
+            if aspects.entry_at(theirs, index) != old:
+                facts["why"] = cause("not in leader's log", leader=sent.node, status=state.data)
+                rest = [*promotion(history, state)[:1], *rest]
+    elif new is None:
+        return [first, *rest]
+    elif is_noop(new) and aspects.leads(step.after) and not aspects.leads(step.before):
+        kind, facts["status"] = "added no-op", history.status(node, seq=_end(history, step.event))
+    elif step.src in history.trace.meta.get("clients", ()):
+        kind = "appended"
+    elif step.src and step.src in holders_of(history, node, index, step.event.seq, name):
+        kind = "copied"
+    else:
+        kind = "stored"
+    return [cause(kind, first.event, **facts), *rest]
+
+
+def _end(history: StepHistory, event: AnyEvent) -> int:
+    return max(one.seq for one in (event, *history.outputs(event)))
+
+
+def replaced(
+    history: StepHistory, node: NodeId, index: int, seq: int, name: str | None = None
+) -> list[Cause]:
+    """Explain what became of the entry that a log used to have at an index."""
+    while step := history.last_change(node, aspects.entry_aspect(index, name), seq):
+        earlier = history.node_at(node, step.event.seq - 1)
+        if aspects.entry_at(aspects.log_of(earlier, name), index) is not None:
+            return stored(history, node, index, step.event.seq, name)
+        seq = step.event.seq - 1
+    raise Undetermined(f"{node} has had no other entry {index}.")
+
+
+def committed(
+    history: StepHistory, node: NodeId, index: int, seq: int, name: str | None = None
+) -> list[Cause]:
+    """Explain why a node considers the entry that it now has at an index committed."""
+    is_committed, entry = aspects.commit_aspect(index, name), aspects.entry_aspect(index, name)
+    step = history.last_change(node, is_committed, seq)
+    if step is None or step.event.kind == "restart":
+        return changed(history, node, is_committed, seq)
+    if entry(step.after) != entry(history.node_at(node, seq)):
+        return stored(history, node, index, seq, name)
+    holders = holders_of(history, node, index, step.event.seq, name)
+    sent, src = sender_of(history, step.event), step.src or ""
+    is_follower = src in holders and not aspects.leads(step.after)
+    if sent and is_follower and is_committed(history.node_at(src, sent.seq)):
+        origin, *rest = committed(history, src, index, sent.seq, name)
+        return [origin, cause("learned", step.event, node=node, src=src), *rest]
+    first, *rest = changed(history, node, is_committed, step.event.seq)
+    facts = {**first.facts, "entry": entry_facts(step.after, index, name), "holders": [*holders]}
+    log, quorum = aspects.log_of(step.after, name), aspects.quorum_of(step.after)
+    if log.match_index is not None:
+        confirmed = (peer for peer, at in log.match_index.items() if at >= index)
+        facts["holders"] = sorted({node, *confirmed})
+    kind = "committed"
+    if quorum and len(facts["holders"]) >= quorum[0]:
+        last = log.committed or index
+        terms = {term_of(aspects.entry_at(log, at)) for at in (index, last)}
+        facts |= {"need": quorum[0], "total": quorum[1], "last": last}
+        kind = "on a quorum" if len(terms) == 1 else "committed with"
+    elif aspects.leads(step.after) and not aspects.leads(step.before):
+        kind = "committed at takeover"
+    elif len(holders) == 1 and any(peers_of(history, step.after)):
+        kind = "committed alone"
+        faults = (
+            obstacle(history, peer, node, step.event.seq) for peer in peers_of(history, step.after)
+        )
+        rest = [*filter(None, faults), *rest]
+    return [cause(kind, first.event, **facts), *rest]
+
+
+def peers_of(history: StepHistory, node: Node) -> list[NodeId]:
+    """Return the other nodes of a node's class."""
+    return [one.id for one in history.trace.nodes if type(one) is type(node) and one.id != node.id]
+
+
+def earlier_order(node: Node, order: object, name: str | None = None) -> tuple[int, Any] | None:
+    """Return the first entry of a log that asks for the same seat as an order, with its index."""
+    log = aspects.log_of(node, name)
+    if not isinstance(order, Buy) or log.start:
+        return None
+    same = aspects.indexes_of(log, lambda other: isinstance(other, Buy) and other.key == order.key)
+    return (same[0], aspects.operation_in(aspects.entry_at(log, same[0]))) if same else None
