@@ -3,15 +3,18 @@
 An entry is committed from the moment when any node declares it committed, or when a client receives
 its result. It stays committed even if that node crashes and forgets. Entries at the same index of
 logs with the same name are the same if they have the same term and label.
+
+An entry was refused if its client received a refusal. A reply may never arrive, so a committed
+order also counts as refused if its log's first order for that seat is from another customer.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any, TypeAlias
 
 from clusterlab.core.display.draw import Log
 from clusterlab.core.history import OpenCalls
 from clusterlab.core.node import NodeId
-from clusterlab.core.spec import CompareAndSet
+from clusterlab.core.spec import Buy, CompareAndSet, Get
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.divergence import known_cells, last_index
@@ -31,6 +34,11 @@ class Commits:
         self._committed: set[_Entry] = set()
         self._refused: dict[_Entry, bool] = {}
         """Has every entry whose result a client has received."""
+        self._seats: dict[str, str] | None = {}
+        """The seat of each order's label, or None once another write may have freed a seat."""
+        self._orders: dict[str, set[_Entry]] = {}
+        """The committed orders for each seat, in any node's log."""
+        self._too_late: set[_Entry] = set()
         self._open_calls: dict[NodeId | None, OpenCalls] = {}
 
     def add_log(self, source: Log, log: FigureJson, old: FigureJson | None) -> None:
@@ -38,14 +46,30 @@ class Commits:
         known_before = max(log["start"], (old and old["committed"]) or 0)
         indexes = range(known_before + 1, min(log["committed"] or 0, last_index(log)) + 1)
         count = len(self._committed)
-        self._committed.update(_entries(log, zip(indexes, cells_at(source, indexes), strict=True)))
+        for entry in _entries_at(source, log, indexes):
+            self._committed.add(entry)
+            if self._seats and entry[3] in self._seats:
+                self._add_order(source, log, entry, self._seats[entry[3]])
         self.version += len(self._committed) - count
+
+    def _add_order(self, source: Log, log: FigureJson, entry: _Entry, seat: str) -> None:
+        """Record a committed order, and whether another customer comes first in this log."""
+        orders = self._orders.setdefault(seat, set())
+        orders.add(entry)
+        indexes = sorted({order[1] for order in orders if log["start"] < order[1] <= entry[1]})
+        first = next(other for other in _entries_at(source, log, indexes) if other in orders)
+        if first[3] != entry[3]:
+            self._too_late.add(entry)
 
     def add_operation(self, event: AnyEvent, figures: dict[NodeId, list[FigureJson]]) -> None:
         """Follow a client's `invoke` or `return`. A result settles entries of the replying node."""
         calls = self._open_calls.setdefault(event.node, OpenCalls())
         if event.kind == "invoke":
-            calls.begin(event.data["operation"], event.seq)
+            calls.begin(call := event.data["operation"], event.seq)
+            if not isinstance(call, Buy | Get):
+                self._seats = None
+            elif isinstance(call, Buy) and self._seats is not None:
+                self._seats[label_of(call, 1)] = call.key
         if event.kind != "return":
             return
         seq = calls.finish(event.data.get("operation"))
@@ -71,7 +95,7 @@ class Commits:
         if entries and self._committed.isdisjoint(entries):
             self._committed.add(entries[0])
             self.version += 1
-        self.version += is_refused
+        self.version += is_refused or not self._too_late.isdisjoint(entries)
 
     def marks_of(self, log: FigureJson) -> FigureJson:
         """Return the indexes at which the node doesn't know of a commit, and those of refusals."""
@@ -82,10 +106,14 @@ class Commits:
         unknown = () if known is None else (entry for entry in entries if entry[1] > known)
         return {
             "unheard": [entry[1] for entry in unknown if entry in self._committed],
-            "refused": [entry[1] for entry in entries if self._refused.get(entry)],
+            "refused": [e[1] for e in entries if self._refused.get(e, e in self._too_late)],
         }
 
 
 def _entries(log: FigureJson, cells: Iterable[tuple[int, Any]]) -> list[_Entry]:
     name = log["name"]
     return [(name, index, cell[0], cell[1]) for index, cell in cells if cell]
+
+
+def _entries_at(source: Log, log: FigureJson, indexes: Sequence[int]) -> list[_Entry]:
+    return _entries(log, zip(indexes, cells_at(source, indexes), strict=True))

@@ -93,6 +93,22 @@ def test_exactly_the_refused_orders_are_marked_on_every_node():
         assert drawn[1:] == results
 
 
+@pytest.mark.parametrize("is_freed", [False, True])
+def test_an_order_whose_reply_is_lost_is_refused_if_its_seat_is_taken(is_freed):
+    cluster = simulate(PrimaryBackup.pair())
+    cluster.invoke("ada", Buy(1, "Ada"))
+    if is_freed:
+        cluster.invoke("ada", Put("seat 1", None))
+    cluster.add_client(Client("bob", servers=("n1",)))
+    cluster.link("n1", "bob", block=True)
+    cluster.submit("bob", Buy(1, "Bob"))
+    cluster.run(300)
+    assert cluster.state("n1")["machine"] == {"seat 1": "Bob" if is_freed else "Ada"}
+    for log in logs(cluster.trace).values():
+        refused = [known_cells(log)[index][1] for index in log["refused"]]
+        assert refused == ([] if is_freed else ["#1 Bob"])
+
+
 def test_a_raft_server_shows_its_vote_until_its_term_has_a_command():
     cluster = simulate(Raft.group(3))
     leader = cluster.run_until_leader()
