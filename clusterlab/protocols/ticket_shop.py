@@ -63,19 +63,24 @@ class LocalOffice(BoxOffice):
         super().begin(operation)
 
 
-def two_offices(west: Sequence[NodeId], east: Sequence[NodeId], **options: Any) -> list[BoxOffice]:
+def two_offices(
+    west: Sequence[NodeId], east: Sequence[NodeId], *, follow_leader: bool = False, **options: Any
+) -> list[BoxOffice]:
     """Create the box offices `west` and `east`, which compete for the same seats.
 
     Args:
         west: The servers that the west office uses, starting with the nearest one.
         east: The same for the east office.
+        follow_leader: Whether an office stays with the server that answered last. By default, every
+            order goes to the nearest server first, and waits for a timeout if that one is cut off.
         **options: Settings for both clients.
 
     >>> [office.workload(7) for office in two_offices(["n1"], ["n2"])]
     [Buy(seat=7, customer='Eve'), Buy(seat=7, customer='Fay')]
     """
+    office = BoxOffice if follow_leader else LocalOffice
     return [
-        LocalOffice(name, servers=tuple(servers), workload=ORDERS[name], **options)
+        office(name, servers=tuple(servers), workload=ORDERS[name], **options)
         for name, servers in (("west", west), ("east", east))
     ]
 
