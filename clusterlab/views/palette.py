@@ -2,7 +2,7 @@
 
 The colors come from Okabe and Ito, "Color Universal Design" (2008), with a few additions, and
 remain distinguishable with color blindness. Nothing relies on color alone: each role and message
-type also has a shape and a label.
+type also has a shape and a label. Red and vermilion mean damage or a fault, so no palette has them.
 
 `ROLES` and `MESSAGES` make a role or a message look the same in every view. Similar roles, such as
 followers, backups and acceptors, look alike, and so do equivalent messages in different protocols.
@@ -77,7 +77,7 @@ def _table(*rows: tuple[StyleT, str]) -> dict[str, StyleT]:
     return {name: style for style, names in rows for name in names.split(", ")}
 
 
-COLORS = ("#D55E00", "#0072B2", "#009E73", "#CC79A7", "#4A545E", "#8A6FB0", "#A6761D", "#56B4E9")
+COLORS = ("#999933", "#0072B2", "#009E73", "#CC79A7", "#4A545E", "#8A6FB0", "#A6761D", "#56B4E9")
 NO_ROLE_STYLE = RoleStyle("#B8BEC6", DARK_INK, 0, 0, 1.0)
 ROLES = _table(
     (RoleStyle("#E69F00", DARK_INK, 6, 0, 1.06), ", ".join(sorted(LEADER_ROLES))),
@@ -101,7 +101,8 @@ ROLES = _table(
         RoleStyle("#0072B2", LIGHT_INK, 8, 22.5, 1.04),
         "manager, witness, arbiter, lock, store, API server, scheduler, aggregator",
     ),
-    (RoleStyle("#D55E00", DARK_INK, 3, 0, 1.3), "alarm, power, detected a failure, traitor, twins"),
+    (RoleStyle("#B39DDB", DARK_INK, 3, 0, 1.3), "alarm, power, detected a failure"),
+    (RoleStyle("#D55E00", DARK_INK, 3, 0, 1.3), "traitor, twins"),  # these nodes are faulty
     (NO_ROLE_STYLE, "idle"),
 )
 _BODIES = ((3, 180, 1.3), (4, 0, 1.17), (4, 45, 1.14), (5, 180, 1.1), (8, 22.5, 1.04))
@@ -117,11 +118,11 @@ SHAPES = (
 )
 MESSAGES = _table(
     # Client requests and replies.
-    (MessageStyle("#A6761D", SHAPES[6]), "Request, Work, Pay"),
+    (MessageStyle("#77771F", SHAPES[6]), "Request, Work, Pay"),
     (MessageStyle("#56B4E9", SHAPES[7]), "Reply, Done, Paid"),
     # Writes and their acknowledgments.
     (
-        MessageStyle("#D55E00", SHAPES[0]),
+        MessageStyle("#C78500", SHAPES[0]),
         (
             "AppendEntries, Accept, Replicate, Merge, WriteBlock, Rumor, "
             "ReplicaWrite, Record, SessionIs, PrePrepare, RecordBatch"
@@ -196,7 +197,7 @@ CELL_STYLES = (
     ("#CC79A7", DARK_INK),
     ("#F0E442", DARK_INK),
     ("#0072B2", LIGHT_INK),
-    ("#D55E00", DARK_INK),
+    ("#B39DDB", DARK_INK),
 )
 """Fill and text colors for log entries and other data.
 
@@ -226,7 +227,7 @@ WRITER_STYLES = tuple(
     MessageStyle(color, SHAPES[shape])
     for color, shape in (
         ("#8A5A00", 1), ("#005C42", 3), ("#882255", 7), ("#6B6400", 4), ("#332288", 5),
-        ("#8F3F00", 0), ("#1B6A99", 2),
+        ("#6A4A9C", 0), ("#1B6A99", 2),
     )
 )  # fmt: skip
 """The marks that link a client to the log entries that it wrote.

@@ -16,7 +16,7 @@ WIDTH, HEIGHT = 520, 230
 LEFT, RIGHT, TOP, BOTTOM = 52, 18, 26, 40
 INK = "currentColor"
 # Okabe and Ito's colors (2008). Series also differ in dash pattern or marker shape.
-COLORS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7")
+COLORS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7")
 DASHES = (None, "7 4", "2 3", "9 3 2 3")
 MARKERS = (
     "m-1.2 0a1.2 1.2 0 1 0 2.4 0a1.2 1.2 0 1 0 -2.4 0",  # dot

@@ -5,9 +5,10 @@ from collections import Counter
 
 import pytest
 
-from clusterlab import WORLD, Get, Put, Trace, charts
+from clusterlab import WORLD, Cluster, Get, Put, Raft, Trace, charts
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
+from clusterlab.exports import reachability
 from clusterlab.views.charts.chart import END, INKED, MIME, apply_page_theme
 from tests.replay.runs import failover
 
@@ -345,3 +346,18 @@ def test_simultaneous_faults_share_one_frame_above_the_roles() -> None:
     layout = charts.roles(written(states[0], *links, states[1])).layout
     assert len(layout.shapes) == 1
     assert [note.text for note in layout.annotations] == ["a to b: blocked, b to a: blocked"]
+
+
+def test_a_network_chart_draws_each_link_by_the_directions_in_which_it_works() -> None:
+    cluster = Cluster(Raft.group(3), engine="sim")
+    assert "every node reaches every other" in charts.links(reachability(cluster.trace)).summary
+    for src, dst in (("n1", "n3"), ("n3", "n1"), ("n3", "n2")):
+        cluster.link(src, dst, block=True)
+    chart = charts.links(reachability(cluster.trace))
+    *lines, nodes = chart.data
+    names = dict(zip(zip(nodes.x, nodes.y, strict=True), nodes.text, strict=True))
+    ends = {line.name: [names[line.x[i], line.y[i]] for i in (0, 1)] for line in lines}
+    assert ends == {"link": ["n1", "n2"], "no link": ["n1", "n3"], "one-way link": ["n2", "n3"]}
+    assert chart.summary == "Network: no link between n1 and n3 or from n3 to n2."
+    with pytest.raises(ScenarioError, match="needs a graph"):
+        charts.links(cluster.trace)

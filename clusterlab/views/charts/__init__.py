@@ -16,7 +16,8 @@ The following charts take one trace. Their x axis is cluster time in seconds.
 | `tasks` | Which worker ran which task, and how much work was wasted |
 | `alarms` | The error rate, and when each alert fired |
 
-`following(tasks)` redraws a task chart while its run is in progress.
+`following(tasks)` redraws a task chart while its run is in progress. `links(graph)` draws the
+network that `clusterlab.exports.reachability` returns.
 
 The following charts show a service under load. To compare runs, pass a dict of traces, as in
 `latency({"before": a, "after": b})`.
@@ -41,6 +42,7 @@ from clusterlab.core.naming.old_imports import module_aliases
 from clusterlab.views.charts.alerting import alarms
 from clusterlab.views.charts.clients import availability, operations, outages
 from clusterlab.views.charts.following import following
+from clusterlab.views.charts.graphs import links
 from clusterlab.views.charts.jobs import tasks
 from clusterlab.views.charts.nodes import DEAD, messages, queues, roles
 from clusterlab.views.charts.parts import Band, Gap, bands, gaps
@@ -61,6 +63,7 @@ __all__ = [
     "goodput",
     "latency",
     "latency_distribution",
+    "links",
     "messages",
     "operations",
     "outages",

@@ -3,8 +3,7 @@
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.views.charts.parts import Chart, check_positive, escape_text, figure_of
-from clusterlab.views.charts.table import COLORS
+from clusterlab.views.charts.parts import COLORS, GAP, Chart, check_positive, escape_text, figure_of
 
 HOUR = 60
 
@@ -41,7 +40,7 @@ def alarms(trace: Trace, hours: float = 8) -> Chart:
         x=[minute / HOUR for minute, _, _ in samples],
         y=[100 * errors / max(1, requests) for _, requests, errors in samples],
         mode="lines",
-        line={"color": COLORS[4], "width": 1.5},
+        line={"color": GAP, "width": 1.5},
         hovertemplate="%{y:.0f}%<extra></extra>",
     )
     for name, spans in periods:

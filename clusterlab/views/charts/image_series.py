@@ -84,7 +84,9 @@ class Series:
                 left, right = self.x.pixel(box.x0), self.x.pixel(box.x1)
                 middle, text = self.y.pixel((box.y0 + box.y1) / 2) + 4, unescape(box.text)
                 width = CHAR_PX * len(text) + 4
-                if not is_inside:
+                if self.spec.get("textposition") == "middle center":
+                    yield text_at(right, middle, text, 11, INK, "middle")
+                elif not is_inside:
                     yield text_at(right + 6, middle, text, 11, INK)
                 elif width <= right - left:  # on a plate, because a bar may be dark or patterned
                     plate = {"x": (left + right - width) / 2, "y": middle - 11, "width": width}

@@ -26,7 +26,7 @@ BAND = "rgba(110, 120, 130, 0.16)"
 GAP = "#D55E00"
 GAP_FILL = "rgba(213, 94, 0, 0.3)"
 # Okabe and Ito's colors (2008). Adjacent lines and bars also differ in dash or fill pattern.
-COLORS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
+COLORS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#8A6FB0", "#56B4E9")
 DASHES = ("solid", "dash", "dot", "dashdot", "longdash")
 DOWN = "#6B757F"
 """A gray that is visible on both white and black."""

@@ -9,10 +9,9 @@ from clusterlab.core.display.tables import Table, format_cell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.old_imports import module_aliases
-from clusterlab.views.charts.parts import DECADES, Chart, escape_text, figure_of
+from clusterlab.views.charts.parts import COLORS, DECADES, Chart, escape_text, figure_of
 
-# Okabe and Ito's colors (2008). Bars in one panel also differ in fill pattern.
-COLORS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#D55E00", "#56B4E9")
+# Bars in one panel differ in fill pattern as well as in color.
 PATTERNS = ("", "/", "x", ".", "-", "+")
 SPACE = 0.06
 SYMBOLS = {"square": "■", "circle-open": "○", "diamond": "◆", "x": "✕", "triangle-up": "▲"}
