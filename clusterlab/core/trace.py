@@ -89,6 +89,8 @@ class Trace:
     """
     _load_nodes: Callable[[], tuple[Node, ...]] | None = None
     """For a run of code that hasn't been trusted with this process yet, returns its `nodes`."""
+    _epoch_names: dict[NodeId, str | None] | None = None
+    """For such a run, the `_epoch_name` of each node's class."""
     _has_origins = True  # false for a file that lacked them, which is then saved as it was
 
     def __init__(self, **meta: Any) -> None:

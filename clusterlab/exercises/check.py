@@ -107,6 +107,9 @@ def _check_class(exercise: Exercise, answer: Any) -> Feedback:
 def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
     """Convert a JSON verdict to a `Feedback`."""
     lines, story = verdict.get("trace"), verdict.get("story")
+    trace = None if lines is None else Trace.parse(lines)
+    if trace is not None:
+        trace._epoch_names = verdict.get("epoch_names")
     return Feedback(
         name,
         verdict["passed"],
@@ -116,7 +119,7 @@ def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
         tuple(verdict.get("printed", ())),
         property=verdict.get("property"),
         explanation=verdict.get("explanation", ""),
-        trace=None if lines is None else Trace.parse(lines),
+        trace=trace,
         counterexample_story=Story(tuple(Sentence(*sentence) for sentence in story[0]), story[1])
         if story
         else None,

@@ -24,7 +24,7 @@ from clusterlab.exercises.exercise import (
     ProgressCallback,
     description_of,
 )
-from clusterlab.exercises.feedback import ended
+from clusterlab.exercises.feedback import BROKEN_RULE, ended
 from clusterlab.exercises.fields_and_names import (
     configured,
     counters,
@@ -240,16 +240,18 @@ def _failure_from(exercise: Exercise, answer: Answer, result: CheckResult) -> di
     message = result.explanation
     if rule := rules(exercise.name).get(name or ""):
         story = story and replace(story, end=f"This breaks the rule that {rule}: {ended(message)}")
-        message = f"Your code breaks the rule that {rule}. In the counterexample, {message}"
+        message = f"{BROKEN_RULE} {rule}. In the counterexample, {message}"
     elif name not in UNNAMED_PROPERTIES:
         message = f"{ended(message)} Violated property: {name}."
+    nodes = result.trace.nodes if result.trace is not None else ()
     return {
         **failed(message),
         "property": name,
         "explanation": result.explanation,
         "story": None if story is None else [list(story.sentences), story.end],
         "trace": lines,
-        "nodes": None if result.trace is None else pack(result.trace.nodes, answer),
+        "nodes": None if result.trace is None else pack(nodes, answer),
+        "epoch_names": {node.id: getattr(type(node), "_epoch_name", None) for node in nodes},
     }
 
 

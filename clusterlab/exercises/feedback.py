@@ -2,7 +2,7 @@
 
 import builtins
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from html import escape
 from typing import Any, NamedTuple
@@ -19,6 +19,7 @@ _BOX = (
     "max-width:56em;line-height:1.45"
 )
 _GREEN, _ORANGE = "#009e73", "#d55e00"
+BROKEN_RULE = "Your code breaks the rule that"
 
 
 class Help(NamedTuple):
@@ -52,8 +53,8 @@ class Help(NamedTuple):
 class Feedback(Result):
     """The result of checking an answer. It is `ok` if the answer passed.
 
-    A notebook displays the message. If there is a counterexample, the notebook also displays a
-    step-by-step explanation and a player for the trace.
+    A notebook displays the message. If there is a counterexample, the notebook displays a player
+    for its trace, which explains each step.
     """
 
     exercise: str
@@ -146,12 +147,29 @@ class Feedback(Result):
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 - only IPython calls this
 
-        data: dict[str, Any] = {"text/plain": str(self), "text/html": self._html()}
-        display(data, raw=True)  # type: ignore[no-untyped-call]
+        publish: Callable[..., Any] = display
+        above, below = self._html(), ""
+        if self.trace is not None and self._is_in_caption():
+            verdict = Feedback(self.exercise, self.ok, "", mistake=self.mistake)
+            above, below = verdict._html(), self.help.html()
+            below += _folded("Your code's output", self.printed) if self.printed else ""
+        publish({"text/plain": str(self), "text/html": above}, raw=True)
         if self.trace is not None:
             from clusterlab.views import show  # noqa: PLC0415 - widgets are slow to load
 
-            display(show(self))  # type: ignore[no-untyped-call]
+            publish(show(self))
+        if below:
+            publish(
+                {"text/html": f"<div style='{_BOX.format(color=_ORANGE)}'>{below}</div>"}, raw=True
+            )
+
+    def _is_in_caption(self) -> bool:
+        """Whether `sentence` only repeats the last caption of the counterexample's view."""
+        explanation = self.explanation.rstrip(".")
+        if not (self.property and explanation and self.counterexample_story) or self.coverage:
+            return False
+        is_repeated = self.sentence.startswith((explanation, BROKEN_RULE)) and not self.warning
+        return is_repeated and explanation in self.counterexample_story.end
 
 
 def ended(text: str) -> str:

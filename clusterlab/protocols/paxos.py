@@ -141,6 +141,8 @@ class Acceptor(Node):
     nacks: bool = True
 
     # §2.2: "an acceptor must remember this information even if it fails and then restarts"
+    _epoch_name = ""  # views show whole ballots instead of their rounds
+
     promised: Ballot = durable(ZERO)
     accepted: Proposal | None = durable(None)
 

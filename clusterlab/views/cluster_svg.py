@@ -388,11 +388,13 @@ def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
 def _label_lines(
     node: NodeState, names: Mapping[NodeId, str], figures: list[FigureJson], hidden: Hidden
 ) -> tuple[str, str]:
-    """Return the lines of a node's label, without a bare value that a figure shows by its name."""
+    """Return the lines of a node's label, without the values that its figures show."""
     epoch_name = names.get(node.name, "epoch")
-    values = {figure["text"] for figure in figures if figure["kind"] == "value"}
+    values = [figure for figure in figures if figure["kind"] == "value"]
+    bare, named = {v["text"] for v in values}, {f"{v['name']} {v['text']}" for v in values}
     first, *rest = hidden.label(node.label).split(" · ")
-    label = " · ".join([first, *(part for part in rest if part not in values)])
+    parts = [first, *(part for part in rest if part not in bare)]
+    label = " · ".join(part for part in parts if part.replace(": ", " ", 1) not in named)
     return node_headline(node, "" if hidden.hides(epoch_name) else epoch_name), label
 
 

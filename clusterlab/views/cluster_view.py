@@ -193,7 +193,14 @@ class ClusterView(ResponsiveWidget):
         The words `pid`, `disk` and `index` also add marks that otherwise need the Details switch.
         The word `code` adds a row that counts the decisions of the methods that you wrote.
         """
-        self._hidden = self._hidden.revealing(words)
+        self._set_hidden(self._hidden.revealing(words))
+
+    def hide(self, *words: str) -> None:
+        """Leave out the details that mention these words, until you call `reveal`."""
+        self._set_hidden(self._hidden.hiding(words))
+
+    def _set_hidden(self, hidden: Hidden) -> None:
+        self._hidden = hidden
         if self._feed is not None:
             self._feed.resend()
         elif self._past is not None:
@@ -330,7 +337,8 @@ class ClusterView(ResponsiveWidget):
         with self._lock:
             state = self._state_after(self._given)
             damage = (f"{headline}." for headline, _ in describe_damage(self._given))
-            summary = escape(" ".join([describe_state(state), *damage]))
+            verdict = [self._finding.story.end] if self._finding else []
+            summary = escape(" ".join([*verdict, describe_state(state), *damage]))
             is_loading = self._feed is None and len(self._given) > FIRST_EVENTS and is_attended()
             budget_s = 0.0 if is_loading else 1.0  # nobody should wait for an image that is hidden
             still = cluster_svg(

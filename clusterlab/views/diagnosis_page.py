@@ -77,7 +77,8 @@ def _finding(diagnosis: Diagnosis, trace: Trace) -> ViolationDisplay:
             state[name] = row
     name = trace.meta.get("property") or "the test's expectation"
     story = Story((), diagnosis.summary)
-    return ViolationDisplay(name, diagnosis.summary, len(trace) - 1, named, story, state)
+    seq = len(trace) - 1
+    return ViolationDisplay(name, diagnosis.summary, seq, named, story, state, _has_suspects=True)
 
 
 def _columns(clue: Clue) -> Iterator[tuple[str, tuple[Any, ...]]]:

@@ -60,6 +60,8 @@ class ViolationDisplay:
     """The values of the relevant fields on those nodes, as short strings."""
     _former_leaders: tuple[NodeId, ...] = ()
     """The nodes that the explanation calls leaders, but that no longer lead."""
+    _has_suspects: bool = False
+    """Whether `state` points to the bug, so that a view lists it even if it draws the logs."""
 
     @classmethod
     def of(cls, result: HasViolation | Trace) -> ViolationDisplay | None:
@@ -99,6 +101,7 @@ class ViolationDisplay:
             "end": self.story.end,
             "state": self.state,
             "former_leaders": list(self._former_leaders),
+            "has_suspects": self._has_suspects,
         }
 
 

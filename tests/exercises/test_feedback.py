@@ -1,18 +1,23 @@
+import re
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
-from clusterlab import Acceptor, Trace, show
+from clusterlab import Acceptor, Cluster, Trace, show
 from clusterlab.check import always
 from clusterlab.check.explore import explore
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.course.lab_14_paxos.exercises import ACCEPTOR
 from clusterlab.exercises.assertions import has
-from clusterlab.exercises.check import unwritten
-from clusterlab.exercises.feedback import Feedback, Line
+from clusterlab.exercises.check import feedback_on, unwritten
+from clusterlab.exercises.evaluation import _failure_from
+from clusterlab.exercises.exercise import CheckResult
+from clusterlab.exercises.feedback import BROKEN_RULE, Feedback, Help, Line
 from clusterlab.exercises.searches import NO_PROGRESS, SETUP_IMPOSSIBLE, ModelCheck
 from clusterlab.experiments.paxos.models import duel, proposal_requests
+from clusterlab.protocols.paxos import Propose, paxos_cluster
 from clusterlab.protocols.records import Record
 from clusterlab.replay.story import Sentence, Story
 from clusterlab.views.finding import ViolationDisplay
@@ -50,6 +55,31 @@ def test_a_notebook_shows_the_message_and_then_the_counterexample(failing, displ
     assert "a1 accepts &lt;red&gt;" in text["text/html"]
     assert "a1 accepts <red>." in text["text/plain"]
     assert picture._trace is failing.trace
+
+
+@pytest.mark.parametrize(
+    "sentence",
+    ["l1 learned 'x'. Violated property: Agreement.", f"{BROKEN_RULE} one value is chosen."],
+)
+def test_a_notebook_leaves_the_violation_to_the_counterexample(failing, displayed, sentence):
+    story = Story(failing.story().sentences, "So l1 learned 'x'.")
+    feedback = replace(failing, sentence=sentence, counterexample_story=story, mistake="Too eager.")
+    replace(feedback, help=Help(("Wait.",)), printed=("debug",))._ipython_display_()
+    above, picture, below = displayed
+    assert re.sub("<.*?>", "", above["text/html"]) == "✗ 14/acceptor: not passed yet.Too eager."
+    assert "So l1 learned" in picture._static_html()
+    assert re.search("Wait.*debug", below["text/html"])
+    assert sentence in above["text/plain"]
+    assert "a1 accepts" in feedback._html(), "a grader's report has everything"
+
+
+def test_a_counterexample_names_epochs_as_its_nodes_do():
+    with Cluster(paxos_cluster(), engine="sim") as cluster:
+        cluster.invoke("p1", Propose("Ada"))
+    result = CheckResult(broken="Agreement", explanation="p1 is wrong", trace=cluster.trace)
+    feedback = feedback_on("14/acceptor", _failure_from(ACCEPTOR, Acceptor, result))
+    assert not feedback.trace.nodes
+    assert "epoch" not in show(feedback).svg()
 
 
 def test_the_view_reuses_the_explanation_from_the_examiner(failing):

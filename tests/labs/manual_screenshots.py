@@ -60,7 +60,7 @@ def take_screenshots(page: Page) -> None:
     view.locator(".cl-whylead").wait_for()
     view.locator(".cl-why").screenshot(path=FOLDER / "why.png")
     view = run_next_cell(page)
-    page.locator(".cl-violating").wait_for()
+    page.locator('[data-violated="true"]').wait_for()
     view.screenshot(path=FOLDER / "counterexample.png")
     view = run_next_cell(page)
     moves = ("Fire n1", "Fire n3", "Deliver message 1,")

@@ -1,10 +1,11 @@
 """Each "what happened" in the core course is true of the run that it describes."""
 
 from collections import Counter
+from itertools import pairwise
 
 import pytest
 
-from clusterlab import Acceptor, Buy, Cluster, Get, check_exercise
+from clusterlab import Acceptor, Buy, Cluster, Get, Raft, check_exercise
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.history import History
 from clusterlab.course import puzzles
@@ -496,3 +497,28 @@ def test_every_explanation_agrees_with_its_run(number, take, monkeypatch, tmp_pa
     lab = Reader(number)
     STORIES[number](lab)
     assert lab.unchecked() == []
+
+
+@pytest.mark.parametrize("number", ["12", "33"])
+def test_the_offices_carry_on_even_if_the_first_server_of_east_was_the_leader(number, monkeypatch):
+    def start(nodes, **options):
+        eager = Raft.group(5, election_timeout_ms=(100, 100))
+        nodes = [b if a.id == "n5" else a for a, b in zip(nodes, eager, strict=True)]
+        return Cluster(nodes, engine="sim", **options)
+
+    monkeypatch.setattr("clusterlab.Cluster", start)
+    lab = Reader(number)
+    lab.run(lab.source_with("from clusterlab import").partition("MyRaft =")[0])
+    lab.run("from unittest.mock import Mock; charts = Mock()")
+    if number == "12":
+        lab.run(lab.source_with("def partition") + "\nshop = strict\npartition(shop)")
+    else:
+        lab.run("from clusterlab import Raft as MyRaft")
+        lab.run(lab.source_with("shop = Cluster") + "\n" + lab.source_with("shop.partition("))
+    cut = lab.shop.trace.of("partition")[0]
+    assert "n5" in cut.data["groups"][0]
+    for office in ["east"] if number == "12" else ["west", "east"]:
+        times = [op.returned_ms for op in lab.shop.history.ok() if op.client == office]
+        gaps = [b - a for a, b in pairwise(times) if b > cut.at_ms]
+        assert len(gaps) > 2
+        assert sum(gap > 300 for gap in gaps) <= 1, "the chart shades only the election"

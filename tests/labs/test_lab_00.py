@@ -28,7 +28,7 @@ from tests.labs.jupyter import (
     wait_until_idle,
 )
 from tests.labs.notebooks import settings
-from tests.labs.view_controls import LARGE, large_view_control
+from tests.labs.view_controls import LARGE, ViewControls, large_view_control
 from tests.labs.view_walkthrough import walk_through_view
 from tests.processes import MARK, command, describe, marked_processes
 
@@ -111,7 +111,9 @@ def run_the_lab_and_break_it(page: Page) -> None:
     # The partition puts the leader in the minority, so the majority elects a new one.
     wait_for_view(page)
     old = nodes(page, role="leader").first.get_attribute("data-node")
-    large_view_control(page, '[data-do="partition"][data-side="minority"]').click()
+    view = ViewControls(page)
+    ring = view.ring()
+    view.isolate_by_line([old, ring[ring.index(old) - 1]])
     other = page.locator(
         f'.clusterlab-view [data-node^="n"][data-role="leader"]:not([data-node="{old}"])'
     )

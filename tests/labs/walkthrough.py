@@ -390,7 +390,8 @@ def experiment_by_hand(view: ViewControls, name: str) -> None:
             view.page.get_by_role("menuitem", name=action).first.click()
             wait_in_cluster_time(view, 1000)
     else:
-        view['[data-do="partition"][data-side="majority"]'].click()
+        ring = view.ring()
+        view.isolate_by_line(ring[ring.index(leader) - step] for step in (2, 3))
         wait_in_cluster_time(view, 700)
         view.press("heal")
     wait_in_cluster_time(view, 700)

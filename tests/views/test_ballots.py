@@ -146,11 +146,10 @@ def test_the_table_can_be_hidden():
     assert "chosen" not in show(both_chosen().trace, hide="ballots").svg()
 
 
-def test_a_label_never_joins_a_promise_to_a_value_from_another_ballot():
-    promises = [
-        text for text in static_texts(scenes.paxos()) if (text or "").startswith("promised ")
-    ]
-    assert set(promises) == {"promised 1.p1", "promised 1.p2"}
+def test_a_label_does_not_repeat_the_promise_and_the_value_that_are_drawn():
+    texts = [text or "" for text in static_texts(scenes.paxos())]
+    assert {"promised", "1.p1", "1.p2"} <= {*texts}
+    assert not [text for text in texts if "promised " in text or "epoch" in text]
 
 
 @pytest.mark.browser
@@ -167,7 +166,8 @@ def test_the_browser_shows_the_table_as_of_the_cursor(chromium):
         n: checker.tab.locator(f'[data-node="{n}"]').bounding_box()["x"] for n in game._sim.servers
     }
     assert left["p1"] == left["p2"] < left["a1"] == left["a2"] == left["a3"]
-    assert "· Ada" not in checker.tab.locator(".cl-tags").text_content()
+    labels = checker.tab.locator(".cl-tags").text_content()
+    assert not [words for words in ("· Ada", "promised", "epoch") if words in labels]
     for seq, expected in ((votes[0], "Nothing is chosen"), (votes[1], "✓ Ada is chosen")):
         checker.look(seq)
         assert verdict.inner_text() == expected

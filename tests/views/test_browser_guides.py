@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.course.kubernetes_puzzles import bad_rollout
+from clusterlab.replay.story import Story
 from clusterlab.views import save_html
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.lab_game_feed import position_message
@@ -55,7 +56,8 @@ def test_a_counterexample_opens_at_the_violation_and_replays_step_by_step(show_p
     for name, marked in (("n1", "true"), ("n2", "false"), ("n3", "true")):
         expect(screen.node(name)).to_have_attribute("data-contradicts", marked)
     expect(page.locator(CAPTION)).to_contain_text("ElectionSafety is violated")
-    expect(page.locator(".cl-violating tr").last).to_contain_text("'leader'")
+    # The caption states the violation, and the logs are drawn, so nothing repeats either.
+    expect(page.locator(".cl-storyhead:visible, .cl-violating:visible")).to_have_count(0)
     for sentence in sentences[:2]:
         screen.button("next-chapter").click()
         screen.wait(2000)
@@ -83,10 +85,11 @@ def test_a_saved_counterexample_opens_at_the_violation_and_is_accessible(
     page.close()
 
 
-def test_text_in_a_counterexample_stays_text(show_page, report):
-    state = {HOSTILE: {HOSTILE: HOSTILE}}
-    finding = ViolationDisplay(HOSTILE, HOSTILE, 3, (HOSTILE,), report.story(), state)
-    screen = show_page(report.trace, finding=finding)
+def test_fields_that_are_not_drawn_are_listed_below_the_cluster_as_text(show_page):
+    trace, state = sample_run().trace, {HOSTILE: {HOSTILE: HOSTILE}}
+    finding = ViolationDisplay(HOSTILE, HOSTILE, len(trace) - 1, (HOSTILE,), Story((), ""), state)
+    screen = show_page(trace, finding=finding)
+    expect(screen.page.locator(".cl-scene ~ .cl-violating:visible td")).to_have_text(HOSTILE)
     expect(screen.page.locator(".cl-storyhead")).to_have_text(f"Violated: {HOSTILE}")
     expect(screen.page.locator("img")).to_have_count(0)
 

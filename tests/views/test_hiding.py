@@ -64,6 +64,14 @@ def test_a_saved_page_leaves_out_the_same_details(chromium, tmp_path):
     assert {detail for detail in DETAILS if f">{detail}" in static} == expected
 
 
+def test_a_revealed_detail_can_be_hidden_again():
+    view = show(scenes.lease(), hide="details")
+    view.reveal("lease", "token")
+    assert "token 2" in view.svg()
+    view.hide("token")
+    assert "token" not in view.svg()
+
+
 def test_a_token_can_be_hidden():
     assert "token 2" in show(scenes.lease()).svg()
     assert "token" not in show(scenes.lease(), hide="token").svg()

@@ -53,15 +53,22 @@ def test_a_client_says_what_happened_to_its_operation(show_page):
         "done: Get('x') · got False": (Get("x"), "ok", False),
         "Eve got seat 7, but so did Ada": (Buy(7, "Eve"), "ok", True),
     }
-    builder, ends = TraceBuilder(clients=["c1"]), {}
+    builder, ends = TraceBuilder(clients=["c1", "c2", "c3"]), {}
+    builder.add("c2", "invoke", operation=Get("y"))
+    builder.add("c2", "return", outcome="ok", value=1)
     for words, (operation, outcome, value) in cases.items():
         builder.at(10 * len(ends)).add("c1", "invoke", operation=operation)
         ends[words] = builder.add("c1", "return", outcome=outcome, value=value)
+    for _ in range(20):
+        builder.at(100).add("c3", "invoke", operation=Get("z"))
+        builder.add("c3", "return", outcome="ok", value=None)
     screen = show_page(builder.trace, unfold=[])
+    # An idle client's result disappears once it is outdated, unless it shows damage.
+    assert texts(screen, ".cl-client .cl-label") == [[*cases][-1], "", "done: Get('z')"]
     for words, seq in ends.items():
         screen.js("view.goTo(given)", seq)
         screen.wait(40)
-        assert texts(screen, ".cl-client .cl-label") == [words]
+        assert texts(screen, ".cl-client .cl-label") == [words, "done: Get('y') · got 1", ""]
     assert texts(screen, ".cl-stakes strong") == ["Ada + Eve"]
 
 

@@ -163,5 +163,5 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.sim.simulation.Simulation":
         "lose",
     "clusterlab.views.cluster_view.ClusterView":
-        "reveal show watch",
+        "hide reveal show watch",
 }

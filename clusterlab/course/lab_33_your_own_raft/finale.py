@@ -71,11 +71,7 @@ def replay_failure(report: FuzzReport) -> object:
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
 
     steps = tuple(_in_plain_words(step, shrunk.trace) for step in finding.story.sentences)
-    state = {  # the view draws the logs
-        node: {field: value for field, value in row.items() if field != "log"}
-        for node, row in finding.state.items()
-    }
-    finding = replace(finding, story=replace(finding.story, sentences=steps), state=state)
+    finding = replace(finding, story=replace(finding.story, sentences=steps))
     return ClusterView(shrunk.trace, finding=finding, hide="index")
 
 

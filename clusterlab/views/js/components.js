@@ -3,6 +3,7 @@
 import { SpaceTime } from "./diagram/space_time.js";
 import { html, put, putText } from "./dom.js";
 import { fullScreenButton } from "./full_screen.js";
+import { hides } from "./hiding.js";
 import { GamePanel } from "./network_game.js";
 import { OperatorPanel } from "./operator.js";
 import { ChapterPanel, chaptersOf } from "./panels/chapters.js";
@@ -89,6 +90,7 @@ export function buildComponents(view, past) {
     view.noticed.element,
     view.chapters?.element ?? view.game?.head ?? "",
     scene,
+    view.chapters?.state ?? "",
     view.stakes.element,
     view.ownCode.element,
     view.news,
@@ -153,7 +155,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
       view.theme,
       reducedMotion,
     );
-  view.toolbar.partitionButtons.update(view.model);
+  view.toolbar.partitionButtons.update(view.model, view.isPlain && hides(view.past.hidden, "split"));
   view.toolbar.element.hidden = !view.live;
   view.noticed.update(view.notice, view.live && view.isIdle);
   view.loader.describeIn(view.loading);

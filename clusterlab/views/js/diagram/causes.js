@@ -7,7 +7,7 @@ import { placeOf } from "../run/timeline.js";
 import { AXIS, GUTTER, TOP } from "./margins.js";
 
 const PAST_COLOR = "#0072B2";
-const FUTURE_COLOR = "#D55E00";
+const FUTURE_COLOR = "#E69F00";
 
 const isNodeEvent = (r) => r.node !== null && r.kind !== "drop" && r.kind !== "duplicate"; // drops and duplicates are network events
 

@@ -3,7 +3,7 @@
 import { drawPath, forBackground, writeText } from "../dom.js";
 import { AXIS, GUTTER, TOP } from "./margins.js";
 
-const COLOR = "#D55E00";
+const COLOR = "#7B4FA8";
 const SHORTEST_WAIT_MS = 0.05; // a shorter wait would be labeled 0.0 ms
 const LINE_HEIGHT = 15;
 

@@ -65,7 +65,7 @@ export class ChapterPanel {
         this.toggle,
       ),
       this.list,
-      html("div", { class: "cl-chapterbody" }, this.caption, this.state),
+      this.caption,
     );
   }
 
@@ -128,6 +128,12 @@ export class ChapterPanel {
     }
   }
 
+  // Logs and the table of a decision show a violation better than a table of fields does.
+  get drawsEvidence() {
+    const { decision, model, stage } = this.view;
+    return Boolean(decision.table) || model.servers.some((name) => stage.data.has(name, "log"));
+  }
+
   draw() {
     const { index, chapters, view } = this;
     // A caption describes one frame. It isn't shown before that frame, and afterward it says when it was true.
@@ -139,6 +145,7 @@ export class ChapterPanel {
         put(parts.group, "data-contradicts", violated && view.finding.nodes.includes(name));
         put(parts.group, "data-led", violated && Boolean(view.finding.former_leaders?.includes(name)));
       }
+    if (this.state) this.state.hidden = !violated || (this.drawsEvidence && !view.finding.has_suspects);
     if (`${index} ${tense}` === this.drawn) return;
     this.drawn = `${index} ${tense}`;
     const last = index === chapters.length - 1;
@@ -150,7 +157,6 @@ export class ChapterPanel {
     put(this.next, "title", last ? "Go to the first step (>)" : "Next step (>)");
     put(this.back, "aria-disabled", index <= 0); // a disabled button would lose the keyboard focus
     put(this.element, "data-violated", violated);
-    if (this.state) this.state.hidden = !violated;
     for (const [i, item] of this.items.entries()) put(item, "aria-current", i === index ? "step" : "false");
   }
 }

@@ -59,6 +59,7 @@ export class Model {
     this.arrived = []; // messages that have arrived since the last frame
     this.typicalMs = 10; // the average delay of recent messages, leaving out those without a delay
     this.granted = []; // the stakes of the latest successful operations; copies share it, so it is never changed
+    this.returned = 0; // how many operations have returned
     this.hasDelays = false;
     this.now = 0;
     for (const name of past.servers) this.node(name, false);
@@ -393,6 +394,7 @@ const CHANGES = {
     if (of === undefined) abandon(others.splice(0), r.at_ms);
     node.asked = others;
     node.last = Object.assign(operation, { t1: r.at_ms, outcome: r.data.outcome, result: r.data.text });
+    node.last.number = ++model.returned;
     if (operation.stake && outcomeOf(operation) === "ok")
       model.granted = [...model.granted.slice(1 - GRANTS_KEPT), operation.stake];
     model.version++;

@@ -1,7 +1,7 @@
 // Places the nodes' labels so that they overlap as little as possible.
 
 import { leads } from "../dom.js";
-import { describeHarm, describeOperation, fit, nodeHeadline } from "./node_text.js";
+import { describeHarm, describeOperation, fit, isOutdated, nodeHeadline } from "./node_text.js";
 import { lengthIn, shared } from "./routes.js";
 import {
   CLIENT_CHARS,
@@ -167,6 +167,7 @@ export function nodeLabels({ model, layout, targets, width, corner, data, view }
     const node = {
       ...state,
       harm: describeHarm(state, view.damage.harmed),
+      isOutdated: isOutdated(state, model),
       pid: view.showsDetail("PID") ? view.processes.labelOf(state) : "",
     };
     if (layout.bandHeight && layout.rows.has(node.name)) outside.set(node.name, rowLabel(node, layout, targets, data));
@@ -217,6 +218,7 @@ function itemOf(node, layout, targets, width, sides) {
   const crowd = layout.places.size > LABELED_NODES_MAX || (layout.tight && !standsOut);
   const tellsName = name.length > (client ? CLIENT_CHARS : nameChars(layout.radius)) && name !== node.role;
   const text = client || !crowd ? nodeHeadline(node) : "";
+  const operation = node.isOutdated && !node.harm ? "" : describeOperation(node) + node.harm;
   const isIn = (box) => x > box.x && x < box.x + box.width && y > box.y && y < box.y + box.height;
   const within = layout.boxes.find(isIn) ?? { x: 4, y: 0, width: width - 8, height: layout.height };
   return {
@@ -230,7 +232,7 @@ function itemOf(node, layout, targets, width, sides) {
     wider: client ? clientHalfWidth(name) - CLIENT_RADIUS : 0,
     crown: leads(node.role) && !node.dead,
     head: [tellsName ? name : "", client ? "" : text].filter(Boolean).join(" · "),
-    label: client ? text || describeOperation(node) + node.harm || taskOf(node) : crowd ? "" : node.label,
+    label: client ? text || operation || taskOf(node) : crowd ? "" : node.label,
     pid: crowd ? "" : node.pid,
     sides: labelSides(name, client, x, layout),
     was: sides.get(name),

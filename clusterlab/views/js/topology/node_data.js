@@ -71,7 +71,10 @@ export class NodeData {
   // A node's label, without the parts that its figures already show.
   labelOf(node) {
     const { name } = node;
-    const label = this.withoutBareValues(node);
+    const values = (this.figures.get(name) ?? []).filter(({ kind }) => kind === "value");
+    const isDrawn = (part) => values.some((value) => part.replace(": ", " ") === `${value.name} ${value.text}`);
+    const parts = this.withoutBareValues(node).split(" · ");
+    const label = parts.filter((part) => !isDrawn(part)).join(" · ");
     if (this.has(name, "queue") && /^([\d,]+ (busy|waiting)(, )?)+$/.test(label)) return "";
     const inTable = this.layout?.table && this.layout.rows.has(name) && this.has(name, "log");
     return inTable || this.layout?.omitsPeers ? label.replace(/ · \d+ committed/, "") : label;

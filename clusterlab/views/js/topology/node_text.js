@@ -6,6 +6,7 @@ import { outcomeOf } from "../run/model.js";
 const OUTCOMES = { waiting: "waiting", ok: "done", refused: "refused", fail: "failed", info: "unconfirmed" };
 const STAKE_VERBS = { waiting: "wants", ok: "got", refused: "was refused", fail: "didn't get", info: "may have" };
 const BRIEF = { call: 32, result: 12 }; // characters; anything longer is only in the tooltip
+const NEWER_PER_CLIENT = 5; // an idle client's last operation is outdated after this many newer ones per client
 
 export const fit = (text, length) => (text.length <= length ? text : `${text.slice(0, length - 1)}…`);
 
@@ -32,6 +33,10 @@ export function describeMarks(node) {
 }
 
 const operationOf = (node) => node.asked.at(-1) ?? node.last;
+
+// Whether a client has been idle while the others went on for a long time.
+export const isOutdated = ({ asked, last }, model) =>
+  Boolean(last) && !asked.length && model.returned - last.number > NEWER_PER_CLIENT * model.clients.length;
 
 // A client's current or most recent operation, such as `done: Put('x', 1)` or `Ada got seat 7`.
 export function describeOperation(node, isWhole = false) {

@@ -17,13 +17,14 @@ export class PartitionButtons {
     this.element = html("div", { class: "cl-actions" }, this.both, heal);
   }
 
-  update(model) {
+  // With `healOnly`, another control offers the partition.
+  update(model, healOnly = false) {
     const servers = model.servers;
     const leader = model.leader();
     const small = Math.floor(servers.length / 2);
     const large = servers.length - small;
     const key = `${small} ${large} ${Boolean(leader)}`;
-    this.both.hidden = servers.length < 2;
+    this.both.hidden = healOnly || servers.length < 2;
     this.led ||= Boolean(leader);
     this.partitionButtons.minority.hidden = !this.led || large === 1; // otherwise both buttons would do the same thing
     if (key === this.key) return;

@@ -15,7 +15,12 @@ const RATES = [
 ];
 const latencies = (percentile) => [
   ["median", "solid", (theme) => theme.ink, (point) => point.p50],
-  [`${percentile}th percentile`, "dashed", (theme) => theme.bad, (point) => point[`p${percentile}`]],
+  [
+    `${percentile}th percentile`,
+    "dashed",
+    (theme) => forBackground(COLORS.first, theme),
+    (point) => point[`p${percentile}`],
+  ],
 ];
 
 function roundUp(value) {
