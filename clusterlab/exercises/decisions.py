@@ -6,10 +6,12 @@ outcome is measured at the end of its run. Every run meets the same faults.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from html import escape
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
+from clusterlab.core.display.draw import Log
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
@@ -18,15 +20,21 @@ from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.exercises.exercise import Answer
 from clusterlab.experiments.question import NamedOptions, Question
+from clusterlab.replay.figures import to_json
 from clusterlab.replay.steps import RecordedStep, recorded_steps
 from clusterlab.sim import Simulation
 from clusterlab.views import show
 from clusterlab.views.chapters import Anchor
+from clusterlab.views.close_up import COLUMNS, Row, entries_of, epoch_word, log_table, message_card
+from clusterlab.views.hiding import Hidden
+from clusterlab.views.state import State
 
 if TYPE_CHECKING:
     from clusterlab.views.cluster_view import ClusterView
 
 DELAY_MS = 5
+LOG_IS = "Your log is "
+"""The start of the line of a state that a lecture replaces with a drawing."""
 
 
 class Arrival(NamedTuple):
@@ -93,6 +101,8 @@ class Decision:
     message: str
     options: tuple[Option, ...]
     """The options, in a shuffled order that is the same every time."""
+    _close_up: str = field(default="", repr=False)
+    """The state and the message as HTML, with nothing that the node doesn't know."""
 
     @property
     def question(self) -> Question:
@@ -178,5 +188,23 @@ def generate(
         if not option.is_correct and option.outcome == expected:
             raise ScenarioError(f"In {name}, “{option.text}” does no harm. Extend the script.")
     Random(name).shuffle(options)
-    before = _Run(role, script, role.correct)
-    return Decision(name, before.arrival.dst, before.replay(), *situations.pop(), tuple(options))
+    before = _Run(role, script, role.correct).replay()
+    state, message = situations.pop()
+    close_up = _close_up(step, state, message, before)
+    return Decision(name, step.node, before, state, message, tuple(options), close_up)
+
+
+def _close_up(step: RecordedStep, state: Sequence[str], message: str, before: Replay) -> str:
+    """Return a node's situation as HTML. A log is drawn, and the message then shows its fields."""
+    node: Any = step.before
+    logs = [to_json(f) for f in node.drawing() or () if isinstance(f, Log) and f.entries]
+    lines = [line for line in state if not (logs and line.startswith(LOG_IS))]
+    text = f"<p>{'<br>'.join(map(escape, lines))}</p>"
+    if len(lines) == len(state):
+        return f'{text}<p class="cl-message">{escape(message)}</p>'
+    epoch = epoch_word(State.of(before.trace))
+    entries = sorted(entries_of(logs[0], epoch, Hidden.of(before.hide)).items())
+    for start in range(0, len(entries), COLUMNS):  # any entry may matter, so a long log wraps
+        row = Row("", dict(entries[start : start + COLUMNS]))
+        text += log_table([("Your\N{NO-BREAK SPACE}log", row)])
+    return text + message_card(f"From {step.src}", step.message, epoch)

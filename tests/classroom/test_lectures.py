@@ -1,18 +1,25 @@
 """The four lectures, and the commands that move through them."""
 
+import html
 import json
+import re
+from base64 import b64decode
 from functools import cache
 from itertools import accumulate, pairwise
 
 import pytest
 from playwright.sync_api import expect
 
+from clusterlab import Cluster, Raft
 from clusterlab.classroom import sharing
 from clusterlab.classroom.sharing import lecture as giving
 from clusterlab.classroom.sharing import lecture_file
+from clusterlab.classroom.sharing.polls import Poll, giveaways
 from clusterlab.classroom.sharing.room import Room, stage_of
-from clusterlab.classroom.sharing.slides import Attack, Vote
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote
+from clusterlab.classroom.sharing.steps import Route
 from clusterlab.core.errors import ScenarioError
+from clusterlab.course.decisions import SCENARIOS, decision
 from clusterlab.exercises.decisions import Decision
 from clusterlab.real.ports import free_port
 from clusterlab.sim import Simulation
@@ -33,9 +40,9 @@ def give(monkeypatch):
     monkeypatch.setattr(Simulation, "play", lambda *_: None)
     started = []
 
-    def start(name, room=None):
+    def start(name, room=None, slides=None):
         room = room or Room()
-        lecture = giving.Lecture(slides_of(name), room)
+        lecture = giving.Lecture(slides or slides_of(name), room)
         stage_of(room).screens.on_step = lecture.command
         started.append((room, lecture))
         return ScreenTab(room, is_private=True)
@@ -77,15 +84,141 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
             past = phone.watch()
             now = past["chapters"][phone.last("position")["position"]["chapter"]]
             assert json.loads(past["records"])[-1]["seq"] <= now["seq"]
+        slide = desk.state["lecture"]["slide"]
+        if isinstance(slides[slide].content, Decision) and (not question or question["open"]):
+            for state in (projector.state | projector.state["slide"], phone.last("room")):
+                assert (state["scene"], state["caption"]) == (False, "")
+                assert state["close_up"] == slides[slide].content._close_up
         phone.send("vote", option=0)
         phone.send("kill", node="n1")
         desk.send("next")
+    assert desk.state["warnings"] == []  # neither a letter nor the longest option wins too often
     assert "Tickets sold" in projector.state["slide"]["body"]
     assert [note["text"] for note in phone.all("said")] == ["Zoe: kill n1"]
     assert [sum(poll.counts) for poll in desk.room.votes] == [1] * (len(asked) - 1)
     assert "Zoe" not in str(projector.received)
     for secret in ("'notes':", "'answer':"):
         assert [secret in str(tab.received) for tab in (desk, projector, phone)] == [1, 0, 0]
+
+
+TERMS = {
+    "failover": "primary backup standby manager log acknowledge epoch failover no-op synchronous "
+    "asynchronous heartbeat partition split.brain quorum witness commit",
+    "cap": "partition linearizable replica stale leader lease quorum crdt latency log term commit",
+    "paxos": "proposer acceptor ballot chosen phase prepare promise multi-paxos livelock quorum",
+    "raft": "leader follower candidate log heartbeat election.timeout term split.vote entry "
+    "committed commit.index state.machine no-op consistency.check partition up-to-date requestvote",
+}
+
+
+def shown_at(part, step):
+    """The HTML and the text on the projector at a step, including the words in its figures."""
+    texts, poll = [part.slide.heading, step.body, step.close_up, step.caption], part.question
+    for figure in re.findall(r'data:image/svg\+xml;base64,([^"]+)', step.body):
+        texts += re.findall(r">([^<]+)</text>", b64decode(figure).decode())
+    if step.kind in ("vote", "answer"):
+        texts += [poll.question, *poll.options]
+    if step.kind == "answer":
+        texts += [poll.explanation, *poll.hints.values()]
+    return html.unescape(re.sub(r"<(?!/?strong>)[^>]*>", " ", " ".join(texts))).lower()
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("name", TERMS)
+def test_a_term_is_introduced_on_the_first_screen_that_uses_it(name):
+    parts = Route(slides_of(name)).parts
+    screens = [
+        shown_at(part, step)
+        for part in parts
+        for choice in range(len(part.runs) or 1)
+        for step in part.steps(choice)
+    ]
+    screens[0] = screens[0].removeprefix(parts[0].slide.heading.lower())  # the title may name one
+    early = {}
+    for term in TERMS[name].split():
+        first = next((screen for screen in screens if re.search(rf"\b{term}", screen)), None)
+        if first and not re.search(rf"(<strong>|called |which is )(an? |the )?{term}", first):
+            early[term] = first
+    assert early == {}
+
+
+def test_no_way_of_guessing_does_much_better_than_chance():
+    lopsided = [Poll("Why?", ("because", "no"), answer=0)] * 4
+    assert [text.split(" is ")[0] for text in giveaways(lopsided)] == [
+        "Option A",
+        "The longest option",
+    ]
+    idle = re.compile(r"I (turn it down|say no|wait|don't|keep (only the sale to )?Ada)")
+    for name in TERMS:
+        asked = [s.content for s in slides_of(name) if isinstance(s.content, Decision)]
+        options = [(o, len(each.options)) for each in asked for o in each.options]
+        passive = [(o.is_correct, 1 / count) for o, count in options if idle.match(o.text)]
+        wins, chance = map(sum, zip(*passive, strict=True))
+        assert wins < chance + 2
+
+
+def test_a_log_is_drawn_instead_of_listed_and_its_text_stays_text():
+    shown = decision("16/conflict")._close_up
+    assert [shown.count(word) for word in ("Bob", "Ada", "prev_log_term", "n3")] == [1, 1, 1, 0]
+    assert "&lt;b&gt;=" in Route(own_slides()).parts[-1].steps()[1].close_up
+
+
+@cache
+def own_slides():
+    """A lecturer's own question, about seven long logs that differ near their start."""
+    shop = Cluster(Raft.group(7), engine="sim")
+    old = shop.run_until_leader()
+    shop.run(100)
+    shop.partition([old], [node for node in shop.servers if node != old])
+    shop.run_until(lambda: shop.leader() not in (None, old))
+    for number in range(9):
+        shop.put("<b>", number)
+    shop.run(100)
+    demo = Demo(shop).caption("The old leader has been cut off for a long time, and knows nothing.")
+    options = ["The old leader.", "The new leader.", "Any server of the majority.", "Nobody."]
+    vote = Vote("Who can commit the next write?", demo, options=options, answer="B")
+    return [lecture_file.Slide("Mine", "", "", 0, vote)]
+
+
+SMALLEST_PX = """(main) => {
+  const sizes = [], frame = main.getBoundingClientRect();
+  for (const element of main.querySelectorAll(":not(.cl-rounds)")) {
+    const hasText = [...element.childNodes].some((node) => node.nodeValue?.trim());
+    if (!hasText || !element.checkVisibility()) continue;
+    const { top, right, bottom } = element.getBoundingClientRect();
+    const isInside = top > frame.top - 9 && right < frame.right + 2 && bottom < frame.bottom + 2;
+    sizes.push(isInside ? parseFloat(getComputedStyle(element).fontSize) : 0);
+  }
+  return Math.min(...sizes);
+}"""
+
+
+@pytest.mark.browser
+@pytest.mark.extra
+def test_every_question_is_legible_from_the_back_row(give):
+    slides = [
+        s for name in TERMS for s in slides_of(name) if isinstance(s.content, Vote | Decision)
+    ]
+    used = {s.content.name for s in slides if isinstance(s.content, Decision)}
+    slides += [lecture_file.Slide(n, "", "", 0, decision(n)) for n in SCENARIOS if n not in used]
+    slides += own_slides()
+    desk = give("", sharing.open_room(sharing.Address(port=free_port())), slides)
+    phone, small = Tab(desk.room, "a"), {}
+    with browser() as running:
+        page = running.new_page(viewport={"width": 1024, "height": 768})
+        page.goto(f"{stage_of(desk.room).screens.teacher_link}?screen")
+        for number, slide in enumerate(slides):
+            desk.send("jump", slide=number)
+            advance_to(desk, "vote")
+            phone.send("vote", option=0)
+            # A second round takes the most room, with its invitation and then with both counts.
+            for key, sign in (("discuss", ".cl-discuss"), ("next", ".cl-votes b")):
+                desk.send(key)
+                expect(page.locator(sign).first).to_be_visible()
+                expect(page.locator(".cl-screen-cluster")).to_be_hidden()
+                if (size := page.locator(".cl-screen-main").evaluate(SMALLEST_PX)) < 24:
+                    small[slide.heading, key] = size
+    assert small == {}
 
 
 @pytest.mark.parametrize("by_hands", [False, True])
@@ -165,7 +298,7 @@ def test_a_clicker_leads_the_class_and_a_phone_survives_a_restart(give):
         for key in ("PageDown", "PageDown"):
             projector.keyboard.press(key)
         for page in opened:
-            expect(page.locator('.cl-node[data-health="dead"]')).to_have_count(1)
+            expect(page.locator('.cl-node[data-health="dead"]')).to_have_count(2)
         private.get_by_role("slider").press("Home")
         expect(phone.locator('.cl-node[data-health="dead"]')).to_have_count(0)
 

@@ -13,7 +13,7 @@ from queue import Empty, SimpleQueue
 from typing import Any, NoReturn
 
 from clusterlab.classroom.sharing.lecture_file import Slide
-from clusterlab.classroom.sharing.polls import LETTERS, Poll
+from clusterlab.classroom.sharing.polls import LETTERS, Poll, giveaways
 from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.scene import Scene
 from clusterlab.classroom.sharing.slides import Attack
@@ -57,6 +57,8 @@ class Lecture:
         self._earlier_began_s: float | None = None
         self._commands: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
         room.acts, self._stage.act_gap_s = ACTS, ACT_GAP_S
+        questions = [part.question for part in self.route.parts if part.question]
+        self._stage.screens.warnings += giveaways(questions)
         self._stage.screens.on_step = self._commands.put
         self.show()
 
@@ -118,6 +120,7 @@ class Lecture:
         self._show_poll(poll, step)
         self._stage.screens.lecture = self._notes()
         shown = {"heading": part.heading_at(place), "kind": step.kind, "body": step.body}
+        shown["close_up"] = step.close_up
         if not shown["heading"]:
             shown |= {"heading": part.slide.heading, "heading_html": part.slide.heading_html}
         if step.kind == "answer" and poll and place.choice in poll.hints:

@@ -14,7 +14,15 @@ from typing import Any
 
 from clusterlab.classroom.sharing.cells import in_folder, kernel
 from clusterlab.classroom.sharing.slide_html import Piece, Typesetter
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, figure_of, is_run_of, view_of
+from clusterlab.classroom.sharing.slides import (
+    Attack,
+    Demo,
+    Vote,
+    close_ups_of,
+    figure_of,
+    is_run_of,
+    view_of,
+)
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
@@ -48,6 +56,8 @@ class Slide:
     """The body as it is at each step before the whole of it is shown."""
     is_continued: bool = False
     """Whether this slide continues the previous one, under the same heading."""
+    close_ups: list[str] = field(default_factory=list)
+    """For a demo, the HTML that replaces the diagram at each caption."""
 
 
 def built_in() -> dict[str, Path]:
@@ -196,4 +206,6 @@ class _Deck:
             self.problems.append("The demo above is shown only as this vote's run.")
         elif earlier is not None:
             self._continue()
-        self.slides[-1].content = view_of(value) if isinstance(value, Demo) else value
+        if isinstance(value, Demo):
+            self.slides[-1].close_ups, value = close_ups_of(value), view_of(value)
+        self.slides[-1].content = value

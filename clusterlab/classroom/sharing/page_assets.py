@@ -11,7 +11,7 @@ from clusterlab.views.page import style
 
 def room_style() -> str:
     """Return the style sheets of a room's pages."""
-    return style() + style("guest", "screen")
+    return style() + style("guest", "screen", "close_up")
 
 
 def plotly_script() -> str:

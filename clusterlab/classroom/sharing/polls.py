@@ -3,6 +3,7 @@
 import csv
 import io
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
@@ -71,7 +72,6 @@ class Poll:
         is_explained = self.revealed is not None and self.revealed == self.answer
         return {
             "asked": self.question,
-            "situation": self.situation,
             "options": self.options,
             "open": self.open,
             "discuss": self.is_discussed,
@@ -132,6 +132,21 @@ def _named_poll(name: str) -> Poll:
     options = tuple(found.options[position] for position in places)
     answer = places.index(found.answer)
     return Poll(found.question, options, name, answer=answer, explanation=found.because)
+
+
+def giveaways(polls: Sequence[Poll]) -> list[str]:
+    """Return a warning for each way of guessing that does much better than chance."""
+    marked = [(poll.options, poll.answer) for poll in polls if poll.answer is not None]
+    wins = Counter(f"Option {LETTERS[answer]}" for _, answer in marked)
+    wins["The longest option"] = sum(
+        len(options[answer]) > sorted(map(len, options))[-2] for options, answer in marked
+    )
+    chance = sum(1 / len(options) for options, _ in marked)
+    return [
+        f"{guess} is correct in {count} of the {len(marked)} questions. Students may notice."
+        for guess, count in wins.items()
+        if count >= max(chance + 2, 1.5 * chance)
+    ]
 
 
 def votes_csv(polls: Sequence[Poll], names: Mapping[int, str]) -> str:

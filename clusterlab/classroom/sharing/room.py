@@ -460,6 +460,7 @@ class Stage:
             "guest": str(guest),
             "heading": slide.get("heading", ""),
             "caption": slide.get("caption", ""),
+            "close_up": slide.get("close_up", ""),
             "scene": self.scene is not None,
             "game": {"player": str(self._room.player or "")} if self._room.has_game else None,
             "question": None

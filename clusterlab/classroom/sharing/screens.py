@@ -43,7 +43,7 @@ class Screens:
         self.join: dict[str, Any] = {}
         """The guests' link and its QR code."""
         self.slide: dict[str, Any] = {}
-        """The `heading` and the `caption` as text, the `body` as HTML, and hints for the layout."""
+        """`heading` and `caption` as text, `body` and `close_up` as HTML, and layout hints."""
         self.lecture: dict[str, Any] | None = None
         """The notes and the schedule, during a lecture."""
         self.on_step: Callable[[Mapping[str, Any]], None] | None = None

@@ -13,6 +13,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.games import Game
 from clusterlab.views.chapters import Chapter
 from clusterlab.views.claims import check_claims
+from clusterlab.views.close_up import cluster_close_up
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.page import trace_snapshot
 from clusterlab.views.plot_drawing import plot_html
@@ -26,10 +27,19 @@ class Demo:
     Args:
         run: A simulated cluster or a puzzle. Drive it as usual, and call `caption` along the way.
         hide: Words to leave out of the view, as in `watch`.
+        close_up: Instead of the diagram, show the nodes' states and the two newest messages in
+            flight in large type, with every field. A vote always shows the states in this way,
+            unless a link is faulty or a node draws more than a log, values and quorums.
     """
 
-    def __init__(self, run: BaseCluster | Game[Any], *, hide: str | Iterable[str] = ()) -> None:
-        self._run = run
+    def __init__(
+        self,
+        run: BaseCluster | Game[Any],
+        *,
+        hide: str | Iterable[str] = (),
+        close_up: bool = False,
+    ) -> None:
+        self._run, self._is_close_up = run, close_up
         self._hide = hide or getattr(run, "hide", ())
         self._chapters: list[Chapter] = []
         self._views: list[ClusterView] = []
@@ -133,6 +143,18 @@ def view_of(demo: Demo, index: int = -1) -> ClusterView:
     if not demo._views:
         raise ScenarioError('This demo has no steps. Add one with demo.caption("...").')
     return demo._views[index]
+
+
+def close_up_of(demo: Demo, index: int) -> str:
+    """Return a caption and the state at that moment as HTML, or "" if it takes a diagram."""
+    view = view_of(demo, index)
+    states = cluster_close_up(view._trace, view._hidden, has_messages=demo._is_close_up)
+    return states and f'<p class="cl-said">{escape(demo._chapters[index].text)}</p>{states}'
+
+
+def close_ups_of(demo: Demo) -> list[str]:
+    """Return the close-up of each caption, if the lecturer has asked for them."""
+    return [close_up_of(demo, i) for i in range(len(demo._views)) if demo._is_close_up]
 
 
 def is_run_of(vote: Vote, shown: object) -> bool:

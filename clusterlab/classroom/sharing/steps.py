@@ -10,7 +10,16 @@ from typing import Any, Literal, NamedTuple
 
 from clusterlab.classroom.sharing.lecture_file import Slide
 from clusterlab.classroom.sharing.polls import LETTERS, Poll
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, contents_of, figure_of, view_of
+from clusterlab.classroom.sharing.slides import (
+    Attack,
+    Demo,
+    Vote,
+    close_up_of,
+    close_ups_of,
+    contents_of,
+    figure_of,
+    view_of,
+)
 from clusterlab.exercises.decisions import Decision
 from clusterlab.views.cluster_view import ClusterView
 
@@ -36,6 +45,8 @@ class Step(NamedTuple):
     view: ClusterView | None = None
     chapter: int | None = None
     body: str = ""
+    close_up: str = ""
+    """HTML that takes the diagram's place (see `views/close_up.py`)."""
 
     @property
     def caption(self) -> str:
@@ -57,31 +68,37 @@ class Part:
         """For a node's decision, the run of each option."""
         story: list[Step] = []
         self._after: list[Step] = []
+        self._evidence = self._knowledge = ""
+        """The close-up during the vote, and the one beside the answer."""
         if isinstance(content, Decision):
             self.question = _decision_poll(content)
-            story = _replay_steps(content.before.show())
+            self._evidence = self._knowledge = content._close_up
+            story = [Step("slide", body=slide.body, close_up=content._close_up)]
+            self._after = _replay_steps(content.before.show())  # it shows more than the node knows
             self.runs = [_replay_steps(option.run.show()) for option in content.options]
         elif isinstance(content, Vote):
             self.question, run = contents_of(content)
             if isinstance(run, Demo):
-                story = _replay_steps(view_of(run, 0))
-                self._after = _replay_steps(view_of(run))[1:]
+                close_ups = close_ups_of(run)
+                story = _replay_steps(view_of(run, 0), close_ups)
+                self._after = _replay_steps(view_of(run), close_ups)[1:]
+                self._evidence = "" if slide.body else close_up_of(run, 0)
             elif run is not None:
                 self._after = [Step("slide", body=figure_of(run))]
         elif isinstance(content, Attack):
             story = [Step("attack"), Step("damage")]
         elif content is not None:
-            story = _replay_steps(content)
+            story = _replay_steps(content, slide.close_ups)
         bodies = [*slide.fragments, slide.body] if slide.body else []
         opening = [Step("slide", body=body) for body in bodies]
         if self.question is None:
             self._before = [*opening, *story] or [Step("slide")]
             return
         self.question.slide = f"Slide {number}: {slide.heading}"
-        if opening:  # the slide's own text or figure introduces the question, so the run waits
+        if opening and not self.runs:  # the slide's own text or figure introduces the question
             self._before, self._after = opening, [*story, *self._after]
         else:
-            self._before = story
+            self._before = [*opening[:-1], *story]
 
     @property
     def vote_step(self) -> int:
@@ -98,10 +115,11 @@ class Part:
         if self.question is None:
             return self._before
         beside = self._before[-1] if self._before else Step("slide")
+        beside = beside._replace(close_up=self._evidence)
         # Closing is a step even without phones, so that a double press can't start the run.
         voting = [beside._replace(kind="vote"), beside._replace(kind="results")]
         run = self.runs[choice or 0] if self.runs else []
-        answer = [] if self.question.answer is None else [Step("answer")]
+        answer = [] if self.question.answer is None else [Step("answer", close_up=self._knowledge)]
         return [*self._before, *voting, *self._after, *run, *answer]
 
     def poll(self, name: str) -> Poll:
@@ -133,9 +151,12 @@ class Part:
         return f"The class chose {letter}" if has_won else f"What if we choose {letter}?"
 
 
-def _replay_steps(view: ClusterView) -> list[Step]:
+def _replay_steps(view: ClusterView, close_ups: Sequence[str] = ()) -> list[Step]:
     chapters = range(len(view._chapters)) if view._chapters else [None]
-    return [Step("replay", view, chapter) for chapter in chapters]
+    return [
+        Step("replay", view, chapter, close_up=close_ups[chapter or 0] if close_ups else "")
+        for chapter in chapters
+    ]
 
 
 def _decision_poll(decision: Decision) -> Poll:

@@ -7,7 +7,7 @@ from typing import Any
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Buy
-from clusterlab.exercises.decisions import Role
+from clusterlab.exercises.decisions import LOG_IS, Role
 from clusterlab.exercises.exercise import Answer
 from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.failover import FailoverManager
@@ -70,6 +70,11 @@ def _owners(payload: Any) -> str:
     return join_with_and(sorted(version.value for _, versions in payload for version in versions))
 
 
+def _replica_action(node: Any, _: Sequence[Any]) -> str:
+    owners = _owners(node.payload)
+    return "I keep both sales." if " and " in owners else f"I keep only the sale to {owners}."
+
+
 def _count_records(sim: Simulation) -> str:
     sim.run(500)
     stored = (sim.state(server)["payload"] for server in sim.servers)
@@ -91,7 +96,7 @@ WITNESS = Role(
     Witness,
     lambda cls: [*Witnessed.pair(), cls("w")],
     _witness_state,
-    lambda _, sent: "I grant the claim." if _has(sent, Granted) else "I don't grant the claim.",
+    lambda _, sent: "I let it take over." if _has(sent, Granted) else "I turn it down.",
     _count_tickets,
 )
 DISK = Role(
@@ -105,7 +110,7 @@ REPLICA = Role(
     ConvergentStore,
     lambda cls: cls.group(2),
     lambda node: [f"During a partition, you sold seat {SEAT} to {_owners(node.payload)}."],
-    lambda node, _: f"I store {_owners(node.payload)} for seat {SEAT}.",
+    _replica_action,
     _count_records,
 )
 
@@ -128,9 +133,7 @@ def _vote(proposal: Proposal | None) -> str:
 
 
 def _acceptor_action(acceptor: Any, sent: Sequence[Any]) -> str:
-    if _has(sent, Accepted):
-        return f"I accept {_vote(acceptor.accepted)}."
-    return "I reject the proposal."
+    return f"I accept {acceptor.accepted.value}." if _has(sent, Accepted) else "I say no."
 
 
 def _proposer_state(proposer: Any) -> Iterator[str]:
@@ -183,39 +186,51 @@ def _position(server: Raft) -> str:
 def _voter_state(server: Raft) -> Iterator[str]:
     vote = "yourself" if server.voted_for == server.id else server.voted_for or "nobody"
     yield f"You are {_position(server)}, and have voted for {vote}."
-    yield f"Your log is {_log(server)}."
+    yield f"{LOG_IS}{_log(server)}."
 
 
-def _vote_action(_: Raft, sent: Sequence[Any]) -> str:
-    return f"I {'grant' if sent[0].granted else 'refuse'} my vote in term {sent[0].term}."
+def _vote_action(server: Raft, sent: Sequence[Any]) -> str:
+    return f"I vote for {server.voted_for}." if sent[0].granted else "I turn it down."
 
 
 def _step_down_action(server: Raft, _: Sequence[Any]) -> str:
-    vote = "keep" if server.voted_for else "clear"
-    return f"I continue as {_position(server)}, and {vote} my vote."
+    if server.role == LEADER:
+        return f"I move to term {server.current_term}, and stay the leader."
+    return f"I step down, and {'keep my old vote' if server.voted_for else 'can vote again'}."
+
+
+def _conflict_action(server: Raft, _: Sequence[Any]) -> str:
+    if "Bob" not in _log(server):
+        return "I delete Bob's order, and add both entries."
+    added = "both entries" if _log(server).count("no-op") > 1 else "only Ada's"
+    return f"I keep Bob's order, and add {added} after it."
 
 
 def _log_state(server: Raft) -> Iterator[str]:
     yield f"You are {_position(server)}, in a cluster of {len(server.members)}."
-    yield f"Your log is {_log(server)}."
+    yield f"{LOG_IS}{_log(server)}."
     yield f"Your commit index is {server.commit_index}."
 
 
-VOTER = Role(Raft, _raft, _voter_state, _vote_action, _count_tickets, hide=("index",))
+# A view leaves a server's vote blank once the term has an order, which would read as "no vote".
+VOTER = Role(Raft, _raft, _voter_state, _vote_action, _count_tickets, hide=("index", "voted"))
+FIRST_VOTER = replace(VOTER, hide=("log", "committed", "confirmed"))
 OLD_LEADER = replace(
     VOTER,
     describe_state=lambda server: [*_voter_state(server), "You have just sent heartbeats."],
     describe_action=_step_down_action,
+    hide=("index",),
 )
 FOLLOWER = replace(
     VOTER,
     describe_state=_log_state,
-    describe_action=lambda server, _: f"I end up with the log {_log(server)}.",
+    describe_action=lambda node, _: f"I {'keep' if 'Ada' in _log(node) else 'delete'} Ada's order.",
 )
+DIVERGED_FOLLOWER = replace(FOLLOWER, describe_action=_conflict_action)
 NEW_LEADER = replace(
     FOLLOWER,
     nodes=lambda cls: _raft(cls, entries_max=1),
     describe_action=lambda server, _: (
-        f"I treat the log as committed up to entry {server.commit_index}."
+        "I commit Ada's order now." if server.commit_index > 1 else "I don't commit anything yet."
     ),
 )

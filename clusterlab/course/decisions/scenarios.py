@@ -306,10 +306,10 @@ SCENARIOS = {
     "14/late-accept": (roles.ACCEPTOR, _late_accept),
     "14/second-vote": (roles.ACCEPTOR, _second_vote),
     "14/two-reports": (roles.PROPOSER, _two_reports),
-    "15/second-candidate": (roles.VOTER, _second_candidate),
+    "15/second-candidate": (roles.FIRST_VOTER, _second_candidate),
     "15/old-leader": (roles.OLD_LEADER, _old_leader),
     "15/longer-log": (roles.VOTER, _longer_log),
-    "16/conflict": (roles.FOLLOWER, _conflicting_entry),
+    "16/conflict": (roles.DIVERGED_FOLLOWER, _conflicting_entry),
     "16/late-heartbeat": (roles.FOLLOWER, _late_heartbeat),
     "16/old-entry": (roles.NEW_LEADER, _old_entry),
 }

@@ -53,12 +53,14 @@ export class Phone {
     this.announcement = html("p", { class: "cl-spoken", "aria-live": "polite" });
     this.heading = html("h2");
     this.caption = html("p", { class: "cl-narration", "aria-live": "polite" });
+    this.closeUp = html("div", { class: "cl-close-up" });
     this.summary = html("summary", { id: "poll-summary" });
     this.pollBody = html("div");
     this.poll = html("details", { class: "cl-poll", hidden: true }, this.summary, this.pollBody);
     this.toggle = html("button", { class: "cl-room-button", hidden: true, onclick: () => this.toggleCluster() });
     const label = html("label", { for: "name", text: "Your name (your teacher can save it with your votes)" });
-    main.append(this.status, this.announcement, this.heading, this.caption, this.poll, this.cluster.element);
+    main.append(this.status, this.announcement, this.heading, this.caption, this.closeUp);
+    main.append(this.poll, this.cluster.element);
     main.append(html("footer", {}, this.toggle, label, this.name));
   }
 
@@ -97,11 +99,12 @@ export class Phone {
   }
 
   draw() {
-    const { name, may, game, scene, heading, caption, question } = this.state;
+    const { name, may, game, scene, heading, caption, close_up, question } = this.state;
     if (document.activeElement !== this.name) this.name.value = name;
     putText(this.status, describeRights(this.state));
     putText(this.heading, heading);
-    putText(this.caption, question?.open ? "" : caption);
+    putText(this.caption, question?.open || close_up ? "" : caption);
+    if (close_up !== this.closeUpHtml) this.closeUp.innerHTML = this.closeUpHtml = close_up; // the server has escaped it
     this.cluster.element.classList.toggle("cl-looks-on", may !== (game ? "play" : "act"));
     this.cluster.setOpen(scene && (this.wantsCluster || may === "play"));
     this.toggle.hidden = !scene || may === "play";
@@ -149,6 +152,6 @@ export class Phone {
       return html("label", {}, badge(place), option, html("input", { type: "radio", name: "option", onchange }));
     });
     const group = html("div", { role: "radiogroup", "aria-labelledby": this.summary.id }, ...options);
-    return [...paragraphs("cl-situation", ...vote.situation), ...invitation(vote), group];
+    return [...invitation(vote), group];
   }
 }

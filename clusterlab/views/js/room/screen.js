@@ -10,6 +10,7 @@ import { drawBody } from "./slide.js";
 const VIEW_SIZE = [640, 450]; // px; the cluster view is enlarged until one of these just fits
 const SIZE_WITH_TABLE = [790, 450]; // with a table of the nodes' votes
 const SIZE_BESIDE_POLL = [480, 540];
+const [FIT_MIN, FIT_LEGIBLE] = [36, 76]; // percent; legible type is 24 px high on a screen of 1024 x 768
 // A clicker sends Page Down and Page Up, or arrows. Its third button sends B or a period.
 const KEYS = {
   next: ["pagedown", "arrowright", "arrowdown", " "],
@@ -32,11 +33,12 @@ function keyOf({ key, code }) {
   return isMeant ? typed : position;
 }
 
-// Reduce an element's type until its contents fit.
+// Reduce an element's type until its contents fit, and return the percentage of its full size.
 function fitText(element) {
-  for (let percent = 100; percent >= 35; percent -= 4) {
+  for (let percent = 100; ; percent -= 4) {
     element.style.setProperty("--cl-fit", percent / 100);
-    if (element.scrollHeight <= element.clientHeight + 1 && element.scrollWidth <= element.clientWidth + 1) return;
+    const fits = element.scrollHeight <= element.clientHeight + 1 && element.scrollWidth <= element.clientWidth + 1;
+    if (fits || percent <= FIT_MIN) return percent;
   }
 }
 
@@ -48,14 +50,16 @@ export class Screen {
     for (const part of ["body", "poll", "caption", "qr", "link", "count"])
       this[part] = html("div", { class: `cl-screen-${part}` });
     this.heading = html("h2");
+    this.closeUp = html("div", { class: "cl-close-up" });
     this.place = html("div", { class: "cl-screen-cluster" }, this.cluster.element);
     this.largeQr = html("div", { class: "cl-screen-invite" });
+    this.main = html("div", { class: "cl-screen-main" }, this.place, this.body, this.poll, this.largeQr);
     this.element = html(
       "div",
       { class: "cl-screen" },
       html("header", {}, this.heading, this.link, this.count, this.qr),
       this.caption,
-      html("div", { class: "cl-screen-main" }, this.place, this.body, this.poll, this.largeQr),
+      this.main,
     );
     parent.append(html("div", { class: "cl-screen-frame" }, this.element));
     const resized = new ResizeObserver(() => this.fit());
@@ -129,40 +133,43 @@ export class Screen {
   draw(changes) {
     const { slide, scene, question, join, present, voted, blank } = Object.assign(this.state, changes);
     const hasPhones = !join.local || present > 0;
-    putText(this.link, hasPhones ? `Join at ${join.link.replace(/^http:\/\//, "")}` : "");
+    // Outside a lecture, guests may join at any time. In one, they need the link only to vote or to attack.
+    const isInviting = hasPhones && (!slide.kind || slide.invites || ["vote", "attack"].includes(slide.kind));
+    putText(this.link, isInviting ? `Join at ${join.link.replace(/^http:\/\//, "")}` : "");
     const turnout = question?.open ? `${voted} of ${Math.max(voted, present)} voted` : `${present} joined`;
     const byHands = question?.open ? "Show of hands" : "";
-    putText(this.count, slide.kind === "results" ? "The vote is closed" : hasPhones ? turnout : byHands);
+    putText(this.count, slide.kind === "results" ? "The vote is closed" : isInviting ? turnout : byHands);
     put(this.element, "data-blank", blank);
     // The server has made this HTML from the room's link.
     if (changes.join) this.qr.innerHTML = this.largeQr.innerHTML = join.qr;
     if (changes.slide) drawBody(this.body, slide.body ?? "");
+    if (changes.slide) this.closeUp.innerHTML = slide.close_up ?? "";
     if (changes.slide) this.wantsQr = false;
     const invites = Boolean(slide.invites) || (!scene && !slide.kind && Boolean(question?.open));
     this.largeQr.hidden = !(hasPhones && (invites || this.wantsQr));
-    this.qr.hidden = !hasPhones || !this.largeQr.hidden;
+    this.qr.hidden = !isInviting || !this.largeQr.hidden;
     put(this.largeQr, "data-covers", Boolean(this.wantsQr));
     if (!["slide", "scene", "question"].some((key) => key in changes)) return;
     if (slide.heading_html) this.heading.innerHTML = slide.heading_html;
     else this.heading.textContent = slide.heading ?? (question ? "What do you think?" : "Watch the cluster");
     putText(this.caption, slide.kind && scene && slide.kind !== "damage" ? "" : (slide.caption ?? "")); // a replay has its own
     put(this.element, "data-voting", ["vote", "results"].includes(slide.kind));
-    this.place.hidden = !scene;
+    this.place.hidden = !scene || Boolean(slide.close_up);
     this.body.hidden = !slide.body;
-    this.poll.hidden = !question || ["replay", "slide"].includes(slide.kind);
-    if (question) this.drawPoll(question, slide.remark);
+    const asks = question && !["replay", "slide"].includes(slide.kind);
+    this.poll.hidden = !asks && !slide.close_up;
+    this.poll.replaceChildren(this.closeUp, ...(asks ? this.partsOf(question, slide.remark) : []));
     this.fit();
-    this.cluster.setOpen(scene);
+    this.cluster.setOpen(!this.place.hidden);
   }
 
-  drawPoll(vote, remark) {
-    this.poll.replaceChildren(
-      ...paragraphs("cl-situation", ...vote.situation),
+  partsOf(vote, remark) {
+    return [
       html("h3", { text: vote.asked }),
       ...optionList(vote),
       ...invitation(vote),
       ...paragraphs("cl-explanation", vote.caveat, vote.explanation, remark),
-    );
+    ];
   }
 
   fit() {
@@ -172,7 +179,18 @@ export class Screen {
     const [width, height] = this.poll.hidden ? alone : SIZE_BESIDE_POLL;
     const zoom = Math.min(clientWidth / width, clientHeight / height);
     if (zoom) this.cluster.element.style.zoom = zoom;
-    fitText(this.body);
-    fitText(this.poll);
+    const isStacked = !this.body.hidden && !this.poll.hidden;
+    put(this.main, "data-stacked", isStacked);
+    for (const part of [this.main, this.body, this.poll]) part.style.removeProperty("--cl-fit");
+    if (!isStacked) fitText(this.body);
+    const isLegible = () => fitText(isStacked ? this.main : this.poll) >= FIT_LEGIBLE;
+    this.closeUp.hidden = !this.state.slide?.close_up;
+    put(this.main, "data-tight", false);
+    if (isLegible()) return;
+    // An explanation matters more than a second look at the evidence.
+    if (this.state.slide?.kind === "answer") this.closeUp.hidden = true;
+    if (isLegible()) return;
+    put(this.main, "data-tight", true);
+    isLegible();
   }
 }

@@ -1,0 +1,134 @@
+"""Nodes' states and messages' fields as HTML in large type, for the back row of a lecture hall.
+
+Unlike the cluster view, this is text that wraps, so it fits a projector and a phone alike.
+`css/close_up.css` has the styles.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from html import escape
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from clusterlab.core.display import draw
+from clusterlab.core.trace import Trace
+from clusterlab.replay.divergence import known_cells
+from clusterlab.replay.drawings import Drawings
+from clusterlab.replay.figures import FigureJson, one_line, term_of, to_json
+from clusterlab.views.hiding import Hidden
+from clusterlab.views.palette import cell_style
+from clusterlab.views.state import State, describe_skew, epoch_names, node_headline
+
+COLUMNS, MESSAGES_MAX = 5, 2
+"""The most log entries and messages in flight that fit on a screen."""
+
+
+class Row(NamedTuple):
+    """What is shown of a node, apart from its name."""
+
+    facts: str
+    log: Mapping[int, str]
+    """The HTML of each entry, by index."""
+    side: int = 0
+
+
+def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False) -> str:
+    """Return the nodes' states at the end of a trace, or "" if only a diagram can show them."""
+    state, drawn, epochs = State.of(trace), Drawings(trace).latest(), epoch_names(trace)
+    word = epoch_word(state)
+    sides = {name: side for side, group in enumerate(state.groups) for name in group}
+    rows: list[tuple[str, Row]] = []
+    for name, node in state.nodes.items():
+        figures, epoch = hidden.figures(drawn.get(name, [])), epochs.get(name, "epoch")
+        logs = [figure for figure in figures if figure["kind"] == "log"]
+        if state.links or logs[1:] or {f["kind"] for f in figures} - {"log", "value", "quorum"}:
+            return ""
+        if node.client and name not in sides:
+            continue
+        role = node_headline(node, "" if hidden.hides(epoch) else epoch)
+        # Figures say the same as the label, apart from an epoch such as "term 3".
+        label = [p for p in node.label.split(" · ") if not figures or p.endswith(f" {node.epoch}")]
+        facts = [role, hidden.label(" · ".join(label)), describe_skew(node), *map(_fact, figures)]
+        text = "client" if node.client else ", ".join(filter(None, facts)).replace(" · ", ", ")
+        log = entries_of(logs[0], word, hidden) if logs else {}
+        rows.append((name, Row(text, log, sides.get(name, len(sides)))))
+    alike = groupby(sorted(rows, key=lambda pair: pair[1].side), key=lambda pair: pair[1])
+    table = log_table([(", ".join(sorted(dict(group))), row) for row, group in alike])
+    flights = [*state.flights.values()][-MESSAGES_MAX:] if has_messages else []
+    return table + "".join(
+        message_card(f"{e.node} → {e.data['dst']}", e.data["msg"], word) for e in flights
+    )
+
+
+def epoch_word(state: State) -> str:
+    """Return what the nodes' labels call an epoch, such as "term" or "view"."""
+    found = (
+        re.match(rf"([a-z]+) {re.escape(str(node.epoch))}\b", node.label)
+        for node in state.nodes.values()
+    )
+    return next((match[1] for match in found if match), "epoch")
+
+
+def _fact(figure: FigureJson) -> str:
+    if figure["kind"] == "quorum":
+        return f"{figure['name']} = {figure['count']} of {figure['of']}"
+    if figure["kind"] == "value":
+        version = figure["version"] and f" ({figure['version']})"
+        return f"{figure['name']} = {figure['text'] or 'none'}{version}"
+    return ""
+
+
+def entries_of(log: FigureJson, epoch: str, hidden: Hidden) -> dict[int, str]:
+    """Return the HTML of a log's entries, by index. `epoch` is the protocol's word for a term."""
+    entries = {}
+    for index, cell in known_cells(log).items():
+        term, label = cell[:2] if cell else (None, "hole")
+        is_open = log["committed"] is not None and index > log["committed"]
+        look = "cl-entry cl-open" if is_open and not hidden.hides("committed") else "cl-entry"
+        tab = "" if term is None else f"<b><i>{escape(epoch)} </i>{term}</b> "
+        text = f"<span>{escape(label)}</span>{' refused' * (index in log.get('refused', ()))}"
+        color, _ = cell_style((term or 1) - 1)
+        entries[index] = f'<div class="{look}" style="--cl-shade: {color}">{tab}{text}</div>'
+    return entries
+
+
+def log_table(rows: Sequence[tuple[str, Row]]) -> str:
+    """Return a table of named rows. Long logs are cut to their end and their first difference."""
+    logs = [
+        {i: e.replace(" cl-open", "") for i, e in row.log.items()} for _, row in rows if row.log
+    ]
+    known = sorted({index for log in logs for index in log})
+    forks = (i for i in known if len({log.get(i) for log in logs if i >= min(log)}) > 1)
+    fork = next(forks, None)
+    indexes = known[-COLUMNS:]
+    if fork is not None and fork < indexes[0]:
+        indexes[:2] = fork, 0  # no entry has the index 0
+    width = len(indexes) + 1
+    titles = "".join(f"<th>{f'entry {index}' if index else '…'}</th>" for index in indexes)
+    lines, side = [f"<tr><th></th>{titles}</tr>" if indexes else ""], None
+    for name, row in rows:
+        if side not in (None, row.side):
+            lines.append(f'<tr><td class="cl-wall" colspan="{width}">partition</td></tr>')
+        cells = "".join(f"<td>{row.log.get(index, '')}</td>" for index in indexes if row.log)
+        facts = f"<b>{escape(name)}</b> {escape(row.facts)}"
+        lines.append(f'<tr><td colspan="{1 if row.log else width}">{facts}</td>{cells}</tr>')
+        side = row.side
+    table = f"<table>{''.join(lines)}</table>"
+    key = '<p class="cl-dashes">Dashed: not known to be committed</p>'
+    return table + (key if 'class="cl-entry cl-open"' in table else "")
+
+
+def message_card(title: str, message: Any, epoch: str) -> str:
+    """Return a message with its fields, in which log entries are drawn."""
+    head = f"<p><b>{escape(title)}: {escape(type(message).__name__)}</b></p>"
+    return f'<div class="cl-message">{head}<dl>{"".join(_fields(message, epoch))}</dl></div>'
+
+
+def _fields(message: Any, epoch: str) -> Iterator[str]:
+    for name in getattr(message, "__dataclass_fields__", ()):
+        value = getattr(message, name)
+        shown = escape(one_line(value))
+        if type(value) is tuple and value and None not in map(term_of, value):
+            drawn = entries_of(to_json(draw.Log(value)), epoch, Hidden())
+            shown = "".join(drawn.values())
+        yield f"<div><dt>{escape(name)}</dt><dd>{shown}</dd></div>"
