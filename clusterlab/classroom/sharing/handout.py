@@ -38,6 +38,9 @@ def _contents(recording: Recording, number: int) -> Iterator[str]:
         shown = part.steps(choice)
         replays = [index for index in indexes if shown[index].kind == "replay"]
         for group in filter(None, [replays] if part.runs else [[index] for index in replays]):
+            if close_up := shown[group[-1]].close_up:
+                yield f'<figure class="cl-close-up">{close_up}</figure>'
+                continue
             recording.add(Place(number, group[-1], "", choice))
             captions = _paragraphs(*(shown[index].caption for index in group))
             yield (
@@ -50,8 +53,9 @@ def _contents(recording: Recording, number: int) -> Iterator[str]:
     if poll is None:
         return
     options = "".join(f"<li>{escape(option)}</li>" for option in poll.options)
-    yield f'<div class="cl-asked">{_paragraphs(*poll.situation)}<h3>{escape(poll.question)}</h3>'
-    yield f'<ol type="A">{options}</ol></div>'
+    known = steps[part.vote_step].close_up if part.runs else ""
+    yield f'<div class="cl-asked"><div class="cl-close-up">{known}</div>'
+    yield f'<h3>{escape(poll.question)}</h3><ol type="A">{options}</ol></div>'
     after = range(part.vote_step + 2, part.run_step)
     yield from run(after)
     yield from (_body(steps[index].body) for index in after)

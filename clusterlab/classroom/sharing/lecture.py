@@ -129,7 +129,8 @@ class Lecture:
         if isinstance(part.slide.content, Attack) and step.kind != "slide":
             self._run_attack(part.slide.content, shown)
         else:
-            self._stage.set_slide(**shown, caption=step.caption, invites=place.slide == 0)
+            invites = place.slide == 0 and not poll and not step.close_up  # with a large QR code
+            self._stage.set_slide(**shown, caption=step.caption, invites=invites)
 
     def _show_replay(self, step: Step) -> None:
         position = None if step.chapter is None else {"chapter": step.chapter}
