@@ -110,7 +110,7 @@ def log_table(rows: Sequence[tuple[str, Row]]) -> str:
         if side not in (None, row.side):
             lines.append(f'<tr><td class="cl-wall" colspan="{width}">partition</td></tr>')
         cells = "".join(f"<td>{row.log.get(index, '')}</td>" for index in indexes if row.log)
-        facts = f"<b>{escape(name)}</b> {escape(row.facts)}"
+        facts = re.sub(r" (?=\d)", "&nbsp;", f"<b>{escape(name)}</b> {escape(row.facts)}")
         lines.append(f'<tr><td colspan="{1 if row.log else width}">{facts}</td>{cells}</tr>')
         side = row.side
     table = f"<table>{''.join(lines)}</table>"

@@ -214,12 +214,11 @@ def _log_state(server: Raft) -> Iterator[str]:
 
 # A view leaves a server's vote blank once the term has an order, which would read as "no vote".
 VOTER = Role(Raft, _raft, _voter_state, _vote_action, _count_tickets, hide=("index", "voted"))
-FIRST_VOTER = replace(VOTER, hide=("log", "committed", "confirmed"))
+FIRST_VOTER = replace(VOTER, hide=("log", "voted", "votes", "committed", "confirmed"))
 OLD_LEADER = replace(
     VOTER,
     describe_state=lambda server: [*_voter_state(server), "You have just sent heartbeats."],
     describe_action=_step_down_action,
-    hide=("index",),
 )
 FOLLOWER = replace(
     VOTER,
