@@ -239,6 +239,14 @@ def test_a_double_press_only_closes_the_vote(hall):
     assert hall.kind == "results"
 
 
+def test_another_options_run_starts_without_repeating_the_story(hall):
+    hall.press("jump", slide=NODE)
+    while hall.kind != "answer":
+        hall.press("next")
+    hall.press("choose", option=0)
+    assert hall.projector.state["slide"]["heading"] == "What if we choose A?"
+
+
 def test_every_round_is_saved_and_names_its_question(hall):
     phone = hall.phones["a"]
     hall.press("jump", slide=CRASH)

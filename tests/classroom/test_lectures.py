@@ -26,6 +26,7 @@ from clusterlab.sim import Simulation
 from clusterlab.workspace import my_labs
 from tests.browser import browser
 from tests.classroom.pages import ScreenTab, Tab
+from tests.website import old_links
 
 
 @cache
@@ -73,6 +74,11 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
     asked = [at for at, s in zip(starts, slides, strict=True) if isinstance(s.content, active)]
     assert end == 50
     assert max(later - earlier for earlier, later in pairwise([0, *asked, end])) <= 7
+
+    recorded = {link for link in old_links.recorded_lecture_places() if f"/{name}-" in link}
+    present = old_links.lecture_places(name, slides)
+    assert not recorded - present, "Links must last. Forward these in website/redirects.txt."
+    assert not present - recorded, "Add these links to tests/website/old_links.txt."
 
     desk = give(name)
     projector, phone = ScreenTab(desk.room), Tab(desk.room, "a")

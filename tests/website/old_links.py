@@ -3,11 +3,14 @@
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from website import manual
+from clusterlab.classroom.sharing.lecture_file import Slide, built_in, load_slides
+from clusterlab.classroom.sharing.moments import HANDOUT, find_moments
+from website import manual, redirects
+from website.paths import LECTURES
 
 RECORD = Path(__file__).with_suffix(".txt")
 """One `page` or `page#anchor` per line."""
@@ -50,6 +53,17 @@ def recorded() -> list[str]:
     return RECORD.read_text(encoding="utf-8").split()
 
 
+def lecture_places(lecture: str, slides: Sequence[Slide]) -> set[str]:
+    """The pages of a lecture's moments and of its handout."""
+    return {f"{LECTURES}/{lecture}-{name}" for name in (*find_moments(slides), HANDOUT)}
+
+
+def recorded_lecture_places() -> set[str]:
+    """The lectures' pages that must exist. The tests that run the lectures check them."""
+    forwarded = redirects.read_table()
+    return {link for link in recorded() if link.startswith(f"{LECTURES}/")} - {*forwarded}
+
+
 def record(new: Iterable[str]) -> None:
     RECORD.write_text("\n".join(sorted({*recorded(), *new})) + "\n", encoding="utf-8")
 
@@ -58,3 +72,5 @@ if __name__ == "__main__":
     with TemporaryDirectory() as no_recordings:
         files = manual.sources(Path(no_recordings))
     record(places({name: content.decode(errors="replace") for name, content in files.items()}))
+    for lecture, path in built_in().items():
+        record(lecture_places(lecture, load_slides(path)))

@@ -49,7 +49,7 @@ def sources(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def places(sources):
-    return old_links.places(sources)
+    return old_links.places(sources) | old_links.recorded_lecture_places()
 
 
 @pytest.mark.long

@@ -242,6 +242,8 @@ class Route:
                 return self._vote_in(place.round + AGAIN if is_used else place.round)
             case {"do": "choose", "option": int(option)} if poll and 0 <= option < len(part.runs):
                 step = part.vote_step + (2 if self.is_past_vote(place) else 1)
+                if place.step >= part.run_step:  # the class has seen how we got here
+                    step = part.run_step
                 return place._replace(step=step, choice=option)
         return None
 
