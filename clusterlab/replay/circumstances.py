@@ -135,10 +135,10 @@ def timeout(history: StepHistory, fired: AnyEvent) -> Cause | None:
 
 def _awaited(history: StepHistory, fired: AnyEvent, setter: AnyEvent) -> NodeId | None:
     """Return the server that a client has asked, or the node whose messages reset a timer."""
-    operation = history.latest(fired.seq, fired.node, "invoke", "return")
-    if operation is not None and operation.kind == "invoke":
+    if fired.node in history.trace.meta.get("clients", ()):
         asked = [event.data["dst"] for event in history.outputs(setter) if event.kind == "send"]
-        if len(asked) == 1:
+        operation = history.latest(fired.seq, fired.node, "invoke", "return")
+        if len(asked) == 1 and operation is not None and operation.kind == "invoke":
             return asked[0]
     src = setter.data["src"] if setter.kind == "deliver" else None
     if src is None or src in (WORLD, *history.trace.meta.get("clients", ())):

@@ -25,6 +25,7 @@ from clusterlab.replay.reasons import (
     conditions,
     guards_of,
     inputs_of,
+    is_users,
     lookups,
     pickers,
     score,
@@ -76,7 +77,7 @@ class Decision:
         found = []
         for cls in classes_of(type(self.probe.node)):
             for key, template in vars(cls).get("_meanings", {}).items():
-                if key in held:
+                if key in held and _belongs_to(held[key].line.frame, cls):
                     found.append(Meaning(template, held[key].line.frame, held[key]))
                 elif key == type(self.message).__name__ and stack:
                     found.append(Meaning(template, stack[0], None))
@@ -87,12 +88,22 @@ class Decision:
     @cached_property
     def is_declared(self) -> bool:
         """Whether the protocol has its own words for this, or for what matters in this code."""
-        classes = [cls for cls in classes_of(type(self.probe.node)) if "_meanings" in vars(cls)]
-        functions = (reason.value.line.frame.function for reason in self.main or self.reasons)
-        return bool(self.meanings) or all(
-            any(function.__qualname__.startswith(f"{cls.__qualname__}.") for cls in classes)
-            for function in functions
-        )
+        frames = (reason.value.line.frame for reason in self.main or self.reasons)
+        return bool(self.meanings) or all(map(_has_own_words, frames))
+
+
+def _has_own_words(frame: Frame) -> bool:
+    """Whether a function is a method of a built-in class that declares meanings."""
+    classes = (vars(cls) for cls in classes_of(type(frame.probe.node)))
+    is_declared = any("_meanings" in own and frame.function in own.values() for own in classes)
+    return is_declared and not is_users(frame)
+
+
+def _belongs_to(frame: Frame, cls: type) -> bool:
+    """Whether a method is a class's own, or the user's replacement for one."""
+    if is_users(frame) and frame.function.__name__ in vars(cls):
+        return True
+    return frame.function.__qualname__.startswith(f"{cls.__qualname__}.")
 
 
 def _with_aliases(reason: Reason) -> Iterator[Value]:
@@ -118,7 +129,8 @@ def decide(
     earlier = branches(probe, end + 1)
     known = {guard.syntax for guard in guards}
     distant = [other for other in earlier if other.syntax not in known][:FORCED_MAX]
-    seen = {(other.syntax, other.truth) for other in similar}
+    is_ranked = len(guards) + len(distant) > 1 and not _has_own_words(line.frame)
+    seen = {(other.syntax, other.truth) for other in similar} if is_ranked else set()
     scores: dict[Line, float] = {}
     for distance, guard in enumerate((*guards, *distant)):
         forced = Probe(probe.step, forced=[guard.number], has_texts=False)
@@ -162,5 +174,11 @@ def decide_silence(probe: Probe) -> Decision:
         found = [n for n in forced if forced[n].error or forced[n].node.frozen_key() != state]
     found.sort(key=lambda line: -score(line, 0, encloses=True))
     reasons = [reason for line in found[:1] for reason in conditions(line)][-REASONS_MAX:]
+    for line in () if reasons else probe.lines:
+        is_idle_loop = isinstance(line.syntax, ast.For) and line.parts[0].truth is False
+        if isinstance(line.syntax, ast.Match) and not probe.step.changed:
+            reasons = conditions(line)
+        elif is_idle_loop and "send" in ast.unparse(line.syntax):
+            reasons = [Reason(line.parts[0], line)]
     others = [reason for line in found[1:] for reason in conditions(line)]
     return Decision(probe, reasons, reasons, others)

@@ -154,21 +154,18 @@ class Explainer:
             return self._entry(node, index, seq, name)
         if log.committed < index:
             return _why_uncommitted(node, index), Wait(history, seq).uncommitted(node, index, name)
+        if why_replicas.is_noop(entry):
+            return f"Why is entry {index} a no-op?", why_replicas.origin(
+                history, node, index, seq, name
+            )
         causes = why_replicas.committed(history, node, index, seq, name)
-        if causes[0].kind == "overwrote":
+        if causes[0].kind in ("overwrote", "copied"):
             return f"Why does {node} have this entry {index}?", causes
         order = aspects.operation_in(entry)
         first = why_replicas.earlier_order(state, order, name)
         if first and first[1] != order:
             facts = {"node": node, "operation": order, "first": first[1], "index": first[0]}
             return f"Why was {name_order(order)} refused?", [cause("seat taken", **facts), *causes]
-        if why_replicas.is_noop(entry):
-            origin = why_replicas.stored(history, node, index, seq, name)[0]
-            while origin.kind == "copied" and origin.event:
-                origin = why_replicas.stored(
-                    history, origin.facts["src"], index, origin.event.seq, name
-                )[0]
-            return f"Why is entry {index} a no-op?", [origin, *causes]
         return f"Why is entry {index} committed?", causes
 
     # --- Events ---
@@ -212,13 +209,10 @@ class Explainer:
         """Explain the most important thing that a step did."""
         step, node = self.history.step_of(event), event.node or ""
         outputs = self.history.outputs(event)
-        marked = [e for e in outputs if any(mark.seq == e.seq for mark in self.damage)]
         sends = [e for e in outputs if e.kind in why.SENDS]
         replies = [e for e in sends if answer_of(e.data.get("msg")) is not None]
         roles = [e for e in outputs if e.kind == "state" and self._is_new_role(e)]
         before, after = (aspects.log_of(one) for one in (step.before, step.after))
-        if marked:
-            return self._event(marked[0])
         if (replaced := aspects.first_replaced(before, after)) is not None:
             return self._entry(node, replaced, event.seq, None)
         if (after.committed or 0) > (before.committed or 0) and not replies and not roles:
@@ -307,6 +301,7 @@ class Explainer:
         if ended.data["outcome"] != "info":
             return self._event(ended)
         lead, *rest = Wait(history, max(invoked.seq, (ended.cause or 0) - 1)).unanswered(invoked)
+        lead = lead.facts["why"] if lead.kind == "pending" else lead
         lead = cause("gave up because", ended, node=node, why=lead)
         return f"Why did {node} give up?", [lead, trigger(self.trace[ended.cause or 0]), *rest]
 
@@ -383,8 +378,8 @@ class Explainer:
         leaders = list(why_replicas.leaders_at(self.history, seq))
         for name in [only] if only else leaders:
             down = outage(self.history, name, seq)
-            states = self.trace.of("state", node=name)
-            has_role = len({str(state.data.get("role")) for state in states}) > 1 or any(
+            states = [state for state in self.history.role_changes(seq) if state.node == name]
+            has_role = len(states) > 1 or any(
                 leader
                 in (name, *why_replicas.peers_of(self.history, self.history.node_at(name, seq)))
                 for leader in leaders

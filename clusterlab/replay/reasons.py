@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.message import Message
+from clusterlab.replay.changes import fields_of
 from clusterlab.replay.disclosure import is_users_function
 from clusterlab.replay.probe import Frame, Line, Value
 
@@ -51,7 +52,7 @@ def pickers(line: Line, message: object = None) -> tuple[list[Reason], bool]:
     tests = [
         Reason(atom, line)
         for value in inputs
-        if isinstance(value.syntax, ast.IfExp) and type(value.value) is type(message)
+        if isinstance(value.syntax, ast.IfExp) and _picks_message(value, message)
         for atom in atoms(value.parts[0])
     ]
     if tests or any(isinstance(flag.value.syntax, ast.Compare) for flag in flags):
@@ -60,6 +61,15 @@ def pickers(line: Line, message: object = None) -> tuple[list[Reason], bool]:
         return [Reason(failure, failure.line)], True
     selections = () if answer_of(message) is False else islice(_selections(line), 1)
     return (flags or [reason for value in selections for reason in _choice(value)])[-2:], False
+
+
+def _picks_message(value: Value, message: object) -> bool:
+    """Whether `a if test else b` gave a message, its class, or a word in one of its fields."""
+    if message is None:
+        return False
+    is_word = isinstance(value.parts[-1].syntax, ast.Constant) and type(value.value) is str
+    is_sent = is_word and any(part is value.value for part in fields_of(message).values())
+    return is_sent or type(value.value) is type(message) or value.value is type(message)
 
 
 def lookups(line: Line) -> list[Reason]:

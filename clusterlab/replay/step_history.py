@@ -37,7 +37,8 @@ class StepHistory:
         self._checkpoints = checkpoints or Checkpoints(trace)
         self._stretch = lru_cache(maxsize=32)(lambda *given: list(self._rerun(*given)))
         self._first = lru_cache(maxsize=512)(lambda *given: next(self._rerun(*given), None))
-        self._faults: list[AnyEvent] = []
+        self._found: list[AnyEvent] = []
+        self._roles: dict[NodeId | None, object] = {}
         self._searched = 0
 
     def _rerun(self, node: NodeId, start: Reconstruction, end: int) -> Iterator[RecordedStep]:
@@ -57,12 +58,26 @@ class StepHistory:
         """Yield the latest events after `start` and up to `end`, newest first."""
         return takewhile(lambda event: event.seq > start, islice(self.back_from(end), WINDOW))
 
+    def _landmarks(self, seq: int) -> list[AnyEvent]:
+        """Return the faults, errors and changes of role up to an event, oldest first."""
+        for event in self.trace.events[self._searched : seq + 1]:
+            if event.kind == "state":
+                role = event.data.get("role")
+                if self._roles.get(event.node, ...) != role:
+                    self._roles[event.node] = role
+                    self._found.append(event)
+            elif event.kind in FAULT_KINDS or event.kind == "error":
+                self._found.append(event)
+            self._searched += 1
+        return [event for event in self._found if event.seq <= seq]
+
     def faults(self, seq: int) -> list[AnyEvent]:
         """Return the faults and errors up to an event, newest first."""
-        new = self.trace.events[self._searched : seq + 1]
-        self._faults += [e for e in new if e.kind in FAULT_KINDS or e.kind == "error"]
-        self._searched += len(new)
-        return [event for event in reversed(self._faults) if event.seq <= seq]
+        return [event for event in self._landmarks(seq)[::-1] if event.kind != "state"]
+
+    def role_changes(self, seq: int) -> list[AnyEvent]:
+        """Return the `state` events up to an event that report a new role, oldest first."""
+        return [event for event in self._landmarks(seq) if event.kind == "state"]
 
     def status(self, node: NodeId | None, seq: int) -> Mapping[str, Any]:
         """Return what a node last reported about itself, up to an event."""

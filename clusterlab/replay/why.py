@@ -9,6 +9,7 @@ from clusterlab.core.node import NodeId, Send
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.aspects import field_aspect
 from clusterlab.replay.causes import Cause, cause
+from clusterlab.replay.changes import fields_of
 from clusterlab.replay.circumstances import loss, merged, outage, setter_of, timeout, trigger
 from clusterlab.replay.deciding import Decision, decide, decide_silence
 from clusterlab.replay.forcing import sends_of
@@ -36,10 +37,10 @@ def rerun(history: StepHistory, step: RecordedStep, aspect: Aspect = lambda _: N
     return probe
 
 
-def decided(history: StepHistory, decision: Decision) -> Cause:
+def decided(history: StepHistory, decision: Decision, **facts: object) -> Cause:
     """Return a decision as a cause, together with what began its step."""
     event = decision.probe.step.event
-    return cause("decision", event, decision=decision, began=timeout(history, event))
+    return cause("decision", event, decision=decision, began=timeout(history, event), **facts)
 
 
 def sent(history: StepHistory, event: AnyEvent) -> list[Cause]:
@@ -52,13 +53,19 @@ def sent(history: StepHistory, event: AnyEvent) -> list[Cause]:
         raise Undetermined("No line of the protocol did this by itself.")
 
     def outcome(one: Probe) -> set[object]:
-        return {(type(s.msg), answer_of(s.msg)) for s in sends_of(one) if s.dst == effect.dst}
+        return {_gist(send.msg) for send in sends_of(one) if send.dst == effect.dst}
 
     decision = decide(line, outcome, _similar(history, probe.step), effect.msg)
     kind = {True: "agreed", False: "refused", None: "sent"}[answer_of(effect.msg)]
     if event.kind != "send":
         kind = "began" if event.kind == "invoke" else "ended"
     return _explained(history, kind, decision)
+
+
+def _gist(message: object) -> object:
+    """Return a message's class, words and flags. Its numbers may change without mattering."""
+    parts = fields_of(message).values()
+    return type(message), *(part for part in parts if type(part) in (str, bool))
 
 
 def changed(history: StepHistory, node: NodeId, aspect: Aspect, seq: int) -> list[Cause]:
@@ -93,7 +100,8 @@ def ignored(history: StepHistory, step: RecordedStep) -> list[Cause]:
     decision = decide_silence(probe)
     if not decision.reasons:
         timers = [event.data["timer"] for event in step.outputs if event.kind == "set_timer"]
-        kind = "never sends" if any(line.truth is not None for line in probe.lines) else "plain"
+        is_plain = not any(hasattr(line.syntax, "body") for line in probe.lines)
+        kind = "plain" if is_plain else "never sends"
         lead = cause(kind, step.event, node=step.node, timers=timers)
         return [lead, trigger(step.event), decided(history, decision)]
     return _explained(history, "sent nothing", decision)
@@ -112,7 +120,7 @@ def method_result(history: StepHistory, event: AnyEvent, method: str) -> list[Ca
 
 def _explained(history: StepHistory, kind: str, decision: Decision, **facts: object) -> list[Cause]:
     step = decision.probe.step
-    why = decided(history, decision)
+    why = decided(history, decision, in_own_terms=kind == "method")
     causes = [cause(kind, step.event, node=step.node, why=why, **facts), trigger(step.event)]
     if silence := why.facts["began"]:
         causes[1:] = filter(None, (silence.facts["why"], silence))

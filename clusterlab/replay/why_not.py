@@ -65,7 +65,7 @@ class Wait:
             node = leading[-1]
         if down := outage(history, node, seq):
             return [cause("stranded", node=node, why=down, **facts), down]
-        if not leading and any(e.data.get("role") in LEADER_ROLES for e in self.trace.of("state")):
+        if not leading and self._has_leaders():
             return [cause("leaderless", **facts)]
         return self._short_of_commit(holders, node, index, log, facts)
 
@@ -213,6 +213,8 @@ class Wait:
         """If every leader is down or out of a client's reach, return why."""
         leaders = list(leaders_at(self.history, self.seq))
         faults = [obstacle(self.history, client, leader, self.seq) for leader in leaders]
+        if not leaders and self._has_leaders():
+            return [cause("nobody leads", node=client)]
         if not leaders or not all(faults) or faults[-1] is None:
             return []
         if (down := outage(self.history, leaders[-1], self.seq)) is None:
@@ -255,8 +257,13 @@ class Wait:
         down_too = merged(outage(history, name, self.seq) for name in clients)
         if not stopped and not step.sends:
             return [*ignored(history, step), *down_too]
-        lead = cause("waits", node=server, reasons=report[:1], why=next(iter(stopped), None))
+        missing = [fate for fate in report if fate.kind in MISSING]
+        lead = cause("waits", node=server, reasons=missing[:1], why=next(iter(stopped), None))
         return [lead, *report, *down_too, *stopped]
+
+    def _has_leaders(self) -> bool:
+        states = self.history.role_changes(self.seq)
+        return any(state.data.get("role") in LEADER_ROLES for state in states)
 
     def _restart(self, node: NodeId, since: int) -> AnyEvent | None:
         """Return a node's latest restart, if it came after an event."""

@@ -1,6 +1,5 @@
 """Find out why a server has its role, and why it has stored or committed an entry."""
 
-from itertools import takewhile
 from typing import Any
 
 from clusterlab.core.cluster import LEADER_ROLES
@@ -27,11 +26,10 @@ from clusterlab.replay.why import changed
 def leaders_at(history: StepHistory, seq: int) -> dict[NodeId, AnyEvent]:
     """Return the nodes that last reported to lead, oldest first, each with its promotion."""
     leaders: dict[NodeId, AnyEvent] = {}
-    for event in history.trace.events[: seq + 1]:
-        if event.kind == "state" and event.data.get("role") in LEADER_ROLES:
-            leaders.setdefault(event.node or "", event)
-        elif event.kind == "state":
-            leaders.pop(event.node or "", None)
+    for event in history.role_changes(seq):
+        leaders.pop(event.node or "", None)
+        if event.data.get("role") in LEADER_ROLES:
+            leaders[event.node or ""] = event
     return leaders
 
 
@@ -57,16 +55,23 @@ def role(history: StepHistory, node: NodeId, seq: int) -> list[Cause]:
         return promotion(history, leaders[node])
     if down:
         return [cause("frozen", down.event, node=node)]
-    states = [e for e in history.trace.events[: seq + 1] if e.kind == "state" and e.node == node]
-    kept = takewhile(lambda state: state.data.get("role") == status.get("role"), states[::-1])
-    taken = min((state.seq for state in kept), default=seq)
+    taken = max((e.seq for e in history.role_changes(seq) if e.node == node), default=seq)
     first, *rest = changed(history, node, aspects.role_of, taken)
     peers = peers_of(history, history.node_at(node, seq))
     running = [name for name in leaders if name in peers and not outage(history, name, seq)]
     if "why" not in first.facts or first.event is None or first.event.kind == "start":
         since = [first] if first.kind in ("restarted", "wiped") else []
         kind = "restarted as" if since else "started as"
-        return [cause(kind, first.event, node=node, status=status, leaders=running[-1:]), *since]
+        return [
+            cause(
+                kind,
+                first.event,
+                node=node,
+                status=status,
+                leaders=running if len(running) == 1 else [],
+            ),
+            *since,
+        ]
     return [cause("became", first.event, **first.facts, status=status), *rest]
 
 
@@ -100,7 +105,7 @@ def promotion(history: StepHistory, state: AnyEvent) -> list[Cause]:
 
 def _were_in_contact(history: StepHistory, leader: NodeId, node: NodeId, seq: int) -> bool:
     """Whether a node has had messages from a leader, as opposed to one of another shard."""
-    events = history.back_from(seq)
+    events = history.between(-1, seq)
     return any(e.kind == "deliver" and (e.node, e.data["src"]) == (node, leader) for e in events)
 
 
@@ -143,7 +148,11 @@ def stored(
         facts |= {"old": entry_facts(step.before, index, name), "index": index}
         kind = "deleted" if new is None else "overwrote"
         sent = sender_of(history, step.event)
-        if sent and (state := leaders_at(history, sent.seq).get(sent.node or "")):
+        if sent and (
+            state := leaders_at(history, _end(history, history.trace[sent.cause or 0])).get(
+                sent.node or ""
+            )
+        ):
             theirs = aspects.log_of(history.node_at(sent.node or "", sent.seq), name)
             if aspects.entry_at(theirs, index) != old:
                 facts["why"] = cause("not in leader's log", leader=sent.node, status=state.data)
@@ -159,6 +168,17 @@ def stored(
     else:
         kind = "stored"
     return [cause(kind, first.event, **facts), *rest]
+
+
+def origin(
+    history: StepHistory, node: NodeId, index: int, seq: int, name: str | None = None
+) -> list[Cause]:
+    """Follow an entry back to the node that created it."""
+    first, *rest = stored(history, node, index, seq, name)
+    sent = first.event and sender_of(history, first.event)
+    if sent is None or first.kind not in ("copied", "overwrote"):
+        return [first, *rest]
+    return [origin(history, sent.node or "", index, sent.seq, name)[0], first]
 
 
 def _end(history: StepHistory, event: AnyEvent) -> int:
@@ -199,7 +219,7 @@ def committed(
     if log.match_index is not None:
         confirmed = (peer for peer, at in log.match_index.items() if at >= index)
         facts["holders"] = sorted({node, *confirmed})
-    kind = "committed"
+    kind, rest = "committed", [one for one in rest if one.kind != "field set"]
     if quorum and len(facts["holders"]) >= quorum[0]:
         last = log.committed or index
         terms = {term_of(aspects.entry_at(log, at)) for at in (index, last)}

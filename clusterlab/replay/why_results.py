@@ -121,7 +121,7 @@ def result(history: StepHistory, served: Served) -> list[Cause]:
                     "requested", write, node=write.node, operation=write.data.get("operation")
                 )
                 return [
-                    cause("read", reply, **facts, why=started),
+                    cause("read", reply, **facts, write=started.facts["operation"]),
                     started,
                     sent(history, reply)[-1],
                 ]
@@ -134,6 +134,9 @@ def result(history: StepHistory, served: Served) -> list[Cause]:
             return [cause("seat free", reply, **facts), *causes]
     elif isinstance(operation, Put) and served.value is None and own:
         return committed(history, node, own[-1], reply.seq)
+    if own and "result" in fields_of(reply.data.get("msg")):
+        applied = cause("applied", reply, node=node, message=reply.data.get("msg"), index=own[-1])
+        return [applied, *committed(history, node, own[-1], reply.seq)]
     lead, *rest = sent(history, reply)
     return [cause("answered", reply, **lead.facts, message=reply.data.get("msg")), *rest]
 
@@ -191,7 +194,11 @@ def _gap(history: StepHistory, write: Served, dst: NodeId, end: int) -> Cause | 
         is_lacking = _lacks(history.node_at(dst, end), operation)
         return cause("not stored", arrived, src=src, dst=dst) if is_lacking else None
     if drop := next((event for event in ends if event.kind == "drop"), None):
-        return cause("down", drop, node=dst) if drop.data["why"] == "dead" else loss(history, drop)
+        return (
+            cause("missed", drop, src=src, dst=dst)
+            if drop.data["why"] == "dead"
+            else loss(history, drop)
+        )
     sends = (e for e in events if e.kind == "send" and (e.node, e.data["dst"]) == (src, dst))
     if update := next(filter(carries, sends), None):
         return cause("in flight", update, src=src, dst=dst)

@@ -89,7 +89,7 @@ CLAUSES = {
     "became": "{node} became {status:a role} because {why}",
     "took over": "{node} took over as {status:role} because {silence}{fault:aside}",
     "succeeded": "{node} took over as {status:role} after {fault:named}, because {why}",
-    "suspected": "{node} took over as {status:role} because {silence}, and then {why}",
+    "suspected": "{node} became {status:a role} because {why}, after {silence:named}",
     "still leads": "{node} still acts as {status:role} because news of {rival}'s takeover can't "
     "reach it: {why:named}",
     "still leads for now": "{node} still acts as {status:role} because it hasn't yet given way "
@@ -140,8 +140,9 @@ CLAUSES = {
     "requested": "{node} sent {operation:order}",
     "gave up because": "{node} gave up without an answer: {why:named}",
     "waits": "{node} is still waiting{why:, because %}{reasons:: %}",
-    "no leader": "{node} has no answer because {why:named}, and no other server has taken over yet",
-    "cut off": "{node} has no answer because it can't reach {leader}, which leads: {why:named}",
+    "no leader": "{why:named}, and no other server has taken over yet, so nobody can answer {node}",
+    "nobody leads": "no server leads at the moment, so nobody can answer {node}",
+    "cut off": "{node} can't reach {leader}, which leads: {why:named}",
     "pending": "{node} hasn't committed the request yet: {why:named}",
     "went down": "{node} received the request, but then {why}",
     "chosen": "enough nodes have voted for {values} to choose it",
@@ -153,7 +154,9 @@ CLAUSES = {
     "it in {node}'s log, and {node} had committed the order",
     "sold at once": "{operation.customer} got {operation.key} because {node} knew of no earlier "
     "sale, and answered without waiting for another server",
-    "read": "{node} returned {value:value} because it had stored that value after {why:named}",
+    "read": "{node} returned {value:value}, the value from {write:order}",
+    "applied": "{node} answered {message} because that was the result when it applied this "
+    "request, as entry {index} of its log",
     "sold": "{node} sold {operation.key} to {operation.customer}",
     "acknowledged": "{node} acknowledged {operation:order}",
     "returned": "{node} returned {value:value} to {client}",
@@ -161,7 +164,8 @@ CLAUSES = {
     "reported": "{text}",
     "alone": "{sale:named} before any other server had a copy, because {why}",
     "in flight": "{src}'s update to {dst} was still in flight",
-    "not sent": "{src} hadn't told {dst}{why:, and %}",
+    "not sent": "{src} had sent {dst} no update about it{why:, and %}",
+    "missed": "{dst} was down when {src}'s update arrived",
     "crashed first": "{src} crashed before it had told {dst}",
     "not stored": "{dst} hadn't stored {src}'s update",
     "sold twice": "{second:named} without knowing that {first:named}, because {why:named}",
@@ -335,7 +339,7 @@ class Wording(Formatter):
         if self._subject is None:
             return text
         for name, pronoun in ((f"{self._subject}'s ", "its "), (f"{self._subject} ", "it ")):
-            if text.startswith(name):
+            if text.startswith(name) and not text.startswith(f"{name}("):  # which is a variable
                 return pronoun + text.removeprefix(name)
         return text
 
@@ -346,23 +350,25 @@ class Wording(Formatter):
         decision: Decision = cause.facts["decision"]
         silence, step = cause.facts.get("began"), decision.probe.step
         began = self.clause(silence or trigger(step.event))
-        declared = next(filter(None, map(self._meaning, decision.meanings)), "")
         began += self.format_field(silence and silence.facts["why"], "aside")
-        if declared:
-            return (
-                f"{declared}: {self._with_pronoun(began)}"
-                if silence and self._is_lead
-                else declared
-            )
-        is_open = all(self._level(reason) is Level.CODE for reason in decision.main)
-        is_blocker = cause.facts.get("is_blocker")
-        if decision.main and is_open and (is_blocker or not decision.is_declared):
-            tests = join_with_and(dict.fromkeys(_test(r.value, step.src) for r in decision.main))
-            if is_blocker:
-                return tests.replace("its ", f"{step.node}'s ", 1)
-            is_reply = any(data["dst"] == step.src for data in step.sends) and decision.message
-            return tests if is_reply or decision.line is None else f"{began}, and {tests}"
-        return "" if is_blocker else began
+        meanings = () if cause.facts.get("in_own_terms") else decision.meanings
+        if declared := next(filter(None, map(self._meaning, meanings)), ""):
+            if silence and self._is_lead:
+                return f"{declared}: {self._with_pronoun(began)}"
+            return declared
+        is_blocker, has_acted = cause.facts.get("is_blocker"), decision.line is not None
+        if not decision.main or (has_acted and decision.is_declared):
+            return "" if is_blocker else began
+        if any(self._level(reason) < Level.CODE for reason in decision.main):
+            function = decision.main[-1].value.line.frame.function.__name__
+            return began if has_acted else f"{step.node}'s rule {function} didn't allow it"
+        values = [reason.value for reason in decision.main]
+        values = [value for value in values if not _is_type_test(value)] or values
+        tests = join_with_and(dict.fromkeys(_test(value, step.src) for value in values))
+        if is_blocker:
+            return tests.replace("its ", f"{step.node}'s ", 1)
+        is_reply = decision.message and any(data["dst"] == step.src for data in step.sends)
+        return f"{began}, and {tests}" if has_acted and not is_reply else tests
 
     def _level(self, reason: Reason) -> Level:
         return level_of(reason.value.line.frame, self.disclosure)[0]
@@ -374,16 +380,26 @@ class Wording(Formatter):
         step = probe.step
         parts = value.parts[isinstance(value.syntax, ast.Call) :] if value else ()
         facts = {"node": step.node, "self": step.after, "src": step.src, "m": step.message}
+        operands = ["itself" if part.text == repr(step.node) else part.value for part in parts]
         with suppress(Exception):  # a subclass may pass other messages to the same code
-            text = self._fill(meaning.template, facts, *(part.value for part in parts))
+            text = self._fill(meaning.template, facts, *operands)
             own = value.callee if value and value.callee and is_users(value.callee) else None
             return f"{text}, according to your {own.function.__name__}" if own else text
         return ""
 
 
+def _is_type_test(value: Value) -> bool:
+    return ast.unparse(value.syntax).startswith("isinstance(")
+
+
 def _test(value: Value, src: object) -> str:
     """Put a condition into words, as in "the message's amount (30) is less than its best (50)"."""
+    if isinstance(value.syntax, ast.Constant):  # a helper's result, which no branch picked
+        value = value.line.frame.call or value
     syntax = value.syntax
+    if _is_type_test(value) and len(value.parts) == 3:
+        verb = "is" if value.truth else "isn't"
+        return f"{_operand(value.parts[1], src)} {verb} of type {ast.unparse(syntax.args[1])}"
     inputs = [] if value.field_name else list(dict.fromkeys(_inputs(value, src)))
     given = f", given {join_with_and(inputs[:2])}" if inputs else ""
     if value.raised:
@@ -401,14 +417,21 @@ def _test(value: Value, src: object) -> str:
 
 
 def _inputs(value: Value, src: object) -> Iterator[str]:
-    for part in list(value.walk())[1:]:
-        if part.field_name or (part.text and _name(part, src).startswith("the message's")):
+    for part in value.parts:
+        is_item = isinstance(part.syntax, ast.Subscript) and part.text
+        if is_item or part.field_name or (part.text and _name(part, src).startswith("the ")):
             yield _operand(part, src)
+        else:
+            yield from _inputs(part, src)
 
 
 def _operand(value: Value, src: object) -> str:
     name, text = _name(value, src), truncate(value.text, VALUE_MAX)
-    return name if text in ("", name) else f"{name} ({'empty' if text in ('{}', '[]') else text})"
+    if text in ("", name):
+        return name
+    if text.startswith("("):
+        return f"{name} = {text}"
+    return f"{name} ({'empty' if text in ('{}', '[]') else text})"
 
 
 def _name(value: Value, src: object) -> str:

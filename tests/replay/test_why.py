@@ -304,7 +304,7 @@ def kinds(found):
     return [cause.kind for cause in found]
 
 
-def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
+def split_brain():
     pair = Cluster(PrimaryBackup.pair(), engine="sim")
     pair.run_until_leader()
     for office, server in (("west", "n1"), ("east", "n2")):
@@ -314,6 +314,11 @@ def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
     pair.run(300)
     for office, seat, customer in (("west", 7, "Ada"), ("east", 7, "Bob"), ("east", 7, "Cy")):
         pair.invoke(office, Buy(seat, customer))
+    return pair
+
+
+def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
+    pair = split_brain()
     twice = causes(pair.trace, ask="stake", name="seat 7")
     assert kinds(twice) == ["sold twice", "alone", "alone", "partition", "took over"]
     refusal = causes(pair.trace, ask="result", node="east")[0]

@@ -9,7 +9,7 @@ from clusterlab import Raft, check_exercise, show
 from clusterlab.protocols.paxos import Accepted, Acceptor, Promise, Proposal
 from clusterlab.views import explanations
 from clusterlab.views.page import replay_message
-from tests.replay.test_why import Mine, refusals, stale_candidate
+from tests.replay.test_why import Mine, refusals, split_brain, stale_candidate
 
 
 def relay(screen, view):
@@ -58,6 +58,30 @@ def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
     assert panel.is_hidden()
     screen.node(voter).click()
     assert screen.sent == [{"do": "kill", "node": voter}]
+
+
+@pytest.mark.browser
+def test_a_red_seat_and_a_crown_ask_and_a_cause_shows_its_moment(show_page):
+    view = show(trace := split_brain().trace)
+    message = replay_message(trace, chapters=())
+    message = view._explanations.accompany(message, len(trace), counts_decisions=False)
+    screen = show_page(trace, live=True, message=message, unfold=[])
+    page, lead = screen.page, screen.page.locator(".cl-whylead")
+    page.locator(".cl-stakes [data-state=harmed]").click()
+    assert relay(screen, view) == []
+    assert "sold seat 7 to Bob without knowing" in lead.inner_text()
+    page.locator(".cl-whymoment").first.click()
+    screen.wait(600)
+    assert screen.js("view.cursor.seq") == trace.of("partition")[0].seq
+    assert relay(screen, view) == []
+    assert "without knowing" in lead.inner_text()
+
+    page.locator(".cl-whymoment").last.click()
+    screen.wait(600)
+    screen.node("n1").locator(".cl-crown").click()
+    assert relay(screen, view) == []
+    assert "n1 still acts as primary" in lead.inner_text()
+    assert page.locator(".cl-whyquote").first.is_hidden()
 
 
 @pytest.mark.browser
