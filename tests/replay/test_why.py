@@ -283,11 +283,8 @@ def test_a_probe_does_exactly_what_the_original_functions_do(name):
         probe, plain = Probe(step), step.run()
         assert [e for e, _ in probe.effects] == [e for e in plain.effects if type(e) is not Save]
         assert probe.node.frozen_key() == plain.node.frozen_key()
-        assert (
-            not Explainer(history, GRADUATE)
-            .reply({"ask": "event", "seq": event.seq})
-            .is_undetermined
-        )
+    answer = Explainer(history, GRADUATE).reply({"ask": "event", "seq": event.seq})
+    assert not answer.is_undetermined
 
 
 # --- Causes across nodes ---
@@ -330,7 +327,7 @@ def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
     pair.run(200)
     lost = causes(pair.trace, ask="stake", name="seat 7", kind="lost")[0]
     assert (lost.facts["operation"], lost.facts["leader"]) == (Buy(7, "Ada"), "n2")
-    assert kinds(causes(pair.trace, ask="commit", node="n1", index=2))[0] == "overwrote"
+    assert kinds(causes(pair.trace, ask="replaced", node="n1", index=2))[0] == "overwrote"
     offered = Explainer(StepHistory(pair.trace), BEGINNER).suggestions({"seq": 10**6, "node": "n2"})
     assert not [part for part in offered if "nothing to add" in part["text"]]
 
