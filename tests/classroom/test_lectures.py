@@ -110,8 +110,10 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
 TERMS = {
     "failover": "primary backup standby manager log acknowledge epoch failover no-op synchronous "
     "asynchronous heartbeat partition split.brain quorum witness commit",
-    "cap": "partition linearizable replica stale leader lease quorum crdt latency log term commit",
-    "paxos": "proposer acceptor ballot chosen phase prepare promise multi-paxos livelock quorum",
+    "cap": "partition linearizable replica stale leader follower lease quorum crdt latency "
+    "log term commit",
+    "paxos": "proposer acceptor ballot value chosen phase prepare promise multi-paxos "
+    "leader livelock quorum",
     "raft": "leader follower candidate log heartbeat election.timeout term split.vote entry "
     "committed commit.index state.machine no-op consistency.check partition up-to-date requestvote",
 }
