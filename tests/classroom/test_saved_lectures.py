@@ -63,8 +63,9 @@ def on_projector(hall):
     state = hall.projector.state
     slide, question = state["slide"], state["question"] or {}
     invites = bool(question.get("open") and question["discuss"])
+    caption = "" if slide["close_up"] else slide["caption"]
     is_revealed = question.get("correct") is not None
-    return [slide["heading"], slide["caption"], state["blank"], invites, is_revealed]
+    return [slide["heading"], caption, state["blank"], invites, is_revealed]
 
 
 @pytest.mark.browser
@@ -76,17 +77,17 @@ def test_saved_pages_show_what_the_projector_shows(tmp_path):
         page.on("pageerror", lambda error: problems.append(error.message))
         page.on("console", lambda message: problems.append(message.text))
         page.on("request", lambda r: r.url.startswith("file:") or problems.append(r.url))
-        moment = find_moments(slides())["late-accept"]
-        path.write_bytes(moment_page(moment).encode())
-        page.goto(path.as_uri())
-        hall, expected = Hall(tmp_path, moment.slides), []
-        keys = [*["next"] * 12, *["back"] * 12]
-        keys += Random(0).choices([*KEYS], weights=(8, 4, 2, 1, 1, 1, 1), k=80)
-        for key in keys:
-            hall.press(key, option=1)
-            expected.append(on_projector(hall))
-        assert page.evaluate(PRESS, [KEYS[key] for key in keys]) == expected
-        assert all(any(column) for column in zip(*expected, strict=True))
+        for moment in find_moments([slides()[NODE], slides()[CRASH]]).values():
+            path.write_bytes(moment_page(moment).encode())
+            page.goto(path.as_uri())
+            hall, expected = Hall(tmp_path, moment.slides), []
+            keys = [*["next"] * 12, *["back"] * 12]
+            keys += Random(0).choices([*KEYS], weights=(8, 4, 2, 1, 1, 1, 1), k=80)
+            for key in keys:
+                hall.press(key, option=1)
+                expected.append(on_projector(hall))
+            assert page.evaluate(PRESS, [KEYS[key] for key in keys]) == expected
+            assert all(any(column) for column in zip(*expected, strict=True))
 
         path.write_bytes(handout_page([slides()[CRASH]]).encode())
         page.goto(path.as_uri())

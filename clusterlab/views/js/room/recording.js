@@ -11,9 +11,9 @@ export class Recording {
     this.frame = frame;
     screen.receive(isSameRun ? { type: "position", position } : { type: "again" });
     screen.receive({ ...state, slide: { ...state.slide, body: this.bodies[state.slide.body] } });
-    const past = this.runs[run];
-    if (isSameRun || !past) return;
-    screen.receive({ ...structuredClone(past), to: screen.cluster.element.clusterView.id });
+    const { close: isOpen, view, element } = screen.cluster;
+    if (!isOpen || view) return; // only a view that has just opened needs its run
+    screen.receive({ ...structuredClone(this.runs[run]), to: element.clusterView.id });
     if (position) screen.receive({ type: "position", position });
   }
 }
