@@ -26,7 +26,7 @@ REPLAY_S = 10.0
 """The time budget for counting the decisions of a recorded run."""
 SAVED_MAX = 60
 """The most chapters whose answers a page stores."""
-OWN_CAUSES_MAX = 4
+OWN_CAUSES_MAX = 3
 _OUTPUT_CALLS = frozenset(("print", "debug", "info", "warning", "error"))
 
 
@@ -137,7 +137,8 @@ class Explanations:
             answer = Answer() if question["ask"] == "list" else explainer.reply(question)
             if "violation" in question and (own := self._own_causes(int(question["seq"]))):
                 lead, *rest = answer.parts
-                answer.parts = [lead, *own, *(part for part in rest if "function" in part)]
+                last = [part for part in rest if "function" not in part][-1:]
+                answer.parts = [lead, *own, *last, *(part for part in rest if "function" in part)]
             return {**asdict(answer), "others": explainer.suggestions(question) if suggests else []}
         except Exception as error:  # noqa: BLE001 - a click has no cell to show a traceback
             text = f"The cause can't be determined, because rerunning the step raised {error!r}."

@@ -114,7 +114,7 @@ def lab_00(lab):
 def lab_01(lab):
     tickets = lab.run_through('01/three-shops", shops').value
     lab.says("The two orders went to different servers", len(sellers(lab.shops, -1)) == 2)
-    lab.says("each server sold seat 7", tickets.sold_twice == {7: ["Ada", "Bob"]})
+    lab.says("each sold seat 7", tickets.sold_twice == {7: ["Ada", "Bob"]})
     assert "lost" not in repr(tickets), "without a leader's log, nothing can be counted as lost"
     lab.run_through("def scale_out")
     two, four, eight = (throughput(lab.scale_out(workers)) for workers in (2, 4, 8))
@@ -162,7 +162,7 @@ def lab_05(lab):
     lost = count_tickets(pair).lost
     lab.says("came back by itself, after about a second", 800 < downtime_ms < 1400)
     lab.says("tickets that the new primary has never heard of", lost)
-    lab.says("do still exist, on the disk of n1", {*lost} <= {*orders_in(pair, "n1")})
+    lab.says("still exist, on the disk of n1", {*lost} <= {*orders_in(pair, "n1")})
     tickets = lab.run_through('05/comes-back", pair').value
     lab.says("discarded the orders that only it had", {*lost}.isdisjoint(orders_in(pair, "n1")))
     is_resold = tickets.sold_twice == {lost[0].seat: [lost[0].customer, "you"]}
@@ -255,7 +255,7 @@ def lab_09(lab):
 def lab_12(lab):
     lab.run_through("available_store")
     lab.says(
-        "You didn't have to lose a single message",
+        "One delayed message was enough",
         {move.action for move in lab.game.moves} == {"deliver"},
     )
     lab.run_through("consistent_store")
