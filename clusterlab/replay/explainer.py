@@ -367,7 +367,7 @@ class Explainer:
         latest = {event.node: event for event in operations}
         invoked = {event.node: event for event in operations if event.kind == "invoke"}
         chosen = self._chosen(seq)
-        for client, event in invoked.items():
+        for client, event in sorted(invoked.items(), key=lambda item: -item[1].seq):
             has_lost = bool(chosen) and _requested_value(event) not in (None, *(chosen or ()))
             is_open = latest[client].data.get("outcome", "info") == "info"
             if has_lost or (is_open and (only or self._is_overdue(event, seq))):
