@@ -371,6 +371,10 @@ def be_the_traitor(
     its signature. Every move can be undone, and a game can have up to 100 moves. To let a student
     play in front of a class, pass the game to `share`.
 
+    You can also edit a message that you have received, and send it as your own. After each move,
+    the honest nodes exchange messages, which you don't control, until none are in flight. Timeouts
+    fire only when you click Wait.
+
     Args:
         nodes: Nodes of any class, such as `Raft.group(3)`, and any clients.
         traitors: The node that you control, or several nodes.

@@ -41,6 +41,7 @@ def watch(
     unfold: Sequence[Part] = (),
     *,
     hide: str | Iterable[str] = (),
+    slow: str | Iterable[str] = (),
 ) -> ClusterView:
     """Show a live view of a cluster, with controls for injecting faults.
 
@@ -60,22 +61,31 @@ def watch(
         hide: Words that the reader doesn't know yet, such as `["log"]`. The view leaves out
             the labels, figures and legend entries that mention them. `"details"` hides all of
             these. The widget's method `reveal` shows them again.
+        slow: The moments to play in slow motion, with captions: an `election` or a `takeover` that
+            replaces a leader, the run's first `commit` of an entry other than a no-op, or an
+            `overwrite` of a log entry. The last two need a visible `draw.Log`. A moment that comes
+            during another one plays at normal speed. So does one in the next three seconds, unless
+            you have clicked or run a cell. While the view is behind, for up to five seconds,
+            prediction cards and the running cell keep their results back. If your system asks for
+            reduced motion, each caption gets a still frame.
 
     Returns:
         The widget, which also has the methods `reveal(*words)`, `save_html(path)`, `svg()` and
         `summary()`.
 
     Raises:
-        ScenarioError: The layout is unknown or leaves out a node.
+        ScenarioError: The layout is unknown or leaves out a node, or a moment is unknown.
     """
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
     from clusterlab.views.feed import start_background_run  # noqa: PLC0415 - only needed here
+    from clusterlab.views.moments import checked_kinds  # noqa: PLC0415 - only needed here
 
     check_layout(layout, cluster.servers)
+    kinds = checked_kinds(slow)
     pace = start_background_run(cluster, speed)
     if pause_when_idle := getattr(cluster, "_pause_when_idle", None):
         pause_when_idle()
-    return ClusterView(cluster.trace, cluster, pace, layout=layout, unfold=unfold, hide=hide)
+    return ClusterView(cluster.trace, cluster, pace, None, layout, unfold, hide=hide, slow=kinds)
 
 
 @overload

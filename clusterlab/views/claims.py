@@ -19,6 +19,7 @@ from clusterlab.core.naming.old_content import figure_names
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import fault_of
+from clusterlab.replay.divergence import known_cells
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.figures import FigureJson
 from clusterlab.views.chapters import Chapter, end_of_step
@@ -189,7 +190,7 @@ def _log_facts(log: FigureJson) -> Iterator[str]:
     yield f"log ends at {log['first'] + len(log['cells']) - 1}"
     if log["start"]:
         yield f"snapshot up to {log['start']}"
-    for index, cell in enumerate(log["cells"], log["first"]):
+    for index, cell in known_cells(log).items():
         yield f"entry {index} is {'empty' if cell is None else cell[1]}"
         if cell is not None:
             yield f"entry {index} has epoch {cell[0]}"

@@ -6,7 +6,7 @@ import os
 import threading
 import time
 from base64 import b64encode
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -104,6 +104,8 @@ class ClusterView(ResponsiveWidget):
         unfold: Sequence[Part] = (),
         chapters: Sequence[Chapter] | None = None,
         hide: str | Iterable[str] = (),
+        *,
+        slow: Collection[str] = (),
     ) -> None:
         super().__init__()
         check_layout(layout, trace.meta.get("servers") or State.of(trace).servers)
@@ -129,6 +131,7 @@ class ClusterView(ResponsiveWidget):
                 may_rewind=True,
                 flow_control=True,
                 shows_processes=True,
+                slow=slow,
             )
         self._set_trace(trace)
         self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
@@ -138,7 +141,10 @@ class ClusterView(ResponsiveWidget):
             cluster.at_stop(self._cleanups[0])
             cluster.at_stop(self._refresh_fallback)
             watcher = SubjectWatcher(
-                (cluster, self), lambda: run_id(self._given), self._set_subject
+                (cluster, self),
+                lambda: run_id(self._given),
+                self._set_subject,
+                lambda: self.send({"type": "present"}),
             )
             self._cleanups.append(watcher.stop)
             cluster.at_stop(watcher.stop)

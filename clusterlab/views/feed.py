@@ -6,7 +6,7 @@ and cells run on the main thread. One lock protects the state that these threads
 
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol, cast
 
@@ -23,6 +23,7 @@ from clusterlab.views.command_queues import CommandQueues
 from clusterlab.views.commands import COMMANDS, UndoStack
 from clusterlab.views.damage import damage_message
 from clusterlab.views.flow_control import FlowControl
+from clusterlab.views.moments import Moment, Moments
 from clusterlab.views.page import HISTORY_LIMIT, history_message, run_id
 from clusterlab.views.records import records_json
 from clusterlab.views.source import Source
@@ -81,6 +82,7 @@ class Feed:
         may_rewind: Whether views may take a simulated cluster back to an earlier time.
         flow_control: Whether to send fewer batches if a view can't keep up.
         shows_processes: Whether views get the servers' process IDs, memory and files.
+        slow: The kinds of moments that views play slowly.
     """
 
     def __init__(
@@ -96,8 +98,10 @@ class Feed:
         may_rewind: bool = False,
         flow_control: bool = False,
         shows_processes: bool = False,
+        slow: Collection[str] = (),
     ) -> None:
         self.cluster = cluster
+        self._slow = slow
         self._shows_processes = shows_processes
         self._details_at = 0.0
         self._period_s = period_s
@@ -129,6 +133,7 @@ class Feed:
         self._undo_stack = UndoStack(self.cluster)
         self._values = FieldHistory(trace)
         self.drawings = Drawings(trace)
+        self._moments = Moments(self.drawings, self._slow)
         self._before = State(self.cluster.servers, self.cluster.clients)
         self._sent = self._length = self._drawings_sent = self._marks_sent = 0
         self._forgotten_before = 0
@@ -303,8 +308,10 @@ class Feed:
         self._before.add_all(trace.events[self._before.count : start])
         self.drawings.follow(end, FIRST_FOLLOW_S)
         self._marks_sent = 0
+        self._moments.follow(end)
         self._send(
             {
+                **self._describe_moments(self._moments.latest),
                 "drawings": self.drawings.window(start),
                 **history_message(self._before, trace, start, end, self._layout),
                 "to": view,
@@ -321,6 +328,9 @@ class Feed:
                 **self._describe_processes(in_detail=True),
             }
         )
+
+    def _describe_moments(self, moments: list[Moment]) -> dict[str, Any]:
+        return {"moments": [moment.to_json() for moment in moments]} if self._slow else {}
 
     def _describe_processes(self, *, in_detail: bool) -> dict[str, Any]:
         """Return what the trace doesn't record about the servers' processes, for a message."""
@@ -407,6 +417,7 @@ class Feed:
                 "records": records_json(trace.events[self._sent : end]),
                 "drawings": drawings,
                 "damage": damage,
+                **self._describe_moments(self._moments.follow(end)),
                 "clients": list(clients),
                 "starting": starting,
                 "now_ms": now_ms,

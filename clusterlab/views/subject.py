@@ -23,14 +23,19 @@ class SubjectWatcher:
         own: The cluster and its view. A cell that names either one uses the cluster.
         run: Returns the ID of the cluster's run, which changes when the cluster is rewound.
         report: Called with whether the current cell is about the cluster.
+        on_use: Called before a cell that uses the cluster.
     """
 
     _all: ClassVar[list["SubjectWatcher"]] = []
 
     def __init__(
-        self, own: Sequence[object], run: Callable[[], str], report: Callable[[bool], None]
+        self,
+        own: Sequence[object],
+        run: Callable[[], str],
+        report: Callable[[bool], None],
+        on_use: Callable[[], None],
     ) -> None:
-        self._own, self._run, self._report = own, run, report
+        self._own, self._run, self._report, self._on_use = own, run, report, on_use
         self._is_used = True
         self._runs_shown: set[str | None] = set()
         self._views_shown = StaticFallback.views_shown
@@ -65,6 +70,7 @@ class SubjectWatcher:
         self._is_used = any(value is own for value in used for own in self._own)
         if self._is_used:
             self._report(True)
+            self._on_use()
 
     def _after_cell(self, result: Any) -> None:
         if runs := self._runs_shown - {None}:

@@ -10,6 +10,7 @@ from unittest import mock
 
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.lab_game_view import GameView
+from clusterlab.views.moments import Moments
 from clusterlab.views.page import replay_message
 
 LIVE_EVENTS, REPLAY_EVENTS = 1_500, 20_000
@@ -75,5 +76,7 @@ def _message_of(view: ClusterView) -> dict[str, Any]:
     )
     if view._feed:
         message |= {"live": True, "now_ms": max((e.at_ms for e in view._trace), default=0)}
+        moments = Moments(view._drawings, view._feed._slow).follow(len(view._trace))
+        message["moments"] = [moment.to_json() for moment in moments]
     start = "chapter" if message["start"] == "chapter" else "end"
     return {**message, "start": start, "unfold": [*view._unfold]}

@@ -7,6 +7,8 @@ It reports:
 
 - a cell that raises a traceback, waits too long, or gives advice that doesn't work;
 - damage in a correct protocol whose disks are intact;
+- a question to "Why?" that raises an exception or changes the run, and a later cell that leaves
+  the view in the past;
 - a count of damage that differs from the view's;
 - a card that the trace contradicts (see `stray_judges`), that changes its result, or that has no
   result and doesn't say why.
@@ -47,6 +49,7 @@ from clusterlab.histories.durability import lost_writes
 from clusterlab.notebook import prediction, run_answer
 from clusterlab.notebook.guide import read_cell
 from clusterlab.sim import Simulation
+from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.damage import damage_in
 from clusterlab.workspace.progress import VARIABLE
 from tests.labs import stray_buttons as buttons
@@ -123,6 +126,8 @@ class StrayLearner:
         self.problems: list[str] = []
         self.tally: Counter[str] = Counter()
         self._has_strayed = False
+        self._asking: ClusterView | None = None
+        """The view in which the learner has left "Why?" open."""
         self._presses_in_cell = 0
         self._undo_after_ms = 0
         self._results: dict[str, str] = {}
@@ -195,6 +200,8 @@ class StrayLearner:
             for _ in range(presses):
                 self._press(buttons.choose(self.cluster, self.random))
                 self._look()
+            if self.random.random() < 0.5:
+                self._ask_why()
         if all(self.step(index) for index in steps[:STEPS_MAX]):
             self._follow_cards_advice()
             self._check_lost_writes()
@@ -221,6 +228,27 @@ class StrayLearner:
     def _press(self, button: buttons.Button) -> None:
         self.log.append(" ".join(map(str, button.values())))
         buttons.press(self.cluster, button)
+
+    def _ask_why(self) -> None:
+        """Press "Why?", choose one of its questions, and leave the panel open."""
+        self.log.append("why")
+        self.tally["questions"] += 1
+        trace, answers = self.cluster.trace, []
+        view = self._asking = ClusterView(trace, self.cluster)
+
+        def receive(content: dict[str, Any]) -> None:
+            answers.append(content)
+            if content["type"] == "present":
+                self._asking = None
+
+        mock.patch.object(view, "send", receive).start()
+        question, count = {"ask": "list"}, len(trace)
+        for number in range(2):
+            asked = {"seq": count - 1, "moment": count - 1, **question}
+            view._receive(None, {"do": "why", "view": "", "number": number, "question": asked}, [])
+            if "rerunning the step raised" in str(answers[-1]) or len(trace) != count:
+                self.problems.append(f"asking {asked} fails or changes the run: {answers[-1]}")
+            question = self.random.choice(answers[-1]["others"] or [{"ask": question}])["ask"]
 
     def _undo_early(self, within_ms: float) -> float:
         """Repair a fault, once, if this run is meant to. Return the time that has passed."""
@@ -249,7 +277,7 @@ class StrayLearner:
         source = "".join(self.cells[index]["source"])
         source = re.sub(r"(?m)^(\w+)\.stop\(\)$", r'"\1" in globals() and \1.stop()', source)
         with redirect_stdout(output := StringIO()), redirect_stderr(StringIO()):
-            result = self._shell.run_cell(source, silent=False)
+            result = self._shell.run_cell(source, store_history=True)
         if (cluster := getattr(result.result, "cluster", None)) and "run_answer" in source:
             self.cluster = cluster
         shown = repr(result.result) if isinstance(result.result, tuple) else ""
@@ -262,6 +290,8 @@ class StrayLearner:
         text, error = self._execute(index)
         if cluster is not None and cluster.now_ms > start_ms + WAIT_LIMIT_MS:
             self.problems.append(f"cell {index} waited for {cluster.now_ms - start_ms:.0f} ms")
+        if self._asking and cluster is self.cluster and cluster.now_ms > start_ms:
+            self.problems.append(f"cell {index} ran while the view stayed in the past")
         if error is None:
             self._check_counts(text)
             return True

@@ -39,6 +39,28 @@ DRAW = """async (seq) => {
   return window.covered();
 }"""
 CLUTTER = '() => window.clutter(document.getElementById("clusterlab").clusterView)'
+# Opens "Why?" with a long answer, and returns what that has moved or hidden.
+ASK = """() => {
+  const view = document.getElementById("clusterlab").clusterView;
+  const parts = ".cl-ground, .cl-stage, .cl-stakes, .cl-own, .cl-damage, .cl-toolbar button";
+  const boxes = () => [...view.root.querySelectorAll(parts)].map((part) => {
+    const { x, y, width, height } = part.getBoundingClientRect();
+    const name = part.closest(".cl-node")?.dataset.node ?? part.dataset.do ?? part.className;
+    return [name, String([x, y + scrollY, width, height].map(Math.round))];
+  });
+  const draw = () => [1, 2].forEach(() => view.tick(view.lastTick + 600));
+  const [before, answers] = [boxes(), view.past.why];
+  view.past.why = true;
+  view.why.ask({ ask: "list" });
+  view.why.say("This is a long answer. ".repeat(60));
+  draw();
+  const changed = boxes().filter(([, box], i) => box !== before[i][1]).map(([name]) => name);
+  view.why.wasAtPresent = false;
+  view.why.close();
+  view.past.why = answers;
+  draw();
+  return changed;
+}"""
 PANEL = (620, 700)
 """The size at which the plain view must keep to the limits below."""
 TEXTS_MAX, CONTROLS_MAX, FONT_MIN = 80, 10, 12
@@ -104,3 +126,4 @@ class SceneChecker:
                 f"{text!r} is too small" for text, px in seen["texts"] if px < FONT_MIN - 0.05
             )
             yield from (f"{text!r} lies on a link" for text in seen["onLinks"])
+        yield from (f"Why? moves or hides {part}" for part in self.tab.evaluate(ASK))

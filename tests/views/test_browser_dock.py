@@ -89,6 +89,20 @@ def test_a_chart_follows_the_width_of_the_cells_even_if_it_was_hidden(notebook):
     assert widths[1] < widths[0]
 
 
+def test_an_answer_takes_room_from_the_cells_until_the_panel_is_gone(notebook):
+    screen = notebook()
+    cells, stage = box(screen, CELLS), box(screen, ".cl-stage")
+    screen.js("Object.assign(view.past, {why: true}) && view.why.toggle()")
+    screen.wait(200)
+    shorter, answer = box(screen, CELLS), box(screen, ".cl-why")
+    assert shorter["y"] + shorter["height"] <= answer["y"]
+    assert answer["x"] + answer["width"] <= stage["x"]
+    assert box(screen, ".cl-stage") == stage
+    screen.js("view.dock.setSubject(false)")
+    assert screen.page.locator(".cl-why").is_hidden()
+    assert box(screen, CELLS)["height"] == cells["height"]
+
+
 def test_a_wide_notebook_has_the_cluster_beside_its_cells(notebook):
     screen = notebook()
     cells, side, stage = (box(screen, part) for part in (CELLS, SIDE, ".cl-stage"))

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Iterator
+from itertools import combinations
 from typing import Any
 
 import pytest
@@ -19,7 +20,7 @@ from clusterlab.protocols.replication import Asynchronous
 from clusterlab.views.arrangements import LayoutName
 from clusterlab.views.page import replay_message
 from tests.views import scenes
-from tests.views.overlaps import SceneChecker
+from tests.views.overlaps import CLUTTER, SceneChecker
 
 pytestmark = pytest.mark.browser
 
@@ -109,6 +110,16 @@ def test_each_kind_of_problem_is_found(checker: SceneChecker, style: str, proble
     assert any(problem in text for text in problems)
 
 
+def test_the_nodes_stay_apart_above_a_terminal(checker: SceneChecker) -> None:
+    trace = scenes.raft()
+    message = {**replay_message(trace, chapters=()), "live": True, "now_ms": trace[-1].at_ms}
+    checker.open(message, 590, 310)
+    assert checker.look()[1] == []
+    places = checker.tab.evaluate(CLUTTER)["places"]
+    nodes = [complex(*place) for place in zip(places[::2], places[1::2], strict=True)]
+    assert min(abs(a - b) for a, b in combinations(nodes, 2)) > 70
+
+
 def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any) -> None:
     builder.add("n1", "state", role="leader", epoch=1, label="far too lo…")
     checker.open(replay_message(builder.trace, chapters=()), 590, 410)
@@ -123,6 +134,7 @@ def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any)
         ("body .clusterlab-view [hidden] { display: block !important }", "too much text"),
         (".cl-news { height: 330px }", "the nodes get only"),
         (".cl-tags { translate: 120px -50px }", "lies on a link"),
+        ('[data-asking="true"] .cl-stakes { display: none }', "Why? moves or hides"),
     ],
 )
 def test_each_limit_of_the_plain_view_is_checked(checker, style, problem):

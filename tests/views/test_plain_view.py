@@ -87,7 +87,9 @@ def test_a_new_message_is_named_and_a_heartbeat_is_not(show_page, builder):
 
 
 @pytest.mark.browser
-@pytest.mark.parametrize("motion", ["reduce", "no-preference"])
+@pytest.mark.parametrize(
+    "motion", [pytest.param("reduce", marks=pytest.mark.extra), "no-preference"]
+)
 def test_an_arrow_disappears_soon_after_its_message(show_page, builder, motion):
     sent = builder.at(100).send("n1", "n3", Hello())
     builder.at(110).deliver(sent)
@@ -102,6 +104,7 @@ def test_an_arrow_disappears_soon_after_its_message(show_page, builder, motion):
     assert screen.page.locator(".cl-messagearrows g").count() == 0
 
 
+@pytest.mark.extra
 @pytest.mark.browser
 def test_in_a_crowd_the_arrows_go_to_the_messages_that_will_stay_longest(show_page, builder):
     links = permutations(["n1", "n2", "n3", "n4"], 2)

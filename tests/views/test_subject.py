@@ -49,6 +49,15 @@ def test_another_result_sets_the_cluster_aside_until_it_is_used(is_subject_after
     assert is_subject_after("advance()")
 
 
+def test_only_a_cell_that_uses_the_cluster_returns_its_view_to_the_present(is_subject_after):
+    is_subject_after("sent = []; view.send = sent.append")
+    sent = InteractiveShell.instance().user_ns["sent"]
+    is_subject_after("other.run(1)")
+    assert sent == []
+    is_subject_after("advance()")
+    assert sent == [{"type": "present"}]
+
+
 @pytest.mark.parametrize(
     "code", ["charts.roles(cluster.trace)", "show(cluster.trace)", "predict('00/leader-dies')", "1"]
 )

@@ -59,6 +59,16 @@ def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
     screen.node(voter).click()
     assert screen.sent == [{"do": "kill", "node": voter}]
 
+    screen.js("Object.assign(view.past, {can_rewind: true})")
+    for leave in (screen.button("heal").click, lambda: screen.send_to_page({"type": "present"})):
+        page.locator(".cl-owntile").click()
+        relay(screen, view)
+        assert panel.is_visible()
+        leave()
+        assert panel.is_hidden()
+        assert screen.js("view.clock.following")
+        assert all("from" not in command for command in screen.sent), "nothing is rewound"
+
 
 @pytest.mark.browser
 def test_a_red_seat_and_a_crown_ask_and_a_cause_shows_its_moment(show_page):

@@ -90,6 +90,7 @@ class ClusterView {
     clearInterval(this.readyTimer);
     this.resized.disconnect();
     this.channel.off("msg:custom", this.onMessage);
+    this.slowMotion?.stop();
     this.dock?.end();
     this.end();
     this.root.remove();
@@ -112,6 +113,7 @@ class ClusterView {
     else if (content.type === "records") this.add(content);
     else if (content.type === "probe" && [null, this.id].includes(content.view)) this.acknowledgments.probed();
     else if (content.type === "why" && content.to === this.id) this.why.receive(content);
+    else if (content.type === "present") this.cellBegins();
     else if (content.type === "error") this.status.error(content.text);
     else if (content.type === "stopped") this.stop();
     else if (content.type === "said") this.status.announce("kernel", content.text);
@@ -143,6 +145,7 @@ class ClusterView {
     this.anchor = null;
     this.model = this.states.at(0);
     if (!again) buildComponents(this, past);
+    this.slowMotion.reset(past.moments);
     this.damage.add(past.damage);
     this.processes.add(past);
     this.ownCode.add(past.own, true);
@@ -176,6 +179,13 @@ class ClusterView {
     const { records, dropped } = this.timeline;
     const [shown, older] = [records.length, this.past.left_out + dropped].map((n) => n.toLocaleString("en-US"));
     return this.past.left_out || dropped ? `Showing the latest ${shown} events. ${older} older ones are left out.` : "";
+  }
+
+  // A cell that uses the cluster begins to run.
+  cellBegins() {
+    this.toPresent();
+    this.slowMotion.endRest();
+    this.slowMotion.output.findCell(this.dock?.notebook);
   }
 
   // The cluster has stopped or the kernel is silent, so treat the run so far as a recording.
@@ -224,6 +234,11 @@ class ClusterView {
   // Whether the view shows an earlier moment of a cluster that is still running.
   get isInPast() {
     return this.live && !this.clock.following && !this.game;
+  }
+
+  // Whether "Why?" or slow motion keeps the view of a running cluster behind the present.
+  get isDetained() {
+    return this.live && !this.game && (this.why.isOpen || Boolean(this.slowMotion.playing));
   }
 
   // A message that explains why the view no longer shows everything as it happens, or "" if it does.
@@ -277,6 +292,7 @@ class ClusterView {
     if (content.source) this.past.source = content.source;
     if (this.timeline.dropped) figureHistoryOf(this.past).forgetBefore(this.timeline.records[0].seq - 1);
     this.clock.heard(content.now_ms, content.interval_ms);
+    this.slowMotion.add(content.moments);
     this.isIdle = Boolean(content.idle);
     this.noteStarting(content);
     this.search?.scan();
@@ -330,9 +346,16 @@ class ClusterView {
     else this.sightTimer = setTimeout(report, UNSEEN_AFTER_MS);
   }
 
-  // A command applies to the moment that is shown. In the past, the simulator first rewinds to that moment.
+  // A command applies to the moment that is shown. In the past, the simulator first rewinds to that moment. But if only
+  // a question or slow motion keeps the view behind, the command applies to the present.
   command(content) {
     if (!this.canAct) return;
+    this.slowMotion.endRest();
+    if (this.isDetained && !["speed", "rewind"].includes(content.do)) {
+      this.toPresent();
+      if (content.message !== undefined && !this.model.flying.has(content.message))
+        return this.status.keep("That message is no longer in flight.", false, REWOUND_STAYS_MS);
+    }
     if (!this.isInPast || content.do === "speed") this.channel.send(content);
     else if (content.do === "undo") {
       this.toEnd();
@@ -369,6 +392,7 @@ class ClusterView {
   }
 
   cut(side) {
+    if (this.isDetained) this.toPresent(); // the leader may have changed
     const leader = this.model.leader();
     this.command({ do: "partition", groups: sidesFor(this.model.servers, leader?.name, side) });
   }
@@ -409,7 +433,9 @@ class ClusterView {
     }
     this.chapters?.update();
     const moving = this.clock.moving || this.unseen;
-    const now = this.clock.tick(dt);
+    this.clock.tick(dt);
+    this.slowMotion.tick();
+    const now = this.clock.shown;
     if (this.channel.get?.("_leads")) reportToKernel(this, at);
     this.charts.update(now);
     this.dock?.update(at);
@@ -419,18 +445,20 @@ class ClusterView {
     if (moving) {
       const count = this.timeline.countAt(now);
       this.anchor = null;
-      this.show(
-        now,
-        Math.max(count, this.clock.following ? this.timeline.count : 0),
-        Math.abs(count - this.timeline.count) < ANNOUNCED_MAX,
-      );
+      if (this.slowMotion.playing) this.show(now, count, false);
+      else
+        this.show(
+          now,
+          Math.max(count, this.clock.following ? this.timeline.count : 0),
+          Math.abs(count - this.timeline.count) < ANNOUNCED_MAX,
+        );
     }
     this.markStarting();
     const reducedMotion = this.motion.matches;
-    if (reducedMotion && at - (this.lastStep ?? -Infinity) < STEP_MS && this.drawnVersion === this.model.version)
-      return;
+    const version = `${this.model.version} ${this.slowMotion.caption}`;
+    if (reducedMotion && at - (this.lastStep ?? -Infinity) < STEP_MS && this.drawnVersion === version) return;
     this.lastStep = at;
-    this.drawnVersion = this.model.version;
+    this.drawnVersion = version;
     if (!this.theme || at - this.themeAt > 1000) {
       this.theme = themeOf(this.stage.element);
       this.themeAt = at;
@@ -502,8 +530,17 @@ class ClusterView {
   toEnd() {
     this.spaceTime.edge = null;
     this.status.forgetEvents();
+    this.slowMotion.stop();
     if (this.live) this.clock.follow();
     else this.seek(1);
+  }
+
+  // Close "Why?", and show a running cluster as it is now.
+  toPresent() {
+    if (!this.live || !(this.isInPast || this.isDetained)) return;
+    this.why.close();
+    this.toEnd();
+    this.show(this.clock.shown, this.timeline.countAt(this.clock.shown), false);
   }
 
   play() {

@@ -22,6 +22,7 @@ import { WhyPanel } from "./panels/why.js";
 import { watchableSpeed } from "./run/clock.js";
 import { headlineOf } from "./run/headline.js";
 import { SearchBox } from "./run/search.js";
+import { SlowMotion } from "./slow_motion.js";
 import { Dock } from "./topology/dock.js";
 import { PastNote } from "./topology/past_note.js";
 import { Stage } from "./topology/stage.js";
@@ -32,6 +33,7 @@ const GAME_PANELS = { network: GamePanel, traitor: TraitorPanel, operator: Opera
 export function buildComponents(view, past) {
   view.speed = view.live ? (past.speed ?? 1) : watchableSpeed(view.timeline.records);
   view.source = new SourceBadges(view);
+  view.slowMotion = new SlowMotion(view);
   view.toolbar = new Toolbar(view);
   view.stage = new Stage(view);
   view.bar = new NodeBar((action) => view.act(action, view.stage.selected));
@@ -85,7 +87,14 @@ export function buildComponents(view, past) {
   view.root.replaceChildren(
     view.chapters || view.game
       ? ""
-      : html("div", { class: "cl-sourcerow" }, view.headline, view.source.create(), view.dock?.reopen),
+      : html(
+          "div",
+          { class: "cl-sourcerow" },
+          view.headline,
+          view.source.create(),
+          view.dock?.reopen,
+          view.slowMotion.createBanner(),
+        ),
     view.live ? view.toolbar.element : "",
     view.noticed.element,
     view.chapters?.element ?? view.game?.head ?? "",
@@ -95,7 +104,7 @@ export function buildComponents(view, past) {
     view.ownCode.element,
     view.news,
     html("div", { class: "cl-playerrow" }, view.transport.element, view.why.button, view.folds.switch),
-    view.why.element,
+    view.why.sheet.home,
     view.pastNote.element,
     view.legend.nodes,
     view.bar.element,
@@ -138,6 +147,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.game?.update();
   view.stage.draw(view.model, now, view.clock.moving ? dt : 0, view.theme, reducedMotion);
   view.source.update();
+  view.slowMotion.draw();
   view.dock?.draw(view.model);
   if (view.dock?.alone) return;
   if (!view.diagramPart.hidden)
@@ -164,7 +174,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.legend.nodes.hidden = Boolean(view.game); // its list names every message
   view.legend.update(view.history, view.theme, view.isPlain);
   putText(view.headline, headlineOf(view.model));
-  view.transport.update(view.clock, view.live, view.clock.following ? view.speed : view.clock.replay);
+  view.transport.update(view.clock, view.live, view.clock.following ? view.speed : view.clock.replay, view.isDetained);
   view.box.update(view.search, view.anchor ?? view.cursor.seq);
   view.windowTools.update();
   const { timeline, cursor } = view;

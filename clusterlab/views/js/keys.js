@@ -48,10 +48,13 @@ const KEYS_OF_VIEW = {
   D: (view) => view.damage.visit(1),
   f: toggleFullScreen,
   w: (view) => view.why.toggle(),
+  m: (view) => view.slowMotion.replay(),
+  M: (view) => view.slowMotion.toggle(),
   "?": (view) => view.help.toggle(),
   Escape(view) {
     view.help.toggle(false);
     view.why.close();
+    if (view.slowMotion.playing) view.toPresent();
     view.stage.select(null);
     view.choose(null);
   },

@@ -9,6 +9,9 @@ const ARROWS = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 };
 const KEYS_HELP = "Use the arrow keys to move, and press Space to answer.";
 const STEPS = { predict: "Predict", run: "Run", explain: "Explain" };
 const FOLDED_EXPLANATION = "After the run";
+const WATCH_FIRST = "<p>Watch the cluster. The result will appear when the view has caught up.</p>";
+const SETTLE_MS = 600; // a card may learn of a result this much sooner than a view does
+const POLL_MS = 100;
 
 // Keys with a modifier, such as Shift+Enter, are left to Jupyter.
 const hasModifier = (event) => event.ctrlKey || event.metaKey || event.altKey || event.shiftKey;
@@ -40,6 +43,12 @@ function unfoldExplanation(root) {
   const summaries = [next, next?.nextElementSibling].flatMap((cell) => [...(cell?.querySelectorAll("summary") ?? [])]);
   const summary = summaries.find(({ textContent }) => textContent.startsWith(FOLDED_EXPLANATION));
   if (summary) summary.parentElement.open = true;
+}
+
+// Whether a result that arrived at this time would give away what a view has yet to show (see slow_motion.js).
+function wouldSpoil(arrivedAt) {
+  const isEarly = performance.now() - arrivedAt < SETTLE_MS;
+  return Boolean(document.querySelector(`[data-slow="behind"]${isEarly ? ', [data-slow="ready"]' : ""}`));
 }
 
 function render({ model, el }) {
@@ -82,29 +91,44 @@ function render({ model, el }) {
     revealButton,
   );
   let shown = "";
+  let explainedAt = null;
+  let timer;
   const draw = () => {
+    let [step, said] = [model.get("_step"), model.get("said")];
+    clearTimeout(timer);
+    if (step === "explain" && root.dataset.step !== "explain") {
+      explainedAt ??= performance.now();
+      if (wouldSpoil(explainedAt)) {
+        [step, said] = ["run", wouldSpoil(-Infinity) ? WATCH_FIRST : shown];
+        timer = setTimeout(draw, POLL_MS);
+      }
+    } else if (step === "run" && root.dataset.step === "run" && wouldSpoil(-Infinity)) {
+      said = shown; // the next instruction can wait too
+      timer = setTimeout(draw, POLL_MS);
+    }
     const chosen = model.get("chosen");
     for (const [place, option] of options.entries()) option.setAttribute("aria-checked", place === chosen);
     if (!options.includes(document.activeElement)) putTabStop(Math.max(chosen, 0));
     // Replacing the text with a copy would make a screen reader read it again.
-    if (shown !== model.get("said")) {
-      shown = model.get("said");
+    if (shown !== said) {
+      shown = said;
       feedback.innerHTML = shown; // the kernel has escaped all text in this HTML
     }
     if (!model.get("hinted") && document.activeElement === revealButton) options[Math.max(chosen, 0)].focus();
     revealButton.hidden = !model.get("hinted");
     group.hidden = !model.get("_shows_options");
     group.setAttribute("aria-readonly", model.get("_is_locked"));
-    root.dataset.step = model.get("_step");
-    drawSteps(steps, model.get("_step"));
+    root.dataset.step = step;
+    drawSteps(steps, step);
     // A new card isn't part of the page until the next frame.
-    if (model.get("_step") === "explain") requestAnimationFrame(() => unfoldExplanation(root));
+    if (step === "explain") requestAnimationFrame(() => unfoldExplanation(root));
   };
   const changes = ["chosen", "said", "hinted", "_step", "_shows_options", "_is_locked"].map((name) => `change:${name}`);
   for (const change of changes) model.on(change, draw);
   draw();
   el.append(root);
   return () => {
+    clearTimeout(timer);
     for (const change of changes) model.off(change, draw);
   };
 }

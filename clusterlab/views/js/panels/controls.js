@@ -33,7 +33,10 @@ export class Toolbar {
         "data-tool": tool,
         title,
         text,
-        onclick: () => this.choose(this.isPlain && this.tool === tool ? "kill" : tool),
+        onclick: () => {
+          if (view.isDetained) view.toPresent();
+          this.choose(this.isPlain && this.tool === tool ? "kill" : tool);
+        },
       }),
     );
     this.choose("kill");
@@ -43,7 +46,7 @@ export class Toolbar {
       { class: "cl-toolbar" },
       html("span", { class: "cl-caption", text: "Tool" }),
       html("div", { class: "cl-segments", role: "group", "aria-label": "tool" }, ...this.tools),
-      html("span", { class: "cl-spring" }),
+      html("span", { class: "cl-spring" }, view.slowMotion.replayButton),
       this.partitionButtons.element,
     );
   }

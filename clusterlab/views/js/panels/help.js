@@ -16,6 +16,7 @@ const HELP = [
   ["Ctrl Z", "undo your last action"],
   ["k r l p i", "kill, restart, restart without its disk, pause or resume, isolate the selected node"],
   ["w", "ask why something happened, or why it didn't"],
+  ["m, Shift M", "replay the last slow motion; turn slow motion on or off"],
   ["h", "heal the network"],
   ["[ ]", "in the diagram: select the previous or next event (with Shift, on the same node); Enter goes to it"],
   ["← → + − 0", "in the diagram: scroll, zoom, or show the whole run"],

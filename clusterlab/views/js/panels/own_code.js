@@ -43,6 +43,8 @@ export class OwnCodeRow {
   update() {
     const [{ cursor, clock }, at] = [this.view, performance.now()];
     const methods = [...this.methods.values()];
+    const isAdvancing = clock.moving && cursor.seq >= this.seq; // slow motion starts with a step back
+    this.seq = cursor.seq;
     for (const method of methods) {
       const count = method.decisions.findLastIndex(({ seq }) => seq <= cursor.seq) + 1;
       if (count > method.count && clock.moving) method.litAt = at;
@@ -50,11 +52,11 @@ export class OwnCodeRow {
       putText(method.tile, `${method.name} ${count.toLocaleString("en-US")}`);
       put(method.tile, "data-lit", at - method.litAt < LIT_MS);
     }
-    if (!methods.length || (clock.moving && at - this.writtenAt < READING_MS)) return;
+    if (!methods.length || (isAdvancing && at - this.writtenAt < READING_MS)) return;
     // Of the methods that have decided something since the last sentence, the rarest has the most to tell.
     const lastOf = ({ decisions, count }) =>
       decisions[count - 1] ?? { seq: -1, text: "Your code hasn't decided anything yet." };
-    const [speaker] = clock.moving
+    const [speaker] = isAdvancing
       ? methods.filter(({ count, told }) => count > told).sort((a, b) => a.count - b.count)
       : methods.toSorted((a, b) => lastOf(b).seq - lastOf(a).seq);
     for (const method of methods) method.told = method.count;

@@ -75,14 +75,14 @@ export class Transport {
     );
   }
 
-  update(clock, live, speed) {
+  update(clock, live, speed, isBehind) {
     if (Number(this.speeds.value) !== speed && document.activeElement !== this.speeds) this.speeds.value = speed;
     const [text, title] = clock.moving
       ? ["Pause", live ? "Pause the view while the cluster keeps running (Space)" : "Pause playback (Space)"]
       : ["Play", "Play from here (Space)"];
     putText(this.play, text);
     putAll(this.play, { title, "aria-label": title });
-    put(this.now, "aria-pressed", clock.following);
+    put(this.now, "aria-pressed", clock.following && !isBehind);
     this.now.hidden = !live;
     // A live view runs at the cluster's speed, which can only be changed in a simulation.
     this.speeds.disabled = clock.following && !this.canPace;

@@ -3,6 +3,7 @@
 
 import { button, html, msText, pushButton, put } from "../dom.js";
 import { reveals } from "../hiding.js";
+import { WhySheet } from "./why_sheet.js";
 
 const SLOW_MS = 400; // after this long without an answer, the panel says that it is waiting
 const SETTLE_MS = 150; // how long the cursor must rest before the panel asks about the new moment
@@ -15,6 +16,7 @@ export class WhyPanel {
     this.number = 0; // of the latest request
     this.button = button("why", "Why?", "Why? Ask why something happened, or why it didn't (w)", () => this.toggle());
     this.element = html("section", { class: "cl-why", "aria-label": "why", tabindex: "-1" });
+    this.sheet = new WhySheet(view, this.element);
     this.setOpen(false);
   }
 
@@ -32,6 +34,7 @@ export class WhyPanel {
     this.element.hidden = !isOpen;
     put(this.button, "aria-expanded", isOpen);
     put(this.view.root, "data-asking", isOpen);
+    this.sheet.update();
   }
 
   toggle() {
@@ -127,6 +130,7 @@ export class WhyPanel {
     const { past, clock } = this.view;
     this.button.hidden = !past.why;
     if (!this.isOpen) return;
+    this.sheet.update();
     if (clock.following || !past.why) return this.close();
     const [now, at] = [this.now(), performance.now()];
     if (now !== this.seen || clock.moving || this.view.chapters?.travel) [this.seen, this.seenAt] = [now, at];
@@ -196,7 +200,8 @@ export class WhyPanel {
       code.length && fold("The code that decided", showsCode, ...code),
       others.length && (parts.length ? fold("Other questions", false, questions) : questions),
     );
-    if (this.isNew && !this.view.dock?.docked) this.element.scrollIntoView({ block: "nearest" });
+    if (this.isNew && !this.view.dock?.docked && !this.sheet.element.isConnected)
+      this.element.scrollIntoView({ block: "nearest" });
     this.isNew = false;
   }
 

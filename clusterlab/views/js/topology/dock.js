@@ -54,6 +54,7 @@ export class Dock {
       { class: "cl-dockhead" },
       this.summary,
       view.source.create(),
+      view.slowMotion.createBanner(),
       this.pastNote.words,
       this.pastNote.button,
       button("close", "×", "Close this panel and show the cluster in its cell", () => this.close()),
@@ -62,7 +63,8 @@ export class Dock {
     this.reopen.hidden = true;
     const focusHandlers = {
       onfocusin: (event) => {
-        if (!event.currentTarget.contains(event.relatedTarget)) this.returnFocusTo = event.relatedTarget;
+        const own = [event.currentTarget, view.why.element];
+        if (!own.some((element) => element.contains(event.relatedTarget))) this.returnFocusTo = event.relatedTarget;
       },
       onkeydown: (event) => this.escape(event),
     };
@@ -144,6 +146,7 @@ export class Dock {
   moveTo(place) {
     if (place === this.place) return;
     const { root, host, stage, status, statusPlace } = this.view;
+    if (this.place === "side") this.view.why.close(); // its answer would be left behind
     const focused = document.activeElement;
     if (this.place === "side") {
       this.placeholder.replaceWith(root);
@@ -172,11 +175,11 @@ export class Dock {
 
   // Escape returns the focus to the notebook and closes the strip, unless it has something else to cancel first.
   escape(event) {
-    const { stage, help } = this.view;
+    const { stage, help, isDetained } = this.view;
     const { busy, marked, menu } = stage.pointerInput;
     if (event.key !== "Escape" || busy || marked.size || menu.isOpen || help.open) return;
     if (event.target.closest(USES_ESCAPE)) return;
-    if (this.docked) this.close();
+    if (this.docked && !isDetained) this.close();
     this.returnFocusTo?.focus?.({ preventScroll: true });
   }
 

@@ -26,6 +26,7 @@ const BAND_FROM = 260; // px; a lower ring has its clients at the sides
 const BAND_SLOT = 115; // px that each of those clients needs
 const BAND_PITCH = 210; // px between them, at most
 const BAND_LABEL_ROOM = 40; // px beyond the outer slots
+const FLAT_RADIUS = 130; // px; a low ring, such as one above a terminal, keeps this horizontal radius
 const FREE_MAX = 4; // the maximum number of clients at the end of a wall
 
 // An ellipse. `point` returns the position at a fraction of its length, clockwise from the top.
@@ -141,7 +142,7 @@ function ringSize({ servers, clients, groups, cards, compact, band }, width, hei
   const stretch = count > 9 ? 2.3 : cards ? 1.1 : 1.5;
   const room = count <= 9 || clients.length ? (cards ? CARD_ROOM : LABEL_ROOM) : NAME_ROOM;
   const rx = narrow
-    ? Math.min(width / 2 - (count > 9 || width < BAND_BESIDE_FROM ? 54 : 130), ry * 1.5)
+    ? Math.min(width / 2 - (count > 9 || width < BAND_BESIDE_FROM ? 54 : 130), Math.max(ry * 1.5, FLAT_RADIUS))
     : Math.max(ry * 0.8, Math.min(width / 2 - room, ry * stretch));
   return [width / 2, height / 2 + (narrow ? 0 : 6), rx, ry];
 }

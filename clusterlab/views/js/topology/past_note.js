@@ -16,15 +16,13 @@ export class PastNote {
   }
 
   update(isWanted = true) {
-    const { past, root } = this.view;
+    const { past, root, why } = this.view;
     const isShown = isWanted && this.view.isInPast;
     if (!isShown && document.activeElement === this.button) root.focus({ preventScroll: true });
     for (const part of [this.element, this.words, this.button]) part.hidden = !isShown;
-    putText(
-      this.words,
-      past.can_rewind
-        ? "This is the past. Act here to change what happens next."
-        : "This is the past, which you can only view. The cluster runs on.",
-    );
+    const words = past.can_rewind
+      ? "This is the past. Act here to change what happens next."
+      : "This is the past, which you can only view. The cluster runs on.";
+    putText(this.words, isShown && why.isOpen ? "Paused for your question. The cluster runs on." : words);
   }
 }
