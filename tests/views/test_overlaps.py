@@ -113,7 +113,9 @@ def test_each_kind_of_problem_is_found(checker: SceneChecker, style: str, proble
 def test_the_nodes_stay_apart_above_a_terminal(checker: SceneChecker) -> None:
     trace = scenes.raft()
     message = {**replay_message(trace, chapters=()), "live": True, "now_ms": trace[-1].at_ms}
-    checker.open(message, 590, 310)
+    checker.open(message, 590, 467)  # as the terminal opens
+    assert checker.look()[1] == []
+    checker.open(message, 590, 310)  # with half of the window for the terminal
     assert checker.look()[1] == []
     places = checker.tab.evaluate(CLUTTER)["places"]
     nodes = [complex(*place) for place in zip(places[::2], places[1::2], strict=True)]
