@@ -216,8 +216,18 @@ KEEPS_MEMBERS_PRIVATE = re.compile(
 SHARED_MEMBERS = {
     "NamedTuple": {"_asdict", "_fields", "_make", "_replace"},
     "Node": {"_assignable", "_config"},
-    "Simulation": {"_pacer", "_slow_motion"},
-    "ClusterView": {"_chapters", "_feed", "_finding", "_layout", "_leads", "_trace"},
+    "Simulation": {"_pacer", "_rewind", "_slow_motion"},
+    "Decision": {"_close_up"},
+    "ClusterView": {
+        "_chapters",
+        "_feed",
+        "_finding",
+        "_hidden",
+        "_layout",
+        "_leads",
+        "_trace",
+        "_values",
+    },
 }
 
 

@@ -86,7 +86,8 @@ def entries_of(log: FigureJson, epoch: str, hidden: Hidden) -> dict[int, str]:
         is_open = log["committed"] is not None and index > log["committed"]
         look = "cl-entry cl-open" if is_open and not hidden.hides("committed") else "cl-entry"
         tab = "" if term is None else f"<b><i>{escape(epoch)} </i>{term}</b> "
-        text = f"<span>{escape(label)}</span>{' refused' * (index in log.get('refused', ()))}"
+        refused = " refused" if index in log.get("refused", ()) else ""
+        text = f"<span>{escape(label)}</span>{refused}"
         color, _ = cell_style((term or 1) - 1)
         entries[index] = f'<div class="{look}" style="--cl-shade: {color}">{tab}{text}</div>'
     return entries
