@@ -14,7 +14,16 @@ from functools import cache
 from clusterlab.core.node import Node
 
 LINES_MAX = 14
-_DISPLAY = {"status", "drawing", "marks", "describe_change", "group", "pair", "with_witness"}
+_DISPLAY = {
+    "status",
+    "drawing",
+    "marks",
+    "describe_change",
+    "group",
+    "pair",
+    "with_witness",
+    "_meanings",
+}
 
 
 def diff_of(before: Sequence[Node], after: Sequence[Node]) -> list[str]:

@@ -46,7 +46,7 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
         if node.client and name not in sides:
             continue
         role = node_headline(node, "" if hidden.hides(epoch) else epoch)
-        # Figures say the same as the label, apart from an epoch such as "term 3".
+        # Figures say the same as the label, apart from an epoch such as "view 3".
         label = [p for p in node.label.split(" · ") if not figures or p.endswith(f" {node.epoch}")]
         facts = [role, hidden.label(" · ".join(label)), describe_skew(node), *map(_fact, figures)]
         text = "client" if node.client else ", ".join(filter(None, facts)).replace(" · ", ", ")
@@ -61,7 +61,7 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
 
 
 def epoch_word(state: State) -> str:
-    """Return what the nodes' labels call an epoch, such as "term" or "view"."""
+    """Return what the nodes' labels call an epoch, such as "round" or "view"."""
     found = (
         re.match(rf"([a-z]+) {re.escape(str(node.epoch))}\b", node.label)
         for node in state.nodes.values()
@@ -79,16 +79,16 @@ def _fact(figure: FigureJson) -> str:
 
 
 def entries_of(log: FigureJson, epoch: str, hidden: Hidden) -> dict[int, str]:
-    """Return the HTML of a log's entries, by index. `epoch` is the protocol's word for a term."""
+    """Return the HTML of a log's entries, by index. `epoch` is the protocol's word for an epoch."""
     entries = {}
     for index, cell in known_cells(log).items():
-        term, label = cell[:2] if cell else (None, "hole")
+        number, label = cell[:2] if cell else (None, "hole")
         is_open = log["committed"] is not None and index > log["committed"]
         look = "cl-entry cl-open" if is_open and not hidden.hides("committed") else "cl-entry"
-        tab = "" if term is None else f"<b><i>{escape(epoch)} </i>{term}</b> "
+        tab = "" if number is None else f"<b><i>{escape(epoch)} </i>{number}</b> "
         refused = " refused" if index in log.get("refused", ()) else ""
         text = f"<span>{escape(label)}</span>{refused}"
-        color, _ = cell_style((term or 1) - 1)
+        color, _ = cell_style((number or 1) - 1)
         entries[index] = f'<div class="{look}" style="--cl-shade: {color}">{tab}{text}</div>'
     return entries
 

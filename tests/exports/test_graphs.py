@@ -157,7 +157,7 @@ def test_the_partial_partition_of_lab_04():
 
     def leaders_after(old="", new=""):
         lab.run(lab.source_with("BROKEN =").replace(old, new).partition("charts.")[0])
-        lab.run(lab.source_with("nx.non_neighbors"))
+        lab.run(lab.source_with("charts.links").partition("charts.")[0])
         states = (e for e in lab.square.trace.of("state") if e.data["role"] == "leader")
         return list({e.data["epoch"]: e.node for e in states}.values())
 

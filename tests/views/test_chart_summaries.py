@@ -11,6 +11,7 @@ from functools import cache
 from itertools import groupby
 from typing import Any
 
+import networkx as nx
 import pytest
 
 from clusterlab import WORLD, Client, Get, Network, Put, Raft, Trace, charts, counting_writes
@@ -280,6 +281,14 @@ def backlog() -> Iterator[Case]:
     ]
     yield charts.backlog(balanced()["slow"]), [*peaks[0]]
     yield charts.backlog(balanced()), [length for length, _ in peaks]
+
+
+@cases
+def links() -> Iterator[Case]:
+    graph = nx.complete_graph(["n1", "n2", "n3"], nx.DiGraph)
+    yield charts.links(graph), []
+    graph.remove_edges_from([("n1", "n2"), ("n2", "n1"), ("n3", "n2")])
+    yield charts.links(graph), ["n1", "n2", "n3", "n2"]
 
 
 # --- tables ---

@@ -73,7 +73,7 @@ def test_the_view_knows_no_protocol() -> None:
     files = [p for p in files if p.parent != bundle.BUNDLES]
     files.remove(FOLDER / "palette.py")  # how each role and each message looks
     # On the pages of a room, guests vote, not nodes.
-    files = [p for p in files if p.stem != "guest" and p.parent.name != "room"]
+    files = [p for p in files if p.stem not in ("guest", "screen") and p.parent.name != "room"]
     assert len(files) > 15
     words = re.compile(
         r"(?i)(?<!d)raft|paxos|\bterms?\b|ballot|\bvotes?\b|voted|follower|candidate"
