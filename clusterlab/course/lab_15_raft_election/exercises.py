@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from itertools import combinations_with_replacement, product
+from itertools import combinations_with_replacement, permutations, product
 from typing import Any
 
 from clusterlab.check.invariants import raft as invariants
@@ -198,6 +198,21 @@ def _late_requests() -> Iterator[UnitTest]:
             yield UnitTest("", server, events, votes, VOTE_EXPLANATION, WITH_LOGS, state)
     many = tuple(Deliver("n2", RequestVote(term, 0, 0)) for term in range(1, 301))
     yield UnitTest("", server_with(), many, votes, VOTE_EXPLANATION, EVENTS)
+
+
+def _similar_names() -> Iterator[UnitTest]:
+    """Yield tests in which one candidate's name is a part of the other's."""
+    votes, members = all_of(SAME_VOTE, same(*VOTE_FIELDS)), ("n1", "n2", "n20", "west-n2", "N2")
+    for candidates in permutations(members[1:], 2):
+        events = tuple(Deliver(node, RequestVote(1, 0, 0)) for node in candidates)
+        yield UnitTest(
+            "",
+            lambda answer: answer("n1", members=members),
+            events,
+            votes,
+            VOTE_EXPLANATION,
+            EVENTS,
+        )
 
 
 def _every_log() -> Iterator[MethodTest]:
@@ -496,6 +511,7 @@ REQUEST_VOTE = Exercise(
             ),
         ),
         GeneratedTests("a server votes in the same way after hundreds of terms", _late_requests),
+        GeneratedTests("a server tells candidates with similar names apart", _similar_names),
         in_simulated_runs(
             "servers vote correctly despite crashes and duplicates", VOTING_STEPS, RUNS
         ),
