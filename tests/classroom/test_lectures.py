@@ -257,7 +257,6 @@ def test_the_lecturers_own_copy_is_used_and_never_replaced(tmp_path, monkeypatch
 @pytest.mark.parametrize(
     ("kind", "source", "message"),
     [
-        ("code", "shop", "use a Demo or an Attack"),
         ("code", "input()", "EOFError"),
         ("code", "Vote('Why?', options=['a', 'b'], answer='C')", "letters A, B"),
         ("code", "Vote('09/partition', Demo(shop).caption('Hi'))", "doesn't show an answer"),

@@ -89,6 +89,24 @@ def test_markdown_is_read_as_in_jupyterlab(load):
         assert html in slide.body
 
 
+def test_text_in_angle_brackets_is_kept(load):
+    (slide,), warnings = load(text("# A\nList<Entry>, <accept n v>, a<b and c>d, <b>bold</b>"))
+    assert "List&lt;Entry&gt;, &lt;accept n v&gt;, a&lt;b and c&gt;d, <b>bold</b>" in slide.body
+    assert len(warnings) == 3
+
+
+@pytest.mark.parametrize(("slide_type", "is_named"), [("", 1), ("fragment", 0), ("skip", 0)])
+def test_an_output_that_may_answer_a_question_is_named(load, slide_type, is_named):
+    imports = "from IPython.display import HTML\nfrom clusterlab import Cluster, Raft\n"
+    imports += "from clusterlab.classroom.sharing.slides import Vote"
+    vote = "display(Cluster(Raft.group(1), engine='sim'))\nVote('Lost?', options=['0', '9'])"
+    cells = code(imports), text("# A"), code("HTML('<p>9 lost</p>')", slide_type), code(vote)
+    (slide,), (cluster, *others) = load(*cells)
+    assert slide.content is not None
+    assert cluster.startswith("Cell 4: A cluster or a puzzle is left out")
+    assert ["may give the answer away" in warning for warning in others] == [True] * is_named
+
+
 def test_headings_and_minutes(load):
     sources = "# The `log`\n> 10min Go", "Two\n===\n> **1.5 min.** Go", "<h2>C#</h2>\n\n> 3 minors"
     slides, _ = load(*map(text, (*sources, "##$f$ faults")))

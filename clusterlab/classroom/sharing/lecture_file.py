@@ -135,6 +135,8 @@ class _Deck:
         self.slides: list[Slide] = []
         self.problems: list[str] = []
         self._typesetter = typesetter
+        self._by_product: Slide | None = None
+        """The latest slide that shows an output of a cell without a slide type."""
 
     def add_markdown(self, source: str, attachments: object, slide_type: str) -> None:
         source = re.sub(r"\A\s*(#{1,6})(?=[^#\s])", r"\1 ", source)  # a heading without its space
@@ -152,9 +154,14 @@ class _Deck:
         for output in outputs if slide_type != "skip" else ():
             if isinstance(output, dict):
                 piece = self._typesetter.output(output, shows_text=bool(slide_type))
-                self._add_piece(piece, slide_type)
+                self.problems += piece.problems
+                self._add_output(piece.html["body"], piece.html["notes"], slide_type)
             elif isinstance(output, Plot):
-                self._add_html(figure_of(output), "", slide_type)
+                self._add_output(figure_of(output), "", slide_type)
+            elif isinstance(output, Game | BaseCluster):
+                self.problems.append(
+                    "A cluster or a puzzle is left out. To show it, use a Demo or an Attack."
+                )
             elif slide_type == "notes":
                 self.problems.append("A run or a question is left out of the notes.")
             else:
@@ -179,6 +186,11 @@ class _Deck:
         self.problems += piece.problems
         self._add_html(piece.html["body"], piece.html["notes"], slide_type)
 
+    def _add_output(self, body: str, notes: str, slide_type: str) -> None:
+        self._add_html(body, notes, slide_type)
+        if body and self.slides and not slide_type:
+            self._by_product = self.slides[-1]
+
     def _add_html(self, body: str, notes: str, slide_type: str) -> None:
         if slide_type == "notes":
             body, notes = "", body + notes
@@ -197,8 +209,6 @@ class _Deck:
         slide.notes += _MINUTES.sub(r"\1", notes)
 
     def _add_content(self, value: Any) -> None:
-        if isinstance(value, Game | BaseCluster):
-            raise ScenarioError("To put a cluster or a puzzle on a slide, use a Demo or an Attack.")
         if not self.slides:
             raise ScenarioError("This cell needs its own slide. Add a heading above it.")
         earlier = self.slides[-1].content
@@ -206,6 +216,11 @@ class _Deck:
             self.problems.append("The demo above is shown only as this vote's run.")
         elif earlier is not None:
             self._continue()
+        if isinstance(value, Vote | Decision) and self._by_product is self.slides[-1]:
+            self.problems.append(
+                "A table or chart above this question is shown before the vote, and may give the "
+                "answer away. Give its cell the slide type Skip to hide it, or Fragment to keep it."
+            )
         if isinstance(value, Demo):
             self.slides[-1].close_ups, value = close_ups_of(value), view_of(value)
         self.slides[-1].content = value

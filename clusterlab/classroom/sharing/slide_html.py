@@ -128,6 +128,8 @@ class Piece(HTMLParser):
         self.html = {"heading": "", "body": "", "notes": "", "": ""}
         """The HTML for each destination. What goes to "" is discarded."""
         self._is_visible = False
+        self._closed: set[str] = set()
+        """The tags that have a closing tag somewhere in the HTML."""
         self._open: list[tuple[str, str, str]] = [("", "body", "")]
         """For each open element: its tag, the destination of its content, and what closes it."""
 
@@ -135,6 +137,7 @@ class Piece(HTMLParser):
         """Process the HTML, and return this piece."""
         if unclosed := re.search(r"<!--(?!.*-->)", html, re.DOTALL):
             self.problems.append("Everything after <!-- is left out, because it lacks -->.")
+        self._closed = {tag.lower() for tag in re.findall(r"</([^\s>]+)", html)}
         self.feed(html[: unclosed.start()] if unclosed else html)
         self.close()
         self._close_to(1)
@@ -148,6 +151,13 @@ class Piece(HTMLParser):
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         """Copy an element, or send its content elsewhere."""
+        if self._is_ordinary_text(tag, attrs):
+            typed = self.get_starttag_text() or ""
+            self.problems.append(
+                f"{typed[:40]} is shown as typed, although JupyterLab takes it for HTML."
+            )
+            self.handle_data(typed)
+            return
         given = {name: _FORMULA.sub(self._typed, value or "") for name, value in attrs}
         target, closing = self._open[-1][1], ""
         if tag == "blockquote" or (tag == "aside" and "notes" in given.get("class", "")):
@@ -165,6 +175,14 @@ class Piece(HTMLParser):
             closing = f"</{tag}>"
         if tag not in _VOID:
             self._open.append((tag, target, closing))
+
+    def _is_ordinary_text(self, tag: str, attrs: list[tuple[str, str | None]]) -> bool:
+        """Whether a tag is only text in angle brackets, as in `List<Entry>` or `a<b and c>d`."""
+        if _ALLOWED.fullmatch(tag):
+            words = {name for name, value in attrs if value is None} - {"hidden", "download"}
+            return len(tag) == 1 and bool(words)
+        is_closed = tag in self._closed or (self.get_starttag_text() or "").endswith("/>")
+        return not is_closed and tag not in (*_VOID, *_NOT_TEXT, "blockquote", "aside")
 
     def handle_endtag(self, tag: str) -> None:
         """Close an element. A stray tag in the notes doesn't end them."""
