@@ -159,7 +159,9 @@ class Slips(RuleBasedStateMachine):
     def jump(self, slide, undo):
         hall, route = self.hall, self.hall.lecture.route
         origin, before = self.slide, (hall.shown, hall.attack, hall.lecture.began_s)
-        is_secret_again = route.is_past_vote(route.place) and not route.part.has_votes
+        is_secret_again = route.is_past_vote(route.place) and not route.part.voted_rounds(
+            route.place
+        )
         if 0 <= slide <= origin:
             voted = {int(name.split()[1][:-1]) - 1 for name, *_ in self.hall.votes}
             self.closed = {n for n in self.closed if n < slide or n in voted}
@@ -228,6 +230,41 @@ def test_a_rehearsal_leaves_every_question_fresh(hall, monkeypatch):
     hall.press("back", "next", "next")
     question = hall.projector.state["question"]
     assert (question["open"], question["discuss"], question["correct"]) == (True, False, None)
+
+
+@pytest.mark.parametrize("ending", ["jump", "jump restart", "restart jump", "back"])
+def test_a_rehearsals_votes_are_set_aside(hall, ending):
+    for presentation in range(2):
+        hall.press("next", "next")
+        question = hall.projector.state["question"]
+        assert (question["open"], question["discuss"], hall.room.voted) == (True, False, 0)
+        for key in ("discuss", "next"):
+            hall.phones["a"].send("vote", option=presentation)
+            hall.press(key)
+        assert sum(hall.projector.state["question"]["earlier"]) == 1
+        for key in ending.split():
+            if key == "restart":
+                hall.restart()
+            while key != "restart" and hall.lecture.route.place.slide:
+                hall.press(key, slide=TITLE)
+    found = [row["presentation"] + row["round"] + row["letter"] for row in hall.rows]
+    assert found == ["11A", "12A", "21B", "22B"]
+
+
+def test_back_returns_to_the_votes_after_a_jump_to_the_start(hall):
+    hall.press("next", "next")
+    hall.phones["a"].send("vote", option=1)
+    before = hall.shown
+    hall.press("jump", "back", slide=TITLE)
+    assert hall.shown == before
+
+
+def test_a_stop_reveals_no_votes(hall):
+    hall.press("next", "next")
+    hall.phones["a"].send("vote", option=1)
+    before = hall.shown
+    hall.stop()
+    assert hall.shown == before
 
 
 def test_a_double_press_only_closes_the_vote(hall):

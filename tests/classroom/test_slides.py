@@ -40,6 +40,34 @@ def load(tmp_path):
     return load
 
 
+def test_whatever_is_made_but_not_shown_is_named_with_its_cell(load):
+    setup = """from clusterlab import Cluster, Raft
+from clusterlab.classroom.sharing.slides import *
+from clusterlab.course.decisions import decision
+ask = lambda text, run=None: Vote(text, run, options=['a', 'b'])
+demo = lambda text: Demo(Cluster(Raft.group(1), engine='sim')).caption(text)"""
+    cells = {
+        "ask('semicolon');": "semicolon",
+        "q = ask('assigned', demo('its run'))": "assigned",
+        "ask('first')\nask('second')": "first",
+        "for _ in 'ab': ask('loop')": "loop",
+        "d = demo('early')\nd": "late",
+        "d.caption('late');": "",
+        "Attack(list, str);": "attack",
+        "decision('14/late-accept');": "14/late-accept",
+        "later = ask('later')": "",
+        "later": "",
+        "for text in 'xy': display(ask(text))": "",
+    }
+    slides, warnings = load(code(setup), text("# Title"), *map(code, cells))
+    named = [(number, word) for number, word in enumerate(cells.values(), 3) if word]
+    for warning, (number, word) in zip(warnings, named, strict=True):
+        assert warning.startswith(f"Cell {number}: ")
+        assert word in warning.partition(" is left out")[0]
+    asked = [repr(slide.content).split()[0] for slide in slides]
+    assert [asked[0], *asked[2:]] == ["second", "later", "x", "y"]
+
+
 NOTES = [
     "> Ask why.\nSECRET",
     "  > SECRET",

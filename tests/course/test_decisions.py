@@ -54,3 +54,7 @@ def test_the_card_shows_the_run_of_each_choice():
 def test_a_round_comes_after_the_exercises_of_the_main_path(lab):
     main_path = re.split(r"## .*\(optional\)", _text_of(lab))[0]
     assert main_path.index("be_the_node(") > main_path.rindex("check_exercise(")
+
+
+def test_a_rejected_term_says_nothing_about_the_logs():
+    assert "match" not in decision("15/old-leader").message

@@ -92,7 +92,7 @@ class Bookmark:
                 *poll.at_reveals, poll.choices = map(dict, ballots)
                 poll.open = False
                 room.votes += [] if poll in room.votes else [poll]
-        places = [Place()]
+        places = [Place(round=Place(*saved["places"][0][0]).first_round)]
         for old, (kind, is_past_vote) in ((Place(*at), mark) for at, mark in saved["places"]):
             if (slide := numbers.get(saved["keys"][old.slide])) is not None:
                 place = old._replace(slide=slide)
@@ -132,7 +132,7 @@ class Bookmark:
         questions = {
             key: (part.latest_round, {name: _pairs(poll) for name, poll in part.rounds.items()})
             for key, part in zip(keys, route.parts, strict=True)
-            if part.has_votes
+            if any(poll.choices for poll in part.rounds.values())
         }
         return {
             "digest": self._digest,

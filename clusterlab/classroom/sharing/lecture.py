@@ -30,7 +30,7 @@ ACTS, ACT_GAP_S = 3, 2.0
 SETTLE_MS = 1_000
 """How long a cluster runs after an attack, before the damage is counted."""
 UNDO_RESTART_S = 60
-"""How long Back can undo a jump to the first slide. After that, the jump has ended a rehearsal."""
+"""How long Back can undo a jump to the first slide, and so return to a rehearsal's answers."""
 
 PREVIEWS: dict[Kind, str] = {
     "slide": "Show more of this slide.",
@@ -158,7 +158,7 @@ class Lecture:
         if place.round.endswith(DISCUSS):
             return part.poll(place.round.removesuffix(DISCUSS)).tally()
         asked = [each for each in self.route.parts[: place.slide] if each.question]
-        last = asked[-1].poll(asked[-1].latest_round) if asked else None
+        last = asked[-1].poll(asked[-1].round_from(place)) if asked else None
         is_same = last and last.content == poll.content and last.answer in (None, poll.answer)
         return last.tally() if last and is_same else []
 
@@ -213,6 +213,7 @@ class Lecture:
             "notes": route.part.slide.notes,
             "next": preview,
             "began_s": self.began_s,
+            "is_afresh": place.slide == 0 and bool(place.first_round),
             "has_runs": bool(route.part.runs),
             "may_go_back": route.target({"do": "back"}) != place,
         }

@@ -7,7 +7,7 @@ these rules.
 
 import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -19,11 +19,13 @@ from clusterlab.classroom.sharing.slides import (
     Demo,
     Vote,
     close_ups_of,
+    contents_of,
     figure_of,
     is_run_of,
     view_of,
 )
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.created import recording_created
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text, save_text
@@ -101,7 +103,8 @@ def load_slides(path: Path, warn: Callable[[str], None] = lambda _: None) -> lis
         raise ScenarioError(f"{path} isn't a notebook. Save it again in JupyterLab.") from error
     folder = path.absolute().parent
     deck = _Deck(Typesetter(folder))
-    with in_folder(folder), kernel(_OWN_OUTPUTS) as run:
+    made: list[tuple[int, object]] = []
+    with in_folder(folder), kernel(_OWN_OUTPUTS) as run, recording_created() as created:
         for number, (kind, source, slide_type, cell) in enumerate(cells, 1):
             try:
                 if kind == "code":
@@ -119,9 +122,38 @@ def load_slides(path: Path, warn: Callable[[str], None] = lambda _: None) -> lis
             for problem in dict.fromkeys(deck.problems):
                 warn(f"Cell {number}: {problem}")
             deck.problems.clear()
+            made += [(number, thing) for thing in created]
+            created.clear()
+    for problem in dict.fromkeys(_unshown(made, deck.displayed)):
+        warn(problem)
     if not deck.slides:
         raise ScenarioError(f"{path} has no slides. Start a Markdown cell with a heading.")
     return deck.slides
+
+
+def _unshown(made: Sequence[tuple[int, object]], displayed: Sequence[object]) -> Iterator[str]:
+    """Yield a warning for each object, given with its cell's number, that no cell has displayed."""
+    runs = [contents_of(thing)[1] for _, thing in made if isinstance(thing, Vote)]
+    demos = [run for run in runs if isinstance(run, Demo)]
+    seen = {id(thing) for thing in (*displayed, *map(view_of, demos))}
+    for number, thing in made:
+        if isinstance(thing, Demo):  # captions may have been added after it was shown
+            views = thing._views
+            start = max((i + 1 for i, view in enumerate(views) if id(view) in seen), default=0)
+            missing = [chapter.text for chapter in thing._chapters[start:]]
+            if views and not missing:
+                continue
+            name = f"The demo from the caption {missing[0]!r} on" if missing else "An empty demo"
+        elif id(thing) in seen:
+            continue
+        elif isinstance(thing, Vote):
+            name = f"The vote {contents_of(thing)[0].question!r}"
+        else:
+            name = f"The decision {thing.name!r}" if isinstance(thing, Decision) else "An attack"
+        yield (
+            f"Cell {number}: {name} is left out. To show it, pass it to display(...), or end a "
+            "cell with it, without a semicolon."
+        )
 
 
 def _slide_type(cell: Mapping[str, Any]) -> str:
@@ -134,6 +166,8 @@ class _Deck:
     def __init__(self, typesetter: Typesetter) -> None:
         self.slides: list[Slide] = []
         self.problems: list[str] = []
+        self.displayed: list[object] = []
+        """All outputs, including skipped ones. A demo is listed as its replay."""
         self._typesetter = typesetter
         self._by_product: Slide | None = None
         """The latest slide that shows an output of a cell without a slide type."""
@@ -151,6 +185,8 @@ class _Deck:
 
     def add_outputs(self, outputs: list[object], slide_type: str) -> None:
         self._begin(slide_type)
+        for output in outputs:
+            self.displayed += output._views if isinstance(output, Demo) else [output]
         for output in outputs if slide_type != "skip" else ():
             if isinstance(output, dict):
                 piece = self._typesetter.output(output, shows_text=bool(slide_type))

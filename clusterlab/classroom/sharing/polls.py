@@ -56,6 +56,8 @@ class Poll:
     """In a lecture, the number and the heading of the question's slide."""
     at_reveals: list[dict[int, int]] = field(default_factory=list)
     """The choices each time that a lecture showed the answer. Going back reopens the vote."""
+    presentation: int = 1
+    """In a lecture, this goes up with each return to the start, as after a rehearsal."""
 
     @property
     def content(self) -> tuple[str, ...]:
@@ -154,22 +156,22 @@ def votes_csv(polls: Sequence[Poll], names: Mapping[int, str]) -> str:
     if not any(poll.choices for poll in polls):
         raise ScenarioError("There are no votes to save yet. Ask a question first.")
     rounds: dict[object, list[Poll]] = {}
-    for poll in polls:
+    for poll in sorted(polls, key=lambda poll: poll.presentation):
         if poll.choices or not poll.slide:  # a rehearsal asks every question
-            rounds.setdefault((poll.slide, poll.content), []).append(poll)
+            rounds.setdefault((poll.presentation, poll.slide, poll.content), []).append(poll)
     text = io.StringIO(newline="")
     table = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
     header = ["poll", "question", "round", "guest", "name", "letter", "option", "correct"]
-    table.writerow([*header, "slide"] if polls[0].slide else header)
+    table.writerow([*header, "slide", "presentation"] if polls[0].slide else header)
     for number, (key, asked) in enumerate(rounds.items(), 1):
         marks = (
             poll.answer if poll.at_reveals else poll.revealed
             for poll in reversed(polls)
-            if (poll.slide, poll.content) == key
+            if (poll.presentation, poll.slide, poll.content) == key
         )
         correct = next((mark for mark in marks if mark is not None), None)
         question = _cell(" ".join([*" ".join(asked[0].situation).split(), asked[0].question]))
-        slide = [_cell(asked[0].slide)] if asked[0].slide else []
+        slide = [_cell(asked[0].slide), asked[0].presentation] if asked[0].slide else []
         for round_number, choices in enumerate((c for p in asked for c in _ballots(p)), 1):
             for guest, option in choices.items():
                 voter = guest, _cell(names.get(guest, ""))

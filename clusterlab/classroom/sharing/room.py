@@ -226,7 +226,8 @@ class Room:
         if self._stage.is_closed:
             return
         with self._stage.changing():
-            self._stage.close_poll()
+            if self._stage.screens.lecture is None:  # a lecture's vote goes on after a restart
+                self._stage.close_poll()
             self._stage.is_closed = True
         if self._stage.scene is not None:
             self._stage.scene.stop()

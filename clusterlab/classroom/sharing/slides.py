@@ -8,6 +8,7 @@ from typing import Any
 
 from clusterlab.classroom.sharing.polls import LETTERS, Poll, make_poll
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.created import note_created
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.games import Game
@@ -44,6 +45,7 @@ class Demo:
         self._chapters: list[Chapter] = []
         self._views: list[ClusterView] = []
         """For each caption, a replay that knows nothing of what happens later."""
+        note_created(self)
 
     def caption(self, text: str, claim: str = "") -> "Demo":
         """Make the present moment of the run a step of the lecture, and return this demo.
@@ -112,6 +114,7 @@ class Vote:
                     "question describes, and let it run for long enough."
                 )
         poll.explanation = explanation or (poll.explanation if poll.answer == usual else "")
+        note_created(self)
 
     def __repr__(self) -> str:
         poll = self._poll
@@ -136,6 +139,9 @@ class Attack:
     start: Callable[[], BaseCluster]
     report: Callable[[BaseCluster], object]
     hide: str | Iterable[str] = ()
+
+    def __post_init__(self) -> None:
+        note_created(self)
 
 
 def view_of(demo: Demo, index: int = -1) -> ClusterView:

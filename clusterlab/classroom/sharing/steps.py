@@ -2,6 +2,9 @@
 
 What the class sees follows from a `Place` and the votes, and no key changes a vote. So Back can
 undo any key by returning to the previous place.
+
+A return to the start begins a new *presentation*, whose questions have no votes. That is how a
+rehearsal ends. The earlier votes are kept, under the number of their own presentation.
 """
 
 from collections.abc import Mapping, Sequence
@@ -33,9 +36,19 @@ class Place(NamedTuple):
     slide: int = 0
     step: int = 0
     round: str = ""
-    """Which round of the slide's question is shown: a `DISCUSS` or `AGAIN` for each such key."""
+    """Which round of the slide's question is shown: the presentation's number unless it is the
+    first, and then a `DISCUSS` or `AGAIN` for each such key."""
     choice: int | None = None
     """The option of a node's decision whose run is shown."""
+
+    @property
+    def first_round(self) -> str:
+        """The round with which each question of this presentation starts."""
+        return _first_round(self.round)
+
+
+def _first_round(name: str) -> str:
+    return name.rstrip(DISCUSS + AGAIN)
 
 
 class Step(NamedTuple):
@@ -126,12 +139,20 @@ class Part:
         """Return a round of the question, and create it if it is new."""
         assert self.question is not None
         fresh = replace(self.question, counts=[], choices={}, is_discussed=name.endswith(DISCUSS))
+        fresh.presentation = int(_first_round(name) or 1)
         return self.rounds.setdefault(name, fresh)
 
-    @property
-    def has_votes(self) -> bool:
-        """Whether anybody has voted in any round."""
-        return any(poll.choices for poll in self.rounds.values())
+    def voted_rounds(self, place: Place) -> list[str]:
+        """Return the rounds that have votes, in the presentation to which a place belongs."""
+        voted = (name for name, poll in self.rounds.items() if poll.choices)
+        return [name for name in voted if _first_round(name) == place.first_round]
+
+    def round_from(self, place: Place) -> str:
+        """Return the round that the class sees when it comes to this slide from a place."""
+        if not (voted := self.voted_rounds(place)):
+            return place.first_round
+        is_current = _first_round(self.latest_round) == place.first_round
+        return self.latest_round if is_current else voted[-1]
 
     def option_at(self, place: Place) -> int | None:
         """Return the option whose run is shown or comes next. In a tie, a mistake teaches more."""
@@ -197,6 +218,11 @@ class Route:
         target = self.target(command)
         if target is None or target == self.place:
             return False
+        if command["do"] in ("back", "jump") and (target.slide, target.step) == (0, 0):
+            # Going back within a question on the first slide doesn't end a rehearsal.
+            asked = self.parts[1:] if command["do"] == "back" else self.parts
+            if any(part.voted_rounds(target) for part in asked):
+                target = self._new_presentation()
         if command["do"] == "back":
             del self.history[-1:]
         elif command["do"] == "jump" and target.slide <= self.place.slide:
@@ -207,11 +233,15 @@ class Route:
         self.part.latest_round = target.round
         return True
 
+    def _new_presentation(self) -> Place:
+        polls = (poll for part in self.parts for poll in part.rounds.values())
+        return Place(round=str(max(poll.presentation for poll in polls if poll.choices) + 1))
+
     def _rewind_history(self, slide: int) -> None:
         """Note a jump to an earlier slide, after which the later answers must be secret again."""
         origin = self.place
-        if self.is_past_vote(origin) and not self.part.has_votes:
-            origin = Place(origin.slide, self.part.vote_step)
+        if self.is_past_vote(origin) and not self.part.voted_rounds(origin):
+            origin = Place(origin.slide, self.part.vote_step, origin.first_round)
         kept = [p for p in self.history if p.slide < slide or not self.is_past_vote(p)]
         self.history = kept if kept[-1:] == [origin] else [*kept, origin]
 
@@ -250,8 +280,7 @@ class Route:
     def _start_of(self, slide: int) -> Place | None:
         if not 0 <= slide < len(self.parts):
             return None
-        part = self.parts[slide]
-        return Place(slide, 0, part.latest_round if part.has_votes else "")
+        return Place(slide, 0, self.parts[slide].round_from(self.place))
 
     def _vote_in(self, name: str) -> Place:
         return Place(self.place.slide, self.part.vote_step, name)

@@ -75,6 +75,8 @@ def run(
             console.print("Guests can now inject faults.", end=" ")
         _wait(console, "Press Enter to close the room.")
     finally:
+        if (poll := stage_of(room).poll) and poll.open:  # closing would show the votes
+            stage_of(room).set_poll(None)
         room.close()
         demo.stop()
 

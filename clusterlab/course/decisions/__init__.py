@@ -4,6 +4,7 @@ from functools import cache
 from pathlib import Path
 from typing import TypedDict
 
+from clusterlab.core.display.created import note_created
 from clusterlab.core.files.content import content_error, load
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.course.decisions.scenarios import SCENARIOS
@@ -21,7 +22,6 @@ class _Entry(TypedDict):
     mistakes: dict[str, dict[str, str]]
 
 
-@cache
 def decision(name: str) -> Decision:
     """Generate one question, with the run that leads up to it and a run for each option.
 
@@ -33,6 +33,12 @@ def decision(name: str) -> Decision:
         'p1 says: “Accept Ada in ballot 1.p1.”'
     """
     check_name(name, SCENARIOS, "decision")
+    note_created(generated := _generate(name))
+    return generated
+
+
+@cache
+def _generate(name: str) -> Decision:
     role, script = SCENARIOS[name]
     entry = load(FILE, dict[str, _Entry])[name]
     explanations = {role.correct: entry["correct"]}

@@ -81,6 +81,8 @@ class AppendEntries(Message, says=_append_entries):
 
 
 def _append_reply(m: "AppendReply") -> str:
+    if not m.success and not m.match_index:  # the follower may not have looked at its log
+        return f"No, I reject your request. I'm in term {m.term}"
     if not m.success:
         return f"No. I'm in term {m.term}, and could match only up to entry {m.match_index}"
     return f"Yes, my log matches yours up to entry {m.match_index}. I'm in term {m.term}"
@@ -90,7 +92,8 @@ class AppendReply(Message, says=_append_reply):
     """The reply to AppendEntries.
 
     On success, the logs match up to `match_index`. On failure, `match_index` is the highest index
-    at which they could still match.
+    at which they could still match. A reply to an outdated term always has 0, which says nothing
+    about the logs.
     """
 
     term: int
