@@ -115,8 +115,12 @@ def log_table(rows: Sequence[tuple[str, Row]]) -> str:
         lines.append(f'<tr><td colspan="{1 if row.log else width}">{facts}</td>{cells}</tr>')
         side = row.side
     table = f"<table>{''.join(lines)}</table>"
-    key = '<p class="cl-dashes">Dashed: not known to be committed</p>'
-    return table + (key if 'class="cl-entry cl-open"' in table else "")
+    key = ""
+    if epoch := re.search("<b><i>(.*?) </i>", table):  # a crowded screen names it only in the key
+        key += f'<span class="cl-bold">Bold: {epoch[1]}. </span>'
+    if 'class="cl-entry cl-open"' in table:
+        key += '<span class="cl-open-key">Dashed: not known to be committed</span>'
+    return table + (key and f'<p class="cl-dashes">{key}</p>')
 
 
 def message_card(title: str, message: Any, epoch: str) -> str:

@@ -201,6 +201,10 @@ SMALLEST_PX = """(main) => {
 }"""
 
 
+DECISIVE_ENTRIES = {"16/conflict": 3, "15/longer-log": 3, "16/old-entry": 4}
+"""For runs whose logs are too long for the projector, the entry with the seat's ticket."""
+
+
 @pytest.mark.browser
 @pytest.mark.extra
 def test_every_question_is_legible_from_the_back_row(give):
@@ -226,6 +230,13 @@ def test_every_question_is_legible_from_the_back_row(give):
                 expect(page.locator(".cl-screen-cluster")).to_be_hidden()
                 if (size := page.locator(".cl-screen-main").evaluate(SMALLEST_PX)) < 24:
                     small[slide.heading, key] = size
+            if index := DECISIVE_ENTRIES.get(getattr(slide.content, "name", "")):
+                option = int(slide.content.name != "16/old-entry")
+                desk.send("choose", option=option)
+                while slide.content.options[option].outcome not in desk.state["slide"]["caption"]:
+                    desk.send("next")
+                for words in ("⋯", f"entry {index}", "this node doesn't know"):
+                    expect(page.locator(".cl-stage")).to_contain_text(words)
     assert small == {}
 
 

@@ -68,6 +68,20 @@ demo = lambda text: Demo(Cluster(Raft.group(1), engine='sim')).caption(text)"""
     assert [asked[0], *asked[2:]] == ["second", "later", "x", "y"]
 
 
+def test_a_vote_has_formulas_and_emphasis_but_other_text_stays_as_typed(load):
+    plain = ["a*b", "2*f+1 or 3*f+1", "$5 or $6", "5$ or 6$", "<b>&amp;", "__init__", "1. [a](b)"]
+    vote = f"Vote('Is $f=2$?', options={['**<two>**', *plain]}, explanation='`SECRET`')"
+    long = "Vote('word ' * 300, options=['a', 'b'])"
+    slides, warnings = load(text("# Title"), code(VOTE.splitlines()[0]), *map(code, [vote, long]))
+    poll = slides[0].content._poll
+    assert dict(poll.for_guests()["markup"]) == {
+        "Is $f=2$?": "Is <math><mi>f</mi><mo>=</mo><mn>2</mn></math>?",
+        "**<two>**": "<strong>&lt;two&gt;</strong>",
+    }
+    assert poll.markup["`SECRET`"] == "<code>SECRET</code>"
+    assert [line.startswith("Cell 4") and "too long" in line for line in warnings] == [True]
+
+
 NOTES = [
     "> Ask why.\nSECRET",
     "  > SECRET",

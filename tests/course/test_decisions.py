@@ -1,6 +1,7 @@
 """The "be the node" questions agree with their runs, and give away no exercise."""
 
 import re
+from itertools import takewhile
 
 import pytest
 
@@ -58,3 +59,16 @@ def test_a_round_comes_after_the_exercises_of_the_main_path(lab):
 
 def test_a_rejected_term_says_nothing_about_the_logs():
     assert "match" not in decision("15/old-leader").message
+
+
+@pytest.mark.parametrize("name", ["15/longer-log", "16/conflict", "16/old-entry"])
+def test_only_the_node_that_a_caption_names_loses_messages(name):
+    before = decision(name).before
+    events, found = iter(before.trace), []
+    for anchor, caption in before.chapters:
+        chapter = [*takewhile(lambda event, anchor=anchor: not anchor(event), events)]
+        if "messages are lost" in caption:
+            chapter.append(next(filter(anchor, before.trace)))
+            senders = {event.data["src"] for event in chapter if event.kind == "drop"}
+            found.append(senders == {re.findall(r"n\d", caption)[0]})
+    assert set(found) == {True}

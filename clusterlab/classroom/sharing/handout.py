@@ -52,10 +52,10 @@ def _contents(recording: Recording, number: int) -> Iterator[str]:
     yield from run(range(min(part.vote_step, len(steps))))
     if poll is None:
         return
-    options = "".join(f"<li>{escape(option)}</li>" for option in poll.options)
+    options = "".join(f"<li>{_styled(poll, option)}</li>" for option in poll.options)
     known = steps[part.vote_step].close_up if part.runs else ""
     yield f'<div class="cl-asked"><div class="cl-close-up">{known}</div>'
-    yield f'<h3>{escape(poll.question)}</h3><ol type="A">{options}</ol></div>'
+    yield f'<h3>{_styled(poll, poll.question)}</h3><ol type="A">{options}</ol></div>'
     after = range(part.vote_step + 2, part.run_step)
     yield from run(after)
     yield from (_body(steps[index].body) for index in after)
@@ -68,9 +68,14 @@ def _contents(recording: Recording, number: int) -> Iterator[str]:
 def _answer(poll: Poll) -> str:
     if poll.answer is None:
         return ""
-    answer = f"<h3>Answer: {LETTERS[poll.answer]}. {escape(poll.options[poll.answer])}</h3>"
+    answer = f"<h3>Answer: {LETTERS[poll.answer]}. {_styled(poll, poll.options[poll.answer])}</h3>"
+    answer += poll.explanation and f"<p>{_styled(poll, poll.explanation)}</p>"
     hints = (f"Why not {LETTERS[option]}? {hint}" for option, hint in poll.hints.items())
-    return f'<div class="cl-answer">{answer}{_paragraphs(poll.explanation, *hints)}</div>'
+    return f'<div class="cl-answer">{answer}{_paragraphs(*hints)}</div>'
+
+
+def _styled(poll: Poll, text: str) -> str:
+    return poll.markup.get(text) or escape(text)
 
 
 def _body(html: str) -> str:

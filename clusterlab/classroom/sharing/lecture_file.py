@@ -8,11 +8,14 @@ these rules.
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from textwrap import wrap
 from typing import Any
 
 from clusterlab.classroom.sharing.cells import in_folder, kernel
+from clusterlab.classroom.sharing.polls import Poll
 from clusterlab.classroom.sharing.slide_html import Piece, Typesetter
 from clusterlab.classroom.sharing.slides import (
     Attack,
@@ -22,6 +25,8 @@ from clusterlab.classroom.sharing.slides import (
     contents_of,
     figure_of,
     is_run_of,
+    poll_of,
+    unshown_captions,
     view_of,
 )
 from clusterlab.core.cluster import BaseCluster
@@ -38,6 +43,8 @@ from clusterlab.workspace import my_labs
 
 FOLDER = "lectures"
 """The folder of the lectures, both in the course and in `my-labs`."""
+LINE_CHARS, LINES_MAX, OPTION_GAP = 60, 21, 0.5
+"""About how much of a vote fits on 1024 x 768 in type of 24 px. The gap is in lines."""
 _OWN_OUTPUTS = (Demo, Vote, Attack, Decision, ClusterView, Plot, Game, BaseCluster)
 _MINUTES = re.compile(
     r"\A((?:\s|<\w+>)*)(\d+(?:[.,]\d+)?)\s*min(?:s|ut\w*)?\b[.:,]?", re.IGNORECASE
@@ -135,19 +142,16 @@ def _unshown(made: Sequence[tuple[int, object]], displayed: Sequence[object]) ->
     """Yield a warning for each object, given with its cell's number, that no cell has displayed."""
     runs = [contents_of(thing)[1] for _, thing in made if isinstance(thing, Vote)]
     demos = [run for run in runs if isinstance(run, Demo)]
-    seen = {id(thing) for thing in (*displayed, *map(view_of, demos))}
+    seen = [*displayed, *map(view_of, demos)]
     for number, thing in made:
         if isinstance(thing, Demo):  # captions may have been added after it was shown
-            views = thing._views
-            start = max((i + 1 for i, view in enumerate(views) if id(view) in seen), default=0)
-            missing = [chapter.text for chapter in thing._chapters[start:]]
-            if views and not missing:
+            if (missing := unshown_captions(thing, seen)) == []:
                 continue
             name = f"The demo from the caption {missing[0]!r} on" if missing else "An empty demo"
-        elif id(thing) in seen:
+        elif any(thing is other for other in seen):
             continue
         elif isinstance(thing, Vote):
-            name = f"The vote {contents_of(thing)[0].question!r}"
+            name = f"The vote {poll_of(thing).question!r}"
         else:
             name = f"The decision {thing.name!r}" if isinstance(thing, Decision) else "An attack"
         yield (
@@ -186,7 +190,8 @@ class _Deck:
     def add_outputs(self, outputs: list[object], slide_type: str) -> None:
         self._begin(slide_type)
         for output in outputs:
-            self.displayed += output._views if isinstance(output, Demo) else [output]
+            with suppress(ScenarioError):  # an empty demo, which may be skipped
+                self.displayed.append(view_of(output) if isinstance(output, Demo) else output)
         for output in outputs if slide_type != "skip" else ():
             if isinstance(output, dict):
                 piece = self._typesetter.output(output, shows_text=bool(slide_type))
@@ -259,4 +264,19 @@ class _Deck:
             )
         if isinstance(value, Demo):
             self.slides[-1].close_ups, value = close_ups_of(value), view_of(value)
+        elif isinstance(value, Vote):
+            self._typeset(poll_of(value))
         self.slides[-1].content = value
+
+    def _typeset(self, poll: Poll) -> None:
+        """Render a question's formulas and Markdown, and check that it fits the projector."""
+        texts = poll.question, *poll.options, poll.explanation
+        rendered = {text: self._typesetter.phrase(text, self.problems) for text in texts}
+        poll.markup = {text: html for text, html in rendered.items() if html}
+        shown = (re.sub("<[^>]*>", "", rendered[text]) or text for text in texts[:-1])
+        lines = sum(len(wrap(line, LINE_CHARS)) or 1 for text in shown for line in text.split("\n"))
+        if lines + OPTION_GAP * len(poll.options) > LINES_MAX:
+            self.problems.append(
+                f"The vote {poll.question[:40]!r} may be too long to read from the back of the "
+                "room. Shorten it, or move some of its text to the slide."
+            )

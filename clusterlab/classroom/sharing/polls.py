@@ -56,6 +56,8 @@ class Poll:
     """In a lecture, the number and the heading of the question's slide."""
     at_reveals: list[dict[int, int]] = field(default_factory=list)
     """The choices each time that a lecture showed the answer. Going back reopens the vote."""
+    markup: Mapping[str, str] = field(default_factory=dict)
+    """In a lecture, the HTML of each of the texts that has a formula or Markdown."""
     presentation: int = 1
     """In a lecture, this goes up with each return to the start, as after a rehearsal."""
 
@@ -72,8 +74,10 @@ class Poll:
     def for_guests(self, chosen: int | None = None) -> dict[str, Any]:
         """The poll as guests may see it. This never includes an answer that isn't revealed."""
         is_explained = self.revealed is not None and self.revealed == self.answer
+        shown = [self.question, *self.options, self.explanation if is_explained else ""]
         return {
             "asked": self.question,
+            "markup": [(text, self.markup[text]) for text in shown if text in self.markup],
             "options": self.options,
             "open": self.open,
             "discuss": self.is_discussed,

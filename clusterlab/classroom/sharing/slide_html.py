@@ -15,7 +15,9 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from clusterlab.problems.exams.formulas import replace_formulas
+from markdown_it import MarkdownIt
+
+from clusterlab.problems.exams.formulas import hide, replace_formulas, reveal
 from clusterlab.problems.exams.markdown import markdown_parser
 from clusterlab.workspace import my_labs
 
@@ -75,6 +77,37 @@ class Typesetter:
             piece.problems.append("A Mermaid diagram is shown as code. Use an image of it.")
         html = re.sub(r"(<li>(?:\n<p>)?)\[ \] ", r"\1☐ ", html)
         return piece.read(re.sub(r"(<li>(?:\n<p>)?)\[[xX]\] ", r"\1☑ ", html))
+
+    def phrase(self, text: str, problems: list[str]) -> str:
+        """Render the formulas, emphasis and code in a question.
+
+        Everything else stays as it was typed. Return "" if the text has none of these.
+        """
+        formulas: list[str] = []
+
+        def set_aside(typed: str, latex: str, is_block: bool) -> str:
+            if not is_block and (
+                latex != latex.strip() or re.search(r"\d" + re.escape(typed), text)
+            ):
+                return typed  # as in "5$ or 6$"
+            try:
+                formulas.append(self.mathml(latex, is_block=False))
+            except ValueError as error:
+                problems.append(f"The formula {typed} is shown as typed. {error}")
+                return typed
+            return f"\ufffe{len(formulas) - 1}\uffff"
+
+        source = hide(replace_formulas(text.replace("\ufffe", ""), set_aside))
+        parser, html = MarkdownIt("zero").enable(["backticks", "emphasis"]), ""
+        for token in parser.parseInline(source)[0].children or ():
+            content = escape(reveal(token.content))
+            if token.nesting:
+                html += f"<{token.tag}>" if token.nesting > 0 else f"</{token.tag}>"
+            else:
+                html += f"<code>{content}</code>" if token.type == "code_inline" else content
+        if "<" not in html and not formulas:
+            return ""
+        return re.sub("\ufffe([0-9]+)\uffff", lambda mark: formulas[int(mark[1])], html)
 
     def _free_notes(self, source: str) -> str:
         """End a block of HTML where a note follows it, which CommonMark would show as text."""

@@ -163,6 +163,17 @@ def close_ups_of(demo: Demo) -> list[str]:
     return [close_up_of(demo, i) for i in range(len(demo._views)) if demo._is_close_up]
 
 
+def unshown_captions(demo: Demo, shown: Sequence[object]) -> list[str] | None:
+    """Return the captions that come after every shown replay, or None if the demo has none."""
+    start = max((i + 1 for i, view in enumerate(demo._views) if view in shown), default=0)
+    return [chapter.text for chapter in demo._chapters[start:]] if demo._views else None
+
+
+def poll_of(vote: Vote) -> Poll:
+    """Return a vote's own poll, from which each round is copied."""
+    return vote._poll
+
+
 def is_run_of(vote: Vote, shown: object) -> bool:
     """Whether `shown` is a replay of the demo that answers a vote."""
     return isinstance(vote._run, Demo) and shown in vote._run._views

@@ -143,7 +143,7 @@ def _second_vote(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
     sim.deliver("p1", "a2", "Accept")
     drop_all(sim)
-    yield "p1 proposes Ada, but its Accept reaches only a2."
+    yield "p1 proposes Ada, but its Accept reaches only a2, whose replies are lost."
     _prepare(sim, "p2", "Bob", "a1", "a3")
     sim.drop("p2", "a2", "Prepare")
     yield "p2 gets promises from a1 and a3, and proposes Bob."
@@ -155,7 +155,7 @@ def _second_vote(sim: Simulation) -> Story:
 def _two_reports(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
     _only_among(sim, "p1", "a1")
-    yield "p1 proposes Ada, but its Accept reaches only a1."
+    yield "p1 proposes Ada, but its Accept reaches only a1. All other messages are lost."
     _prepare(sim, "p2", "Bob", "a2", "a3")
     _only_among(sim, "p1", "p2", "a2", "a3")
     yield "p2 runs both phases with a2 and a3."
@@ -276,8 +276,10 @@ def _old_entry(sim: Simulation) -> Story:
     _order(sim, "Ada", "n1", "n3")
     drop_all(sim)
     yield "The leader n1 appends Ada's order, but its messages are lost."
-    elect(sim, "n3", "n2")
-    sim.deliver("n3", "n1", "RequestVote")
+    sim.fire("n3", "ElectionTimeout")
+    for voter in ("n1", "n2"):  # n1 refuses first, so that only n3's messages are left to lose
+        sim.deliver("n3", voter, "RequestVote")
+        sim.deliver(voter, "n3", "VoteReply")
     drop_all(sim)
     yield "n3 is elected and appends a no-op. Its messages are lost too."
     elect(sim, "n1", "n2")

@@ -1,7 +1,7 @@
 // A guest's page. It shows the poll, and on a small screen it shows the cluster only on request.
 
 import { html, put, putText } from "../dom.js";
-import { badge, invitation, letterOf, optionList, paragraphs, total } from "./poll.js";
+import { badge, invitation, letterOf, optionList, paragraphs, styled, total } from "./poll.js";
 import { SharedView } from "./shared_view.js";
 
 // A screen that fits both the results and the cluster, either side by side or one above the other.
@@ -34,11 +34,13 @@ function browserId() {
 }
 
 // The text that stays visible when the poll is collapsed.
-function pollHeadline({ open, asked, options, counts, chosen, correct }) {
-  if (open) return asked;
-  if (correct !== null) return `${chosen === correct ? "✓ You were right" : "Correct answer"}: ${options[correct]}`;
-  if (chosen === null) return `Results: ${total(counts)} voted`;
-  return `Results: ${counts[chosen]} of ${total(counts)} chose your answer`;
+function pollHeadline(vote) {
+  const { open, asked, options, counts, chosen, correct } = vote;
+  if (open) return [styled(vote, asked)];
+  if (correct !== null)
+    return [`${chosen === correct ? "✓ You were right" : "Correct answer"}: `, styled(vote, options[correct])];
+  if (chosen === null) return [`Results: ${total(counts)} voted`];
+  return [`Results: ${counts[chosen]} of ${total(counts)} chose your answer`];
 }
 
 export class Phone {
@@ -125,16 +127,18 @@ export class Phone {
     if (phase !== this.phase) {
       this.phase = phase;
       const hadFocus = this.pollBody.contains(document.activeElement);
-      putText(this.summary, pollHeadline(vote));
-      this.announcement.textContent = `${vote.open ? `Question ${vote.number}: ` : ""}${pollHeadline(vote)}`;
+      this.summary.replaceChildren(...pollHeadline(vote));
+      this.announcement.textContent = `${vote.open ? `Question ${vote.number}: ` : ""}${this.summary.textContent}`;
       const explanation = paragraphs(
         "",
         vote.caveat,
-        vote.explanation,
+        styled(vote, vote.explanation),
         vote.hint && `Why not ${letterOf(vote.chosen)}? ${vote.hint}`,
       );
       this.pollBody.replaceChildren(
-        ...(vote.open ? this.ballot(vote) : [...paragraphs("", vote.asked), ...optionList(vote), ...explanation]),
+        ...(vote.open
+          ? this.ballot(vote)
+          : [...paragraphs("", styled(vote, vote.asked)), ...optionList(vote), ...explanation]),
       );
       this.foldPoll();
       if (hadFocus) this.summary.focus({ preventScroll: true });
@@ -149,7 +153,13 @@ export class Phone {
   ballot(vote) {
     const options = vote.options.map((option, place) => {
       const onchange = () => this.send({ do: "vote", option: place, poll: vote.number });
-      return html("label", {}, badge(place), option, html("input", { type: "radio", name: "option", onchange }));
+      return html(
+        "label",
+        {},
+        badge(place),
+        styled(vote, option),
+        html("input", { type: "radio", name: "option", onchange }),
+      );
     });
     const group = html("div", { role: "radiogroup", "aria-labelledby": this.summary.id }, ...options);
     return [...invitation(vote), group];

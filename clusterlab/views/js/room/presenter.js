@@ -6,6 +6,7 @@ import { letterOf, optionList, paragraphs, total } from "./poll.js";
 import { Screen } from "./screen.js";
 import { setHtml } from "./slide.js";
 
+const AFRESH = "Every question starts again without votes. Save votes still includes the earlier ones.";
 const control = (text, onclick) => html("button", { class: "cl-room-button", text, onclick });
 
 // The usual rule of Peer Instruction: a discussion helps most if 30 to 70% of the class is correct.
@@ -65,7 +66,8 @@ export class Presenter {
 
   draw(changes) {
     const { lecture, question, tally, blank, warnings } = this.screen.state;
-    putText(this.status, blank ? "The projector is blank. Press B to show it again." : "");
+    const notice = lecture?.is_afresh ? AFRESH : "";
+    putText(this.status, blank ? "The projector is blank. Press B to show it again." : notice);
     if (changes.warnings) this.warnings.replaceChildren(...paragraphs("cl-discuss", ...warnings));
     this.again.disabled = !question;
     this.discuss.disabled = !question || question.discuss || question.correct !== null;

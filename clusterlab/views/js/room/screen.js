@@ -3,7 +3,7 @@
 import { consumeEvent, html, put, putText } from "../dom.js";
 import { reportPosition } from "../position.js";
 import { figureHistoryOf } from "../topology/figure_history.js";
-import { invitation, optionList, paragraphs } from "./poll.js";
+import { invitation, optionList, paragraphs, styled } from "./poll.js";
 import { SharedView } from "./shared_view.js";
 import { drawBody } from "./slide.js";
 
@@ -11,6 +11,7 @@ const VIEW_SIZE = [640, 450]; // px; the cluster view is enlarged until one of t
 const SIZE_WITH_TABLE = [790, 450]; // with a table of the nodes' votes
 const SIZE_BESIDE_POLL = [480, 540];
 const [FIT_MIN, FIT_LEGIBLE] = [36, 76]; // percent; legible type is 24 px high on a screen of 1024 x 768
+const SAVINGS = ["data-tight", "data-keyless"]; // ways to make room, in order (see screen.css)
 // A clicker sends Page Down and Page Up, or arrows. Its third button sends B or a period.
 const KEYS = {
   next: ["pagedown", "arrowright", "arrowdown", " "],
@@ -165,10 +166,10 @@ export class Screen {
 
   partsOf(vote, remark) {
     return [
-      html("h3", { text: vote.asked }),
+      html("h3", {}, styled(vote, vote.asked)),
       ...optionList(vote),
       ...invitation(vote),
-      ...paragraphs("cl-explanation", vote.caveat, vote.explanation, remark),
+      ...paragraphs("cl-explanation", vote.caveat, styled(vote, vote.explanation), remark),
     ];
   }
 
@@ -185,12 +186,14 @@ export class Screen {
     if (!isStacked) fitText(this.body);
     const isLegible = () => fitText(isStacked ? this.main : this.poll) >= FIT_LEGIBLE;
     this.closeUp.hidden = !this.state.slide?.close_up;
-    put(this.main, "data-tight", false);
+    for (const saving of SAVINGS) put(this.main, saving, false);
     if (isLegible()) return;
     // An explanation matters more than a second look at the evidence.
     if (this.state.slide?.kind === "answer") this.closeUp.hidden = true;
-    if (isLegible()) return;
-    put(this.main, "data-tight", true);
+    for (const saving of SAVINGS) {
+      if (isLegible()) return;
+      put(this.main, saving, true);
+    }
     isLegible();
   }
 }

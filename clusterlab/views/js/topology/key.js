@@ -4,6 +4,7 @@ import { MATCH_MARK, NEXT_MARK } from "./logs.js";
 import { textShape } from "./shape_parts.js";
 import { textWidth } from "./text_width.js";
 
+export const UNHEARD = "committed, but this node doesn't know";
 const BOX = { w: 13, h: 12 };
 const inLog = (test) => (shape) => shape.key.includes("\u0000log ") && test(shape);
 const ofKind = (wanted) => inLog(({ kind }) => kind === wanted);
@@ -17,7 +18,7 @@ const entriesFor = ({ epochWord, lostWords, commits }) => [
   [named("match"), "matchIndex", pointer(MATCH_MARK)],
   [named("next"), "nextIndex", pointer(NEXT_MARK)],
   [(shape) => commits && ofKind("solid")(shape), "committed", { kind: "neutral", ...BOX }],
-  [ofKind("unheard"), "committed, but this node doesn't know", { kind: "unheard", ...BOX, color: "#8a9199" }],
+  [ofKind("unheard"), UNHEARD, { kind: "unheard", ...BOX, color: "#8a9199" }],
   [ofKind("outline"), "uncommitted", { kind: "empty", ...BOX }],
   [ofKind("refused"), "refused", { kind: "refused", ...BOX, texts: [["–", 6.5, 9, "tiny middle"]] }],
   [ofKind("overwritten"), "overwritten", { kind: "overwritten", ...BOX, d: "M2 5.5 H11" }],

@@ -50,14 +50,16 @@ export const logWidth = (style, count) => count * pitchOf(style, Math.max(LABEL_
 
 // The indexes that fit into `room`: the newest ones and, if it would have scrolled away, the place where the logs
 // diverge. The first `pinned` indexes belong to that place. If it has lost writes, they get most of the room.
-function chooseIndexes(newest, pin, isLoss, room, pitch) {
+// Its first `conflicts` indexes get all the room but one cell.
+function chooseIndexes(newest, { pin, isLoss, conflicts }, room, pitch) {
   const run = (from, count) => Array.from({ length: count }, (_, i) => from + i);
   const count = Math.max(1, Math.floor(room / pitch));
   const first = Math.max(1, newest - count + 1);
   const both = Math.floor((room - SKIP_WIDTH) / pitch);
   if (pin === null || pin >= first || both < 2) return { indexes: run(first, count), pinned: 0 };
-  const pinned = Math.min(PINNED_MAX, isLoss ? Math.max(1, both - 2) : Math.floor(both / 2));
-  const from = pinned > 2 && !isLoss ? Math.max(1, pin - 1) : pin;
+  const usual = isLoss ? Math.max(1, both - 2) : Math.floor(both / 2);
+  const pinned = Math.min(PINNED_MAX, Math.max(usual, Math.min(conflicts, both - 1)));
+  const from = pinned > Math.max(2, conflicts) && !isLoss ? Math.max(1, pin - 1) : pin;
   return { indexes: [...run(from, pinned), ...run(newest - (both - pinned) + 1, both - pinned)], pinned };
 }
 
@@ -68,6 +70,10 @@ export function logWindow(logs, width, style) {
   const cells = style.thin ? [] : logs.flatMap((log) => [...knownCells(log), ...log.lost.map(([i, ...c]) => [i, c])]);
   const losses = cells.filter(([index, cell]) => fork !== null && index >= fork && style.lostLabels.has(cell?.[1]));
   const pin = losses.length ? Math.min(...losses.map(([index]) => index)) : fork;
+  // The entry that matters is often not the first of those that conflict, which may be a new leader's empty one.
+  const labelsAt = (at) => new Set(cells.filter(([i, cell]) => cell && i === at).map(([, cell]) => cell[1]));
+  const place = { pin, isLoss: losses.length > 0, conflicts: 0 };
+  while (style.isPlain && pin !== null && labelsAt(pin + place.conflicts).size > 1) place.conflicts++;
   const most = style.isBrief ? CELLS_WANTED + Number(logs.length <= FEW_LOGS) : Infinity;
   const wanted = style.isBrief ? CELLS_WANTED : Math.max(CELLS_WANTED, Math.min(style.length, SPELLED_OUT_CELLS));
   if (style.isPlain) {
@@ -82,7 +88,7 @@ export function logWindow(logs, width, style) {
     const roomy = style.isPlain ? Math.min(TITLE_WIDTH, Math.floor((width - END_ROOM - SKIP_WIDTH) / wanted)) : 0;
     const pitch = Math.max(20, roomy, pitchOf(style, chars));
     const room = Math.min(width - END_ROOM, most * pitch + SKIP_WIDTH);
-    const { indexes, pinned } = chooseIndexes(newest, pin, losses.length > 0, room, pitch);
+    const { indexes, pinned } = chooseIndexes(newest, place, room, pitch);
     const places = new Map(indexes.map((index, i) => [index, i * pitch + (pinned && i >= pinned ? SKIP_WIDTH : 0)]));
     const labels = cells.filter(([index, cell]) => cell && places.has(index)).map(([, cell]) => cell[1]);
     const canGrow =

@@ -3,7 +3,7 @@
 import { bodyPath, leads, roleStyle, svg } from "../dom.js";
 import { CARD_PADDING, cardContent, placeCards } from "./cards.js";
 import { describeFigure, FIGURES, groupFigures, valuesKey } from "./figures.js";
-import { keyShapes, meaningOf } from "./key.js";
+import { keyShapes, meaningOf, UNHEARD } from "./key.js";
 import { NARROW } from "./layout.js";
 import { cellKey, hasSeveralWriters, knownCells, logWindow } from "./logs.js";
 import { fit } from "./node_text.js";
@@ -26,6 +26,8 @@ const CARDS_MAX = 12;
 const SMALL_CROWN = "M-6.5 4.5 L-7 -3 L-3.2 0 L0 -5.5 L3.2 0 L7 -3 L6.5 4.5 Z";
 
 const cardWidthIn = ({ width }) => Math.max(150, Math.min(230, 0.34 * width));
+
+const FULL_KEY_LINES = 3; // a plain table's key explains every kind of entry if it has this much room
 
 export class NodeData {
   constructor(stage) {
@@ -184,7 +186,8 @@ export class NodeData {
     this.painted = [...shapes];
     // A plain table needs a key only for the words that its cells have no room for.
     const isTerse = layout.table?.isBeside && [...common.windows.values()].some(({ prefix }) => !prefix);
-    const only = isPlain ? [history.epochWord, "uncommitted"] : null;
+    const rarer = area?.lines >= FULL_KEY_LINES ? ["committed", UNHEARD, "refused"] : [];
+    const only = isPlain ? [history.epochWord, "uncommitted", ...rarer] : null;
     if (area && (isTerse || !isPlain))
       shapes.push(...keyShapes(shapes, { ...area, font: layout.font }, this.words, this.explained, only));
     // Thin rows stay on their own layer, where no message flies, so that repainting them doesn't repaint the nodes.
