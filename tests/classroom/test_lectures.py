@@ -201,8 +201,12 @@ SMALLEST_PX = """(main) => {
 }"""
 
 
-DECISIVE_ENTRIES = {"16/conflict": 3, "15/longer-log": 3, "16/old-entry": 4}
-"""For runs whose logs are too long for the projector, the entry with the seat's ticket."""
+LONG_LOGS = {
+    "16/conflict": (1, "entry 3", "this node doesn't know"),
+    "15/longer-log": (1, "entry 3", "this node doesn't know"),
+    "16/old-entry": (0, "entry 4", "–refused"),
+}
+"""For runs that fold their logs: the option, the entry with a ticket, and a text of the key."""
 
 
 @pytest.mark.browser
@@ -230,12 +234,12 @@ def test_every_question_is_legible_from_the_back_row(give):
                 expect(page.locator(".cl-screen-cluster")).to_be_hidden()
                 if (size := page.locator(".cl-screen-main").evaluate(SMALLEST_PX)) < 24:
                     small[slide.heading, key] = size
-            if index := DECISIVE_ENTRIES.get(getattr(slide.content, "name", "")):
-                option = int(slide.content.name != "16/old-entry")
+            if folded := LONG_LOGS.get(getattr(slide.content, "name", "")):
+                option, *texts = folded
                 desk.send("choose", option=option)
                 while slide.content.options[option].outcome not in desk.state["slide"]["caption"]:
                     desk.send("next")
-                for words in ("⋯", f"entry {index}", "this node doesn't know"):
+                for words in ("⋯", *texts):
                     expect(page.locator(".cl-stage")).to_contain_text(words)
     assert small == {}
 
