@@ -143,7 +143,7 @@ def _second_vote(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
     sim.deliver("p1", "a2", "Accept")
     drop_all(sim)
-    yield "p1 proposes Ada, but its Accept reaches only a2, whose replies are lost."
+    yield "p1 proposes Ada, but its Accept reaches only a2."
     _prepare(sim, "p2", "Bob", "a1", "a3")
     sim.drop("p2", "a2", "Prepare")
     yield "p2 gets promises from a1 and a3, and proposes Bob."
@@ -155,7 +155,7 @@ def _second_vote(sim: Simulation) -> Story:
 def _two_reports(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
     _only_among(sim, "p1", "a1")
-    yield "p1 proposes Ada, but its Accept reaches only a1. All other messages are lost."
+    yield "p1 proposes Ada, but its Accept reaches only a1."
     _prepare(sim, "p2", "Bob", "a2", "a3")
     _only_among(sim, "p1", "p2", "a2", "a3")
     yield "p2 runs both phases with a2 and a3."

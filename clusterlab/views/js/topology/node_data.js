@@ -27,8 +27,6 @@ const SMALL_CROWN = "M-6.5 4.5 L-7 -3 L-3.2 0 L0 -5.5 L3.2 0 L7 -3 L6.5 4.5 Z";
 
 const cardWidthIn = ({ width }) => Math.max(150, Math.min(230, 0.34 * width));
 
-const FULL_KEY_LINES = 3; // a plain table's key explains every kind of entry if it has this much room
-
 export class NodeData {
   constructor(stage) {
     this.stage = stage;
@@ -186,7 +184,7 @@ export class NodeData {
     this.painted = [...shapes];
     // A plain table needs a key only for the words that its cells have no room for.
     const isTerse = layout.table?.isBeside && [...common.windows.values()].some(({ prefix }) => !prefix);
-    const rarer = area?.lines >= FULL_KEY_LINES ? ["committed", UNHEARD, "refused"] : [];
+    const rarer = area?.isFull ? ["committed", UNHEARD, "refused"] : [];
     const only = isPlain ? [history.epochWord, "uncommitted", ...rarer] : null;
     if (area && (isTerse || !isPlain))
       shapes.push(...keyShapes(shapes, { ...area, font: layout.font }, this.words, this.explained, only));

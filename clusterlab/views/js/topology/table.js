@@ -6,6 +6,7 @@ import { COMPACT_HEIGHT, FIGURE_HEIGHT } from "./sizes.js";
 
 export const ROWS_MAX = 12;
 const HEADER_HEIGHT = 18; // px for indexes and column names
+const FULL_KEY_LINES = 3; // a plain table's key explains every kind of entry if it has this much room
 const KEY_LINE = 17; // px for each line of the key
 const ROW_GAPS = [4, 12]; // px; rows move apart if there is room
 const SIDE_GAP = 5; // px of extra room between the sides of a partition
@@ -80,6 +81,8 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
     lines: Math.floor((height - y - 2) / KEY_LINE),
     pitch: KEY_LINE,
   };
+  key.isFull = isBeside && needs.hasLogs && key.lines >= FULL_KEY_LINES;
+  const plainLines = key.isFull ? FULL_KEY_LINES : 1;
   const area = isBeside ? [place.left, height] : [width, top];
   return Object.assign(layOut({ ...cluster, compact: true }, ...area, arrangement), {
     isCramped: isBeside ? !isWide : top < RING_HEIGHT.roomy - 1,
@@ -88,7 +91,9 @@ export function withTable(cluster, peers, needs, [width, height], arrangement) {
     compact: needs.compact,
     rowHeight: size.rowHeight,
     table: { isBeside, left, top, right, pitch, dividers, tallies, key },
-    reserved: [{ name: "", left: place.left, top, right: width, bottom: needs.isPlain ? y + KEY_LINE : height }],
+    reserved: [
+      { name: "", left: place.left, top, right: width, bottom: needs.isPlain ? y + plainLines * KEY_LINE : height },
+    ],
   });
 }
 
