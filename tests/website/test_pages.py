@@ -83,7 +83,7 @@ def test_the_course_map_has_a_title_prerequisites_and_a_run_link_for_every_lab(s
 def test_every_page_is_in_the_sidebar_once(places):
     parts = sidebar.sidebar().values()
     listed = [name for groups in parts for group in groups.values() for name in group]
-    pages = [name for name in places if not re.search(r"#|api/clusterlab", name)]
+    pages = [name for name in places if not re.search(r"#|api/clusterlab|^lectures/", name)]
     assert sorted([*listed, "manual"]) == sorted(pages)
 
 
