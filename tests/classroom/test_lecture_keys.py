@@ -302,6 +302,23 @@ def test_every_round_is_saved_and_names_its_question(hall):
     assert slides()[NODE].content.message in node["question"]
 
 
+def test_votes_after_the_answer_are_told_apart(hall):
+    hall.press("jump", "next", slide=CRASH)
+    for phone in hall.phones.values():
+        phone.send("vote", option=0)
+    assert [row["correct"] for row in hall.rows] == ["0", "0"]  # even if the answer is skipped
+    hall.press(*["next"] * 2, *["back"] * 2)
+    hall.phones["a"].send("vote", option=1)
+    hall.press("jump", slide=END)
+    hall.restart()
+    hall.press("jump", "next", slide=CRASH)
+    assert hall.kind == "results"
+    hall.press("again")
+    hall.phones["b"].send("vote", option=1)
+    found = [row["round"] + row["letter"] + row["after_answer"] for row in hall.rows]
+    assert found == ["1A0", "1A0", "2B1", "3B1"]
+
+
 def test_a_restart_stores_no_name_and_survives_an_edit(hall):
     hall.phones["b"].send("name", name="Zoe")
     hall.press("jump", "next", slide=CRASH)

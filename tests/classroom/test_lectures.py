@@ -94,7 +94,7 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
         if isinstance(slides[slide].content, Decision) and (not question or question["open"]):
             for state in (projector.state | projector.state["slide"], phone.last("room")):
                 assert (state["scene"], state["caption"]) == (False, "")
-                assert state["close_up"] == slides[slide].content._close_up
+                assert state["close_up"].endswith(slides[slide].content._close_up)
         phone.send("vote", option=0)
         phone.send("kill", node="n1")
         desk.send("next")
@@ -109,7 +109,7 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
 
 TERMS = {
     "failover": "primary backup standby manager log acknowledge epoch failover no-op synchronous "
-    "asynchronous heartbeat partition split.brain quorum witness commit",
+    "asynchronous heartbeat partition split.brain quorum witness commit leader vouch",
     "cap": "partition linearizable replica stale leader follower lease quorum crdt latency "
     "log term commit",
     "paxos": "proposer acceptor ballot value chosen phase prepare promise multi-paxos "
@@ -148,6 +148,29 @@ def test_a_term_is_introduced_on_the_first_screen_that_uses_it(name):
         if first and not re.search(rf"(<strong>|called |which is )(an? |the )?{term}", first):
             early[term] = first
     assert early == {}
+
+
+def test_a_phone_gets_the_text_above_a_question_but_no_image_or_notes(give):
+    vote = Vote("R?", options=[2, 3], answer="3")
+    body = '<p>N=5</p><img src="data:,">'
+    desk = give("", slides=[lecture_file.Slide("Quorums", body, "SECRET", 0, vote)])
+    phone = Tab(desk.room, "a")
+    advance_to(desk, "vote")
+    assert phone.last("room")["close_up"] == "<p>N=5</p>"
+    advance_to(desk, "answer")
+    assert phone.last("room")["question"]["correct"] == 1
+    assert "SECRET" not in str(phone.received)
+
+
+def test_the_available_shop_oversells_only_after_a_fault(monkeypatch):
+    monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
+    attack = slides_of("cap")[-1].content
+    with attack.start() as shop:
+        shop.run(1000)
+        assert not attack.report(shop).sold_twice
+        shop.partition(["n1"], ["n2", "n3"])
+        shop.run(1000)
+        assert attack.report(shop).sold_twice
 
 
 def test_no_way_of_guessing_does_much_better_than_chance():

@@ -89,7 +89,8 @@ class Bookmark:
             part.latest_round, rounds = saved["questions"][key]
             for name, ballots in rounds.items():
                 poll = part.poll(name)
-                *poll.at_reveals, poll.choices = map(dict, ballots)
+                *earlier, poll.choices = map(dict, ballots)
+                poll.before_answer = earlier[0] if earlier else None
                 poll.open = False
                 room.votes += [] if poll in room.votes else [poll]
         places = [Place(round=Place(*saved["places"][0][0]).first_round)]
@@ -159,7 +160,7 @@ def _keys(route: Route) -> list[str]:
 
 def _pairs(poll: Poll) -> list[list[tuple[int, int]]]:
     """Return a poll's votes in a form that JSON keeps, whose keys can't be numbers."""
-    return [list(choices.items()) for choices in (*poll.at_reveals, poll.choices)]
+    return [list(c.items()) for c in (poll.before_answer, poll.choices) if c is not None]
 
 
 def _mark(route: Route, place: Place) -> tuple[str, bool]:

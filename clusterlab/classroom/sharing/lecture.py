@@ -146,8 +146,7 @@ class Lecture:
             if poll is not None:
                 poll.open, poll.counts = step.kind == "vote", poll.tally()
                 poll.revealed = poll.answer if step.kind == "answer" else None
-                if step.kind == "answer" and poll.at_reveals[-1:] != [poll.choices]:
-                    poll.at_reveals = [*poll.at_reveals, dict(poll.choices)]
+                self.route.part.note_shown(self.route.place)
             self._stage.set_poll(poll)
             if poll is not None:
                 poll.earlier_counts = self._earlier_counts(poll)
@@ -203,6 +202,8 @@ class Lecture:
         if (following := route.target({"do": "next"})) and following.slide == place.slide:
             step = route.step_at(following)
             preview = PREVIEWS.get(step.kind) or step.caption or "Start the run."
+            if step.kind == "results" and place.step < route.part.vote_step:
+                preview = "Show the earlier votes."
         elif following:
             preview = slides[following.slide].heading or "The next slide."
         return {

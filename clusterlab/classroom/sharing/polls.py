@@ -6,7 +6,6 @@ import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import groupby
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError
@@ -54,8 +53,8 @@ class Poll:
     """Each voter's option by guest number."""
     slide: str = ""
     """In a lecture, the number and the heading of the question's slide."""
-    at_reveals: list[dict[int, int]] = field(default_factory=list)
-    """The choices each time that a lecture showed the answer. Going back reopens the vote."""
+    before_answer: dict[int, int] | None = None
+    """The choices when a lecture first showed the run or the answer. Back reopens the vote."""
     markup: Mapping[str, str] = field(default_factory=dict)
     """In a lecture, the HTML of each of the texts that has a formula or Markdown."""
     presentation: int = 1
@@ -166,28 +165,39 @@ def votes_csv(polls: Sequence[Poll], names: Mapping[int, str]) -> str:
     text = io.StringIO(newline="")
     table = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
     header = ["poll", "question", "round", "guest", "name", "letter", "option", "correct"]
-    table.writerow([*header, "slide", "presentation"] if polls[0].slide else header)
+    in_lecture = ["slide", "presentation", "after_answer"] if polls[0].slide else []
+    table.writerow([*header, *in_lecture])
     for number, (key, asked) in enumerate(rounds.items(), 1):
         marks = (
-            poll.answer if poll.at_reveals else poll.revealed
+            poll.answer if poll.slide else poll.revealed
             for poll in reversed(polls)
             if (poll.presentation, poll.slide, poll.content) == key
         )
         correct = next((mark for mark in marks if mark is not None), None)
         question = _cell(" ".join([*" ".join(asked[0].situation).split(), asked[0].question]))
-        slide = [_cell(asked[0].slide), asked[0].presentation] if asked[0].slide else []
-        for round_number, choices in enumerate((c for p in asked for c in _ballots(p)), 1):
+        slide = _cell(asked[0].slide), asked[0].presentation
+        for round_number, (choices, is_late) in enumerate(_ballots(asked), 1):
+            more = [*slide, int(is_late)] if in_lecture else []
             for guest, option in choices.items():
                 voter = guest, _cell(names.get(guest, ""))
                 choice = LETTERS[option], _cell(asked[0].options[option])
                 mark = "" if correct is None else int(option == correct)
-                table.writerow([number, question, round_number, *voter, *choice, mark, *slide])
+                table.writerow([number, question, round_number, *voter, *choice, mark, *more])
     return text.getvalue()
 
 
-def _ballots(poll: Poll) -> list[dict[int, int]]:
-    """Return a poll's choices. Any that were changed after a reveal count as another round."""
-    return [choices for choices, _ in groupby([*filter(None, poll.at_reveals), poll.choices])]
+def _ballots(rounds: Sequence[Poll]) -> list[tuple[dict[int, int], bool]]:
+    """Return each round's choices, and whether they were made after the answer was shown.
+
+    If a vote was reopened, only the choices that have changed form another round.
+    """
+    early, late = [], []
+    for poll in rounds:
+        first = poll.choices if poll.before_answer is None else poll.before_answer
+        changed = {guest: c for guest, c in poll.choices.items() if first.get(guest) != c}
+        early += [(first, False)] if first or not changed else []
+        late += [(changed, True)] if changed else []
+    return [*early, *late]
 
 
 def _cell(text: str) -> str:

@@ -1,6 +1,7 @@
 """The state of a shared room: its guests, permissions and votes. Networking is in `server`."""
 
 import os
+import re
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -454,6 +455,8 @@ class Stage:
     def state_for(self, guest: Guest) -> dict[str, Any]:
         """Return what a guest's page should show."""
         vote, slide = self.poll, self.screens.slide
+        # A question may depend on the slide's text. Images are too large to send to every phone.
+        body = slide.get("body", "") if slide.get("kind") in ("vote", "results") else ""
         return {
             "type": "room",
             "may": guest.may or self._room.may,
@@ -461,7 +464,7 @@ class Stage:
             "guest": str(guest),
             "heading": slide.get("heading", ""),
             "caption": slide.get("caption", ""),
-            "close_up": slide.get("close_up", ""),
+            "close_up": re.sub(r"<img\b[^>]*>", "", body) + slide.get("close_up", ""),
             "scene": self.scene is not None,
             "game": {"player": str(self._room.player or "")} if self._room.has_game else None,
             "question": None

@@ -79,7 +79,7 @@ class Vote:
         run: A demo or a plot. The class sees only a demo's first caption before it votes. For a
             lab's question, the answer is read from this run.
         options: For your own question, 2 to 12 possible answers.
-        answer: For your own question, the letter of the correct option, if there is one.
+        answer: For your own question, the letter or the text of the correct option, if any.
         explanation: The text that appears with the answer.
 
     Raises:
@@ -103,9 +103,12 @@ class Vote:
         poll, usual = self._poll, self._poll.answer
         letters = list(LETTERS[: len(poll.options)])
         if answer is not None:
-            if answer not in letters:
-                raise ScenarioError(f"The answer must be one of the letters {', '.join(letters)}.")
-            poll.answer = letters.index(answer)
+            names = letters if answer in letters else poll.options
+            if str(answer) not in names:
+                raise ScenarioError(
+                    f"The answer must be an option, or one of the letters {', '.join(letters)}."
+                )
+            poll.answer = names.index(str(answer))
         elif poll.name and run is not None:
             poll.answer = poll.shown_by(run._run if isinstance(run, Demo) else run)
             if poll.answer is None:

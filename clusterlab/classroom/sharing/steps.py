@@ -147,6 +147,24 @@ class Part:
         voted = (name for name, poll in self.rounds.items() if poll.choices)
         return [name for name in voted if _first_round(name) == place.first_round]
 
+    def is_answered(self, place: Place) -> bool:
+        """Whether the class of this presentation has voted, and then seen the run or the answer."""
+        return any(self.rounds[name].before_answer for name in self.voted_rounds(place))
+
+    def note_shown(self, place: Place) -> None:
+        """Set the votes so far apart from any later ones, once the class knows the answer."""
+        has_answer = self.poll(place.round).answer is not None
+        tells = has_answer and place.step > self.vote_step + 1 and self.voted_rounds(place)
+        if tells or self.is_answered(place):
+            for name in (place.round, *self.voted_rounds(place)):
+                if (poll := self.rounds[name]).before_answer is None:
+                    poll.before_answer = dict(poll.choices)
+
+    def arrival_at(self, place: Place) -> Place:
+        """Return this place, or the results if it would reopen a question that is answered."""
+        reopens = place.step == self.vote_step and self.is_answered(place)
+        return place._replace(step=place.step + 1) if reopens else place
+
     def round_from(self, place: Place) -> str:
         """Return the round that the class sees when it comes to this slide from a place."""
         if not (voted := self.voted_rounds(place)):
@@ -257,7 +275,7 @@ class Route:
         match command:
             case {"do": "next"} if place.step + 1 < len(part.steps(place.choice)):
                 choice = part.option_at(place) if self.is_past_vote(place) else None
-                return place._replace(step=place.step + 1, choice=choice)
+                return part.arrival_at(place._replace(step=place.step + 1, choice=choice))
             case {"do": "next"}:
                 return self._start_of(place.slide + 1)
             case {"do": "back"}:
@@ -280,7 +298,9 @@ class Route:
     def _start_of(self, slide: int) -> Place | None:
         if not 0 <= slide < len(self.parts):
             return None
-        return Place(slide, 0, self.parts[slide].round_from(self.place))
+        part = self.parts[slide]
+        start = Place(slide, 0, part.round_from(self.place))
+        return part.arrival_at(start) if slide else start  # the first slide starts afresh
 
     def _vote_in(self, name: str) -> Place:
         return Place(self.place.slide, self.part.vote_step, name)
