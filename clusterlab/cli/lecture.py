@@ -151,6 +151,7 @@ def _give(options: argparse.Namespace) -> None:
             say(f"Resumed at slide {lecture.route.place.slide + 1}. Open pages {pages}.")
         terminal.invite(console, room, with_qr_code=False)
         say("To end the lecture, press Ctrl-C. The same command resumes it, with the votes.")
+        say("To keep the students' names as well, press Save votes before you end it.")
 
         def open_private_page() -> None:
             if not any(screen.is_private for screen in list(screens.open.values())):

@@ -134,7 +134,7 @@ def _late_accept(sim: Simulation) -> Story:
     yield "Meanwhile, p2 gets promises from a2 and a3, and proposes Bob."
     yield Arrival("p1", "a2", "Accept")
     deliver_within(sim, "p1", "a1", "a2")
-    yield "p1 hears from a1 and a2."
+    yield "The replies of a1 and a2 reach p1."
     _only_among(sim, "p2", "a2", "a3")
     yield "a2 and a3 accept Bob."
 
