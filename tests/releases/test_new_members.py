@@ -3,7 +3,6 @@
 import json
 import tomllib
 from enum import Enum
-from importlib import import_module
 from inspect import isclass
 from pathlib import Path
 
@@ -22,7 +21,8 @@ def new_members():
     found = set()
     for module, names in record["names"].items():
         for name, key in names.items():
-            cls = getattr(import_module(f"clusterlab.{module}".rstrip(".")), name)
+            # `fromlist` imports the name if it is a submodule.
+            cls = getattr(__import__(f"clusterlab.{module}".rstrip("."), fromlist=[name]), name)
             if not isclass(cls) or not isinstance(key, str) or issubclass(cls, Enum):
                 continue
             described = [record["classes"][one] for one in (key, *record["classes"][key]["bases"])]
