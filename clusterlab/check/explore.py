@@ -269,6 +269,7 @@ def _explore(
     limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
     search = Search(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
     report = search.run(_client_requests(step_table, invoke), bounds.after)
+    report._has_properties = bool(properties)
     if report.verdict not in ("violated", "reached"):
         report.not_covered += tuple(_unexplored_faults(model, nodes))
         report._set_network_readers = (

@@ -7,9 +7,11 @@ they are the same for every engine.
 
 from __future__ import annotations
 
+import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from enum import Enum
 from typing import Any, ClassVar, Literal, Self, TypeAlias, cast
 
 from clusterlab.core import faults
@@ -637,6 +639,9 @@ class BaseCluster(ABC):
         leaders = [
             (node, status) for node, status in statuses if status.get("role") in LEADER_ROLES
         ]
+        if not leaders:
+            _warn_about_enum_leaders(self._statuses)
+            return None
         up = [
             ((status.get("epoch", 0), status.get("ballot", ())), node)
             for node, status in leaders
@@ -700,3 +705,17 @@ def check_nodes(nodes: list[Node]) -> None:
         raise ScenarioError(f"Two nodes have the ID {duplicates[0]}. Give each node a unique ID.")
     if not nodes:
         raise ScenarioError("A cluster needs at least one node. Pass a list of Node objects.")
+
+
+def _warn_about_enum_leaders(statuses: Mapping[NodeId, Mapping[str, Any]]) -> None:
+    """Warn about a role such as `Role.LEADER`, which doesn't equal the string "leader"."""
+    for status in tuple(statuses.values()):  # another thread may update the dict
+        role = status.get("role")
+        if role in LEADER_ROLES or not isinstance(role, Enum):
+            continue
+        if str(role.name).lower() in LEADER_ROLES or role.value in LEADER_ROLES:
+            warnings.warn(
+                f"A node has the role {role!r}, but only the strings 'leader' and 'primary' count "
+                "as a leader. Report the role as one of these strings.",
+                stacklevel=3,
+            )

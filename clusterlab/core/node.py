@@ -242,7 +242,16 @@ class Node(NodeBase):
         self._append_effect((SetTimer, t, after_ms))
 
     def cancel_timer(self, t: Timer) -> None:
-        """Cancel a timer. This does nothing if the timer isn't pending."""
+        """Cancel the pending timer that equals `t`. This does nothing if there is none.
+
+        Raises:
+            BadValue: `t` is not a Timer.
+        """
+        if not isinstance(t, Timer):
+            raise BadValue(
+                f"{self} cancels a timer with {t!r}, {wrong_type_hint(t, Timer)} It must equal "
+                "the timer that you passed to `set_timer`."
+            )
         self._append_effect((CancelTimer, t))
 
     def note(self, name: str, data: Any = None) -> None:
@@ -252,6 +261,9 @@ class Node(NodeBase):
         repeats `note("made", identifier)`, or if `note("effect", (name, identifier))` occurs twice
         in the whole cluster. `note("rejects", reason)` tells the player of `be_the_traitor` why
         the node ignored a message.
+
+        No note fails a search by itself, not even "violation". To make the model checker and the
+        fuzzer report a problem, write a property, or use `assert` in the handler.
 
         Args:
             name: The kind of note, such as "leader" or "applied".
@@ -322,11 +334,11 @@ class Node(NodeBase):
         Override this method in your protocol. It must not modify the node.
 
         Returns:
-            A mapping with any of the following keys. `role` determines the node's color and shape,
-                and a "leader" is drawn with a crown. `epoch` is the node's current term, ballot
-                round or view number, or 0 if it has none. `label` is a short caption that appears
-                under the node. `title` is displayed instead of the role, such as "primary".
-                By default, `role` and `epoch` come from `replica_state`.
+            A mapping with any of the following keys. `role` is a string that determines the node's
+                color and shape, and a "leader" is drawn with a crown. `epoch` is the node's current
+                term, ballot round or view number, or 0 if it has none. `label` is a short caption
+                that appears under the node. `title` is displayed instead of the role, such as
+                "primary". By default, `role` and `epoch` come from `replica_state`.
         """
         return replica_status(self.replica_state())
 

@@ -27,7 +27,7 @@ from pathlib import Path
 from typing import Any, Literal, TypeAlias, cast, overload
 
 from clusterlab.core.display.tables import drawings_of
-from clusterlab.core.errors import TraceError
+from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.files.text import open_text, save_text
 from clusterlab.core.message import Packed
@@ -386,6 +386,23 @@ def status_reader(node_class: type[Node], *, record: bool) -> Callable[[Any], An
     if record and node_class.gauges is not Node.gauges:
         return _status_and_gauges if has_status else node_class.gauges
     return node_class.status if has_status else None
+
+
+def check_status(node: Node) -> None:
+    """Raise ScenarioError if `status` or `gauges` doesn't return a mapping.
+
+    To keep steps fast, the engines call this only after they have failed to read a status.
+    """
+    for name, example in (("status", '{"role": "leader"}'), ("gauges", '{"waiting": 3}')):
+        try:
+            value: object = getattr(node, name)()
+        except Exception:  # noqa: BLE001 - the engine reports the method's own exception
+            return
+        if not isinstance(value, Mapping):
+            raise ScenarioError(
+                f"{node}: {name}() returned {repr(value)[:80]}, but it must always return a dict, "
+                f"such as {example}."
+            ) from None
 
 
 def epoch_of(status: StateData) -> Any:

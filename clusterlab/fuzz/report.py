@@ -14,6 +14,7 @@ from itertools import combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.model.model import Model
+from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.check.search.report import ProgressReporter, Report
 from clusterlab.check.vacuity import describe_vacuous, require_all_applicable
 from clusterlab.core.display.words import pluralize
@@ -128,6 +129,7 @@ class FuzzReport(Result):
     _not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     _liveness_seeds: int | None = field(default=None, repr=False, kw_only=True)
     """The number of seeds that checked liveness, or None if no seed skipped it."""
+    _has_properties: bool = field(default=True, repr=False, kw_only=True)
 
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
@@ -234,9 +236,8 @@ class FuzzReport(Result):
         """Return the verdict, the violated properties, and the statistics of all seeds."""
         lines = [self._headline()]
         for violation in self.violations:
-            seeds = (
-                f"{violation.seeds:,} of {self.seeds:,} seeds, first at seed {violation.first_seed}"
-            )
+            total = pluralize(self.seeds, "seed", commas=True)
+            seeds = f"{violation.seeds:,} of {total}, first at seed {violation.first_seed}"
             lines.append(f"  {violation.property} ({seeds}): {_truncate(violation.explanation)}")
         lines += [f"Determinism problem: {text}" for text in self.determinism_problems]
         if self.run is not None and not self.run.violations:
@@ -325,11 +326,11 @@ class FuzzReport(Result):
         return f"{text} of features and faults. Not covered: {examples}{more}."
 
     def _headline(self) -> str:
-        suffix = f" INTERRUPTED after {self.seeds:,}" if self.interrupted else ""
-        if suffix:
-            suffix += " seeds." if self.seeds_max is None else f" of {self.seeds_max:,}."
+        seeds = pluralize(self.seeds, "seed", commas=True)
+        done = seeds if self.seeds_max is None else f"{self.seeds:,} of {self.seeds_max:,}"
+        suffix = f" INTERRUPTED after {done}." if self.interrupted else ""
         if self.violations:
-            return f"VIOLATED by {len(self.failed_seeds):,} of {self.seeds:,} seeds.{suffix}"
+            return f"VIOLATED by {len(self.failed_seeds):,} of {seeds}.{suffix}"
         if self.counterexample is not None:
             return f"VIOLATED in a bounded model: {self.property}: {_truncate(self.explanation)}"
         if not self.seeds:
@@ -342,7 +343,7 @@ class FuzzReport(Result):
         if self.unreached:
             return (
                 "VACUOUS: nothing was violated, but these conditions were never reached in "
-                f"{self.seeds:,} seeds: {', '.join(self.unreached)}. Give the clients more work, "
+                f"{seeds}: {', '.join(self.unreached)}. Give the clients more work, "
                 f"or run more seeds.{suffix}"
             )
         if self.determinism_problems:
@@ -352,12 +353,15 @@ class FuzzReport(Result):
                 "INCONCLUSIVE: nothing was violated, but the histories of "
                 f"{pluralize(len(self.undecided), 'seed')} were too complex to check.{suffix}"
             )
-        seeds = pluralize(self.seeds, "seed", commas=True)
+        if not self._has_properties:
+            return f"Nothing failed in {seeds}, but the model has no properties to check.{suffix}"
         if self._liveness_seeds is not None:
             some = f"only {self._liveness_seeds:,} of them"
             checked = f"checked in {some}" if self._liveness_seeds else "not checked"
             return f"No property was violated in {seeds}, but liveness was {checked}.{suffix}"
-        return f"All properties HELD in {'all ' if self.seeds > 1 else ''}{seeds}.{suffix}"
+        if self.interrupted:
+            return f"No property was violated in {seeds}.{suffix}"
+        return f"All properties HELD in {'all ' if self.seeds > 1 else ''}{seeds}."
 
     def as_json(self) -> dict[str, Any]:
         """The report without its trace, for `--json`."""
@@ -498,6 +502,12 @@ class ReportBuilder:
             _liveness_seeds=sum(bool(result._coverage.checked_liveness) for result in self._results)
             if any(result._coverage.skipped_liveness for result in self._results)
             else None,
+            _has_properties=any(
+                model.properties
+                or model.spec is not None
+                or any(map(has_replica_state, runner_for(model).nodes(results[0].seed)))
+                for model, results in self._by_model()
+            ),
         )
 
     def _not_covered(self, more: Sequence[SeedResult] = ()) -> tuple[str, ...]:

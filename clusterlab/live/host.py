@@ -33,6 +33,7 @@ from typing import Any
 from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, handle_event, restart
+from clusterlab.core.trace import check_status
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import cache_sealed, sealed
 from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, clear_immutable_cache
@@ -289,10 +290,14 @@ class Host:
             self.crash(hosted)
             return
         if hosted.read_status is not None:
-            status = hosted.read_status(hosted.node)
-            if status != hosted.last_status:
-                hosted.last_status = copy_value(dict(status))
-                outputs.append((r.STATE, hosted.last_status))
+            try:
+                status = hosted.read_status(hosted.node)
+                if status != hosted.last_status:
+                    hosted.last_status = copy_value(dict(status))
+                    outputs.append((r.STATE, hosted.last_status))
+            except (TypeError, ValueError):
+                check_status(hosted.node)
+                raise
         if outputs or self._record:
             self.outbox.records.append((r.STEP, at_ms, hosted.id, trigger, outputs))
 

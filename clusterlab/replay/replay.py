@@ -24,6 +24,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
 from clusterlab.core.faults import FAULT_CLASSES, Damaged, Kill
 from clusterlab.core.naming.lookup import check_name
@@ -144,7 +145,7 @@ class Replay(Result):
     def explain(self) -> str:
         """Return the number of steps that were replayed, and the disagreements."""
         total = sum(self.steps.values())
-        text = f"Replayed {total} steps on {len(self.steps)} nodes. "
+        text = f"Replayed {pluralize(total, 'step')} on {pluralize(len(self.steps), 'node')}. "
         if self.disagreements:
             text += " ".join(map(str, self.disagreements))
         else:

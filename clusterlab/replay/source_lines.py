@@ -335,12 +335,12 @@ def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) ->
     marked = set(marked)
     for call in dict.fromkeys(executed.call for executed in lines):
         inside = sorted((e for e in lines if e.call == call), key=lambda e: e.line.number)
-        indent = _indent(call.text)
+        margin = min(_indent(call.text) + 4, *(_indent(e.line.text) for e in inside))
         yield f"  {call}, in {call.function}:"
         shown = call.number
         for executed, following in zip(inside, [*inside[1:], None], strict=True):
             for line in _enclosing_elses(executed.line, shown):
-                yield f"    {line.number:>4}{line.text[indent + 2 :]}"
+                yield f"    {line.number:>4}  {line.text[min(margin, _indent(line.text)) :]}"
             shown = executed.last
             result = executed.result
             if result == "false" and following and _is_in_body(executed, following.line):
@@ -348,7 +348,8 @@ def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) ->
             remark = "; ".join(filter(None, (result, executed.values)))
             mark = ">" if executed.line in marked else " "
             for number in range(executed.line.number, executed.last + 1):
-                text = executed.line._replace(number=number).text[indent + 2 :]
+                text = executed.line._replace(number=number).text
+                text = f"  {text[min(margin, _indent(text)) :]}"
                 if remark and number == executed.last:
                     text = f"{text.partition('  # ')[0]}  # {remark}"
                 yield f"  {mark} {number:>4}{text}"

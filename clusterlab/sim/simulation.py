@@ -54,7 +54,7 @@ from clusterlab.core.node import (
     handle_event,
 )
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
-from clusterlab.core.trace import no_garbage_collection
+from clusterlab.core.trace import check_status, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent, EventKind, NoteData, SendData, StateData
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
@@ -750,12 +750,17 @@ class Simulation(BaseCluster):
             self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), cause)
             self._crash(host)
         elif host.read_status is not None:
-            status = host.read_status(host.node)
-            if status is not host.last_status and status != host.last_status:
+            try:
+                status = host.read_status(host.node)
+                if status is host.last_status or status == host.last_status:
+                    return
                 if not all_immutable(status.values()):
                     status = copy_value(dict(status))
-                host.last_status = self._statuses[host.id] = status
-                self._log(host.id, "state", status, cause)
+            except (AttributeError, TypeError):
+                check_status(host.node)
+                raise
+            host.last_status = self._statuses[host.id] = status
+            self._log(host.id, "state", status, cause)
 
     def _schedule(
         self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0

@@ -17,6 +17,7 @@ from clusterlab import (
     Node,
     Put,
     ReplicaState,
+    Timer,
     deep_search,
     durable,
     eventually,
@@ -376,3 +377,39 @@ def test_roles_are_listed_if_none_is_leader(role):
     assert any(f"never returned the role 'leader', only '{role}'" in gap for gap in found) == (
         role != "leader"
     )
+
+
+def test_a_headline_says_that_properties_held_only_if_some_did():
+    model = replace(BUSY, properties=(), spec=None, bounds=Bounds(clients=0))
+    fuzzed = fuzz_model(model, [0], check_determinism=False)
+    assert fuzzed.ok
+    assert str(fuzzed).startswith("Nothing failed in 1 seed, but the model has no properties")
+    interrupted = replace(fuzzed, interrupted=True, _has_properties=True)
+    assert str(interrupted).startswith("No property was violated in 1 seed. INTERRUPTED")
+
+    explored = explore(replace(model, properties=BUSY.properties), check_determinism=False)
+    assert explored.ok
+    assert str(explored).startswith(
+        "No handler failed, but this bounded model has no safety properties to check.\n"
+        "Explored 1 state and 0 transitions"
+    )
+    assert str(replace(explored, determinism_problems=("random",))).startswith("UNRELIABLE")
+
+
+@pytest.mark.parametrize(("limit", "end"), [(0, "fires"), (1, "fires more than once")])
+def test_the_budget_of_one_timer_is_described_in_words(limit, end):
+    class Chime(Timer):
+        pass
+
+    class Bell(Node):
+        rings: int = volatile(0)
+
+        def on_start(self):
+            self.set_timer(Chime(), 10)
+
+        def on_chime(self, t):
+            self.rings += 1
+            self.set_timer(t, 10)
+
+    report = explore([Bell("n1")], timers={"Chime": limit}, check_determinism=False)
+    assert f"runs in which the timer Chime {end}" in report.not_covered

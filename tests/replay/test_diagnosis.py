@@ -26,6 +26,7 @@ from clusterlab.fuzz import diagnose, play_scenario
 from clusterlab.fuzz.run import runner_for
 from clusterlab.protocols.client import Reply
 from clusterlab.replay.diagnosis import diagnose_trace
+from clusterlab.replay.source_lines import ExecutedLine, SourceLine, listing
 from clusterlab.replay.story import explain_run
 from clusterlab.views.finding import ViolationDisplay
 from tests.replay import faulty_log as log
@@ -209,3 +210,14 @@ def test_a_limit_in_steps_is_reported_and_gives_the_same_result_every_time():
     )
     assert first == second
     assert "until the limit was reached" in first
+
+
+@pytest.mark.parametrize("body", [" pass", "\n\t\tpass", "\n\t pass"])
+def test_a_listing_keeps_every_character_however_the_code_is_indented(body, tmp_path):
+    path = tmp_path / "short.py"
+    source = f"\tdef on_start(self):{body}"
+    path.write_text(source, encoding="utf-8")
+    lines = source.splitlines()
+    call, line = (SourceLine(str(path), number, "on_start") for number in (1, len(lines)))
+    _, row = listing([ExecutedLine(line, line.number, call)])
+    assert row == f"       {line.number}  {lines[-1].strip()}"

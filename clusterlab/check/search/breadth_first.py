@@ -13,6 +13,7 @@ from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressReporter, Report, VerdictName
 from clusterlab.check.search.tables import TransitionTables
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.result import Violation
@@ -222,7 +223,7 @@ class Search:
             report = None if key in self._checked else self._check_state(state, fields, key)
             if report is not None:
                 return report
-        advice = "were checked, but their successors were not. Increase depth_max to search deeper"
+        advice = "checked, but not explored further. Increase depth_max to search deeper"
         return self._unfinished_report(
             f"depth_max={self.limits.depth} was reached", len(frontier), advice
         )
@@ -326,14 +327,16 @@ class Search:
             limit = f"states_max={self.limits.states:,} was reached"
         else:
             return None
-        advice = "are still unexplored. Raise the limit, or make the model smaller"
+        advice = "left unexplored. Raise the limit, or make the model smaller"
         return self._unfinished_report(limit, queued, f"{advice} (fewer crashes, timers or nodes)")
 
     def _unfinished_report(self, limit: str, queued: int, advice: str) -> Report:
+        states = pluralize(queued, "state", commas=True)
+        verb = "was" if queued == 1 else "were"
         return self._report(
             "not finished",
-            explanation=f"{limit} at depth {self.depth}: {queued:,} states {advice}",
-            not_covered=[f"the successors of {queued:,} states, because {limit}"],
+            explanation=f"{limit} at depth {self.depth}: {states} {verb} {advice}",
+            not_covered=[f"the successors of {states}, because {limit}"],
         )
 
     # --- results ---

@@ -103,3 +103,11 @@ def timer_kind(timers: Timers, timer: Timer) -> str:
         return "timers"
     names = class_names(type(timer))
     return f"timers[{next((name for name in names if name in (timers or ())), names[0])}]"
+
+
+def describe_budget(kind: str, limit: int) -> str:
+    """Describe the runs that a budget excludes."""
+    if kind.startswith("timers["):
+        times = {0: "", 1: " more than once"}.get(limit, f" more than {limit} times")
+        return f"runs in which the timer {kind.removeprefix('timers[')[:-1]} fires{times}"
+    return f"runs that exceed {kind}={limit}" if limit else f"runs with {kind}"

@@ -16,7 +16,7 @@ from clusterlab.core.faults import CorruptDisk, Heal, Kill, Partition, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, check_status
 from clusterlab.core.trace_events import EventData, EventKind, SendData, StartData
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Channel, Host
@@ -57,7 +57,12 @@ class ScriptedSimulation(Simulation):
         super().__init__(nodes, network=Network(delay_ms=(0, 0)), start=False)
         self._draw = lambda: 0.5  # a timer that never fires gets the midpoint of its range
         all_nodes = self.trace.nodes
-        clients = [node.id for node in all_nodes if node.status().get("role") == "client"]
+        try:
+            clients = [node.id for node in all_nodes if node.status().get("role") == "client"]
+        except AttributeError:
+            for node in all_nodes:
+                check_status(node)
+            raise
         self.trace.meta = {
             "engine": "explore",
             "by_hand": True,  # the times only space out the events in diagrams

@@ -5,6 +5,7 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab._runtime.waiting import ProgressLine, kernel_shell
@@ -152,6 +153,7 @@ class Report(Result):
     """The properties that had nothing to check, with reasons. They also make the check vacuous."""
     _set_network_readers: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """The predicates that read `state.messages` in a network that keeps delivered messages."""
+    _has_properties: bool = field(default=True, repr=False, kw_only=True)
 
     def story(self) -> Story:
         """Return a step-by-step explanation of the path."""
@@ -200,7 +202,7 @@ class Report(Result):
     @builtins.property
     def coverage(self) -> tuple[str, ...]:
         """How much of the model was explored. `not_covered` lists what the bounds left out."""
-        return (f"{self.states:,} states up to depth {self.depth}",)
+        return (f"{pluralize(self.states, 'state', commas=True)} up to depth {self.depth}",)
 
     @builtins.property
     def vacuous(self) -> bool:
@@ -238,12 +240,13 @@ class Report(Result):
             title = "path to the goal" if self.verdict == "reached" else "counterexample"
             lines.append(f"Shortest {title} ({pluralize(len(self.path), 'move')}):")
             lines += [f"{number:>4}. {move}" for number, move in enumerate(self.path, 1)]
+        count = partial(pluralize, commas=True)
         lines.append(
-            f"Explored {self.states:,} states and {self.transitions:,} transitions to depth "
-            f"{self.depth} in {self.seconds:.2f} s ({self.states_per_s:,.0f} states/s, "
+            f"Explored {count(self.states, 'state')} and {count(self.transitions, 'transition')} "
+            f"to depth {self.depth} in {self.seconds:.2f} s ({self.states_per_s:,.0f} states/s, "
             f"{self.transitions_per_s:,.0f} transitions/s, {self.bytes_per_state:.0f} bytes per "
-            f"state, {self.local_states:,} local node states, {self.handler_calls:,} handler "
-            "calls)."
+            f"state, {count(self.local_states, 'local node state')}, "
+            f"{count(self.handler_calls, 'handler call')})."
         )
         if self.reached:
             conditions = ", ".join(
@@ -276,6 +279,10 @@ class Report(Result):
                 f"{', '.join(self.unreached)}. Allow more timers or add operations to `invoke`, so "
                 "that the protocol can make progress."
             )
+        if self.verdict == "holds" and self.determinism_problems:
+            return "UNRELIABLE: nothing was violated, but the determinism check failed."
+        if self.verdict == "holds" and not self._has_properties:
+            return "No handler failed, but this bounded model has no safety properties to check."
         return {
             "holds": "HOLDS in every reachable state of this bounded model.",
             "reached": "REACHED: a state satisfies the goal.",

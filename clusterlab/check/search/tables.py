@@ -15,7 +15,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost
-from clusterlab.check.search.budgets import Budgets, Timers, timer_kind
+from clusterlab.check.search.budgets import Budgets, Timers, describe_budget, timer_kind
 from clusterlab.check.search.inboxes import EMPTY_INBOX, NetworkModel
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import NodeNote, StepOutcome, StepTable
@@ -31,6 +31,7 @@ from clusterlab.check.search.rows import (
     SingleFieldMove,
     weights_for,
 )
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD
 from clusterlab.core.result import Violation
@@ -378,13 +379,16 @@ class TransitionTables:
     def describe_exclusions(self, pruned: int) -> list[str]:
         """Describe the behavior that the budgets, `constraint` and `prune` excluded."""
         limits = [
-            f"runs that exceed {kind}={limit}" if limit else f"runs with {kind}"
+            describe_budget(kind, limit)
             for kind, limit in self.budgets.limits.items()
             if kind in self.budgets.exhausted
         ]
         if skipped := self.step_table.steps_outside_constraint:
-            limits.append(f"states beyond the bound ({skipped:,} distinct steps were skipped)")
-        return [*limits, *([f"the successors of {pruned:,} pruned states"] if pruned else [])]
+            steps = pluralize(skipped, "distinct step was", "distinct steps were", commas=True)
+            limits.append(f"states beyond the bound ({steps} skipped)")
+        if pruned:
+            limits.append(f"the successors of {pluralize(pruned, 'pruned state', commas=True)}")
+        return limits
 
     # --- initial states ---
 
