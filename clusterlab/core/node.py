@@ -241,13 +241,15 @@ class Node(NodeBase):
             )
         self._append_effect((SetTimer, t, after_ms))
 
-    def cancel_timer(self, t: Timer) -> None:
+    def cancel_timer(self, t: Timer | None) -> None:
         """Cancel the pending timer that equals `t`. This does nothing if there is none.
 
         Raises:
-            BadValue: `t` is not a Timer.
+            BadValue: `t` is neither a Timer nor None.
         """
         if not isinstance(t, Timer):
+            if t is None:
+                return
             raise BadValue(
                 f"{self} cancels a timer with {t!r}, {wrong_type_hint(t, Timer)} It must equal "
                 "the timer that you passed to `set_timer`."

@@ -221,7 +221,6 @@ class Parcel(Message):
         (lambda n: n.cancel_timer(Tick), "is a class. Pass an instance instead: `Tick(...)`"),
         (lambda n: n.cancel_timer("Tick"), "cancels a timer with 'Tick', which is not a timer"),
         (lambda n: n.cancel_timer(Stop()), "cancels a timer with Stop(), which is not a timer"),
-        (lambda n: n.cancel_timer(n.set_timer(Tick(), 5)), "It must equal the timer that you"),
         (lambda n: n.set_timer(Tick(), -1), "invalid delay of -1 ms"),
         (lambda n: n.set_timer(Tick(), (9, 3)), "invalid delay of (9, 3) ms"),
         (lambda n: n.choose({1, 2}), "If you have a set, sort it first"),
@@ -236,6 +235,10 @@ def test_a_handler_mistake_error_explains_the_fix(
 ) -> None:
     with pytest.raises((BadValue, UndeclaredField), match=re.escape(message)):
         effects(action)
+
+
+def test_canceling_an_optional_timer_that_is_none_does_nothing() -> None:
+    assert not effects(lambda n: n.cancel_timer(None))
 
 
 # --- errors in handlers ---
