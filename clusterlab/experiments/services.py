@@ -42,6 +42,9 @@ def failovers(cluster: BaseCluster) -> int:
 def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
     """List the phases of the failover that followed a crash, and the number of lost writes.
 
+    The total isn't called downtime if requests succeeded during the failover, as they do when the
+    old primary is only partitioned from the manager.
+
     Raises:
         ScenarioError: No new primary has acknowledged a write since `crash_ms`.
     """
@@ -52,12 +55,16 @@ def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
             f"keep the backup, the manager and the client running and connected. {START_OVER}"
         )
     recovery = measure_failover(cluster, "", crash_ms)
+    is_serving = any(
+        crash_ms < op.invoked_ms and (op.returned_ms or 0) < ready_ms for op in cluster.history.ok()
+    )
+    total = "total (not downtime: requests still succeeded)" if is_serving else "total downtime"
     phases = {
         "detect the crash": recovery.notice_ms,
         "decide on a new primary": recovery.decide_ms,
         "warm it up": recovery.warm_up_ms,
         "redirect the client": recovery.redirect_ms,
-        "total downtime": recovery.downtime_ms,
+        total: recovery.downtime_ms,
     }
     lines = [f"{ms:6,.0f} ms  {phase}" for phase, ms in phases.items()]
     lost = lost_writes(cluster, certain=True)

@@ -33,7 +33,16 @@ def test_the_lost_writes_of_a_failover_are_plotted_and_reported():
     lost = len(lost_writes(cluster))
     assert len(services.writes_plot(cluster).dots["Lost"]) == lost > 0
     assert services.failovers(cluster) == 1
-    assert services.describe_failover(cluster, crash_ms).endswith(f"lost: {lost}")
+    description = services.describe_failover(cluster, crash_ms)
+    assert description.endswith(f"total downtime\nAcknowledged writes lost: {lost}")
+
+
+def test_a_failover_is_not_downtime_if_the_old_primary_keeps_serving():
+    cluster = pair()
+    partition_ms = cluster.now_ms
+    cluster.partition(["n1", *cluster.clients], ["n2", "m"])
+    cluster.run(1000)
+    assert "total (not downtime" in services.describe_failover(cluster, partition_ms)
 
 
 def test_a_failover_that_never_happened_cannot_be_described():
