@@ -2,6 +2,9 @@
 
 Source: Budhiraja, Marzullo, Schneider and Toueg, "The Primary-Backup Approach" (1993). Many
 databases replicate this way by default.
+
+As in `primary_backup`, a primary that restarts with an empty disk before its backup has taken over
+can lose every write.
 """
 
 from typing import ClassVar

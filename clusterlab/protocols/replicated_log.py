@@ -18,7 +18,8 @@ without a controller, see `raft`.
 - A leader counts replicas only for records from its own epoch, as in Raft §5.4.2. It therefore
   starts each epoch with a no-op.
 - A leader that restarts with an empty disk doesn't resume leading, because it has no record of the
-  epoch. The controller times out and appoints a leader in a new epoch.
+  epoch. The controller times out and appoints a leader in a new epoch. The empty replica's reply
+  counts in that election, so a committed record is lost if the other replies also lack it.
 
 The controller is a single node, and it can no longer appoint leaders if it loses its disk. Kafka
 replicates its controller with Raft.

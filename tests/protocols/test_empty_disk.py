@@ -22,6 +22,7 @@ from clusterlab.protocols.raft.production import CompleteRaft, ProductionRaft
 from clusterlab.protocols.raft.recovery import Recovery
 from clusterlab.protocols.raft.snapshots import Snapshots
 from clusterlab.protocols.replicated_log import Replica
+from clusterlab.protocols.replication import Synchronous
 from clusterlab.protocols.view_service import ViewServer
 from clusterlab.sim import Simulation
 
@@ -65,10 +66,10 @@ def with_writes(name: str) -> tuple[Simulation, str]:
     return sim, sim.leader() or sim.servers[0]
 
 
-def lose_disk(sim: Simulation, server: str) -> None:
-    """Restart a server with an empty disk, before others notice the crash."""
+def lose_disk(sim: Simulation, server: str, down_ms: int = 20) -> None:
+    """Restart a server with an empty disk, by default before others notice the crash."""
     sim.kill(server)
-    sim.run(20)
+    sim.run(down_ms)
     sim.restart(server, disk="lose")
 
 
@@ -98,6 +99,33 @@ def test_a_primary_that_lost_its_disk_does_not_serve_without_the_others_data(nam
     lose_disk(sim, first)
     sim.put("after", "a loss")
     assert (sim.get("k0"), sim.get("k8"), sim.get("after")) == (0, 8, "a loss")
+
+
+@pytest.mark.parametrize(("down_ms", "value"), [(0, None), (500, 1)])
+@pytest.mark.parametrize("nodes", [AsynchronousPair.pair, Synchronous.group])
+def test_these_primaries_get_their_data_back_only_after_a_failover(
+    nodes: Callable[[], list[Any]], down_ms: int, value: int | None
+) -> None:
+    """The manual states this limit under "After losing a disk"."""
+    sim = Simulation(nodes(), client=Client.for_servers, seed=1)
+    sim.put("x", 1)
+    sim.run(100)
+    lose_disk(sim, "n1", down_ms)
+    sim.run(500)
+    log = sim.state("n1")["log"]
+    assert any(record.operation == Put("x", 1) for record in log) == bool(value)
+    assert sim.get("x") == value
+
+
+def test_a_standby_that_restarts_quickly_stays_empty_until_the_next_write() -> None:
+    sim = Simulation(Synchronous.group(), client=Client.for_servers, seed=1)
+    sim.put("x", 1)
+    lose_disk(sim, "n2")
+    sim.run(500)
+    assert not held(sim, "n2")
+    assert "n2" in sim.state("m")["complete"], "it can still be promoted"
+    sim.put("y", 2)
+    assert sim.state("n2")["log"] == sim.state("n1")["log"]
 
 
 @pytest.mark.parametrize("wait_ms", [0, 1_000])

@@ -10,6 +10,11 @@ doesn't have, and receives the records that it missed (see `Replicator.store_rec
 
 A hot standby can serve as soon as it is promoted. A warm standby first has to replay its log, and a
 cold standby has to boot. `warm_up_ms` models this delay.
+
+Nothing detects a lost disk. A primary that restarts with an empty disk before the manager has
+replaced it resumes with an empty log, so every write is lost, even with synchronous replication.
+A standby that restarts that quickly stays empty until the next record arrives, but still counts as
+in sync. To be safe, keep the server down until the manager has started a new epoch.
 """
 
 from abc import abstractmethod
