@@ -277,7 +277,7 @@ def _message_shape(style: MessageStyle, fill: str | None = None) -> str:
 
 def _server(state: State, node: NodeState, layout: Layout) -> str:
     radius = layout.radius
-    style = role_style(node.role)
+    style = role_style(node.role, state.roles)
     ink = INK if node.dead or node.paused else style.ink
     parts = [
         element("circle", r=radius + (3 if radius < MIN_NAMED_RADIUS else 10), fill=BACKGROUND),

@@ -6,12 +6,13 @@ type also has a shape and a label. Red and vermilion mean damage or a fault, so 
 
 `ROLES` and `MESSAGES` make a role or a message look the same in every view. Similar roles, such as
 followers, backups and acceptors, look alike, and so do equivalent messages in different protocols.
-Any other name gets a style derived from its hash. No other module in `views` contains
-protocol-specific names.
+Any other name gets a style derived from its hash, and a role also avoids the colors of its run's
+earlier roles. No other module in `views` contains protocol-specific names.
 """
 
 import math
 import re
+from collections.abc import Sequence
 from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.core.trace import FAULT_KINDS
@@ -23,6 +24,12 @@ StyleT = TypeVar("StyleT")
 LEADER = "leader"
 LEADER_ROLES = frozenset((LEADER, "primary", "active", "master"))
 """The roles that are drawn with a crown."""
+ROLE_NOUN = re.compile(
+    r"(?i)\b(\w{3,}[eo]r|account|agent|alarm|backup|bank|cache|candidate|client|database|disk"
+    r"|general|guard|lieutenant|lock|machine|node|office|participant|peer|relay|replica|service"
+    r"|shard|sink|store|tier|witness)$"
+)
+"""Matches the roles that have a plural, unlike "waiting" or "inside"."""
 
 DARK_INK, LIGHT_INK = "#14181d", "#ffffff"
 
@@ -106,6 +113,12 @@ ROLES = _table(
     (NO_ROLE_STYLE, "idle"),
 )
 _BODIES = ((3, 180, 1.3), (4, 0, 1.17), (4, 45, 1.14), (5, 180, 1.1), (8, 22.5, 1.04))
+_OTHER_ROLES = tuple(
+    RoleStyle(color, LIGHT_INK if color in ("#0072B2", "#4A545E") else DARK_INK, *body)
+    for body in _BODIES
+    for color in COLORS
+)
+_RESERVED = tuple(i for i, style in enumerate(_OTHER_ROLES) if style in ROLES.values())
 SHAPES = (
     (),
     regular_polygon(4, 45, 1.2),
@@ -248,14 +261,27 @@ def cell_style(shade: int, text: str = "") -> tuple[str, str]:
     return CELL_STYLES[shade % len(CELL_STYLES)]
 
 
-def role_style(role: str | None) -> RoleStyle:
-    """The color and shape of a role."""
-    if role is None or role in ROLES:
-        return NO_ROLE_STYLE if role is None else ROLES[role]
-    number = _number_of(role)
-    color = COLORS[number % len(COLORS)]
-    ink = LIGHT_INK if color in ("#0072B2", "#4A545E") else DARK_INK
-    return RoleStyle(color, ink, *_BODIES[number // len(COLORS) % len(_BODIES)])
+def role_style(role: str | None, roles: Sequence[str] = ()) -> RoleStyle:
+    """The color and shape of a role. `roles` has the run's roles in order of appearance.
+
+    There are enough colors for the first eight. `roleStyle` in dom.js makes the same choice.
+    """
+    if role is None:
+        return NO_ROLE_STYLE
+    first = roles[: len(COLORS)]
+    taken: set[str] = set()
+    for earlier in first[: first.index(role)] if role in first else ():
+        taken.add(_style_avoiding(earlier, taken).colour)
+    return _style_avoiding(role, taken)
+
+
+def _style_avoiding(role: str, taken: set[str]) -> RoleStyle:
+    if role in ROLES:
+        return ROLES[role]
+    number = _number_of(role) % len(_OTHER_ROLES)
+    while number in _RESERVED or _OTHER_ROLES[number].colour in taken:
+        number = (number + len(COLORS) + 1) % len(_OTHER_ROLES)  # the next color and shape
+    return _OTHER_ROLES[number]
 
 
 def message_style(name: str) -> MessageStyle:
@@ -281,7 +307,8 @@ def for_browser() -> dict[str, object]:
         "roles": {role: style._asdict() for role, style in ROLES.items()},
         "messages": {name: style._asdict() for name, style in MESSAGES.items()},
         "colours": COLORS,
-        "bodies": _BODIES,
+        "otherRoles": [style._asdict() for style in _OTHER_ROLES],
+        "reserved": _RESERVED,
         "shapes": SHAPES,
         "cells": [{"colour": color, "ink": ink} for color, ink in CELL_STYLES],
         "colorNames": {name: {"colour": c, "ink": ink} for name, (c, ink) in COLOR_NAMES.items()},

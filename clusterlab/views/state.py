@@ -21,7 +21,7 @@ from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.trace import Trace, epoch_of
 from clusterlab.core.trace_events import AnyEvent, SendEvent, SetTimerEvent, StateEvent, fault_of
 from clusterlab.core.values import Splice
-from clusterlab.views.palette import LEADER_ROLES
+from clusterlab.views.palette import LEADER_ROLES, ROLE_NOUN
 from clusterlab.views.records import describe_link_faults, label_of, role_of, type_of
 
 FLIGHTS_LIMIT = 4_000
@@ -312,28 +312,15 @@ def _describe_leaders(state: State, servers: list[NodeState]) -> str:
     return ", ".join(_count_role(count, role) for role, count in counts.items())
 
 
-_NOT_NOUNS = {
-    "calm",
-    "catching up",
-    "detected a failure",
-    "down",
-    "idle",
-    "in doubt",
-    "unreachable",
-}
-
-
 def _count_role(count: int, role: str) -> str:
-    """Count the nodes in a role. Only nouns get a plural.
+    """Count the nodes in a role. Only a role that is known to be a noun gets a plural.
 
-    >>> [_count_role(2, role) for role in ("replica", "witness", "calm", "suspicious")]
-    ['2 replicas', '2 witnesses', '2 calm', '2 suspicious']
+    >>> [_count_role(2, role) for role in ("replica", "witness", "worker", "joined", "inside")]
+    ['2 replicas', '2 witnesses', '2 workers', '2 joined', '2 inside']
     """
-    if count > 1 and role.endswith("ss"):
-        return f"{count} {role}es"
-    if count == 1 or role in _NOT_NOUNS or role.endswith("s"):
+    if count == 1 or not ROLE_NOUN.search(role):
         return f"{count} {role}"
-    return f"{count} {role}s"
+    return f"{count} {role}{'es' if role.endswith('s') else 's'}"
 
 
 def _describe_group(names: list[NodeId], predicate: str) -> str:

@@ -122,6 +122,9 @@ def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     ):  # fmt: skip
         expect(cell(screen, node, field)).to_have_text(text)
     expect(screen.page.locator(".cl-fields th[data-health=dead]")).to_contain_text("crashed")
+    lefts = "cells => cells.map(cell => cell.getBoundingClientRect().left)"
+    head, row = (screen.page.locator(f".cl-fields {part} tr").first for part in ("thead", "tbody"))
+    assert head.locator("> *").evaluate_all(lefts) == row.locator("> *").evaluate_all(lefts)
 
     tooltip = screen.page.locator(".cl-whole")
     cell(screen, "a", "name").hover()
@@ -212,13 +215,15 @@ def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Op
 
 
 def test_long_values_that_start_alike_still_look_different(show_state: Open) -> None:
-    trace = Simulation([Sender(name, to=()) for name in "ab"]).trace
+    trace = Trace(servers=["a", "b"])
     trace.nodes = tuple(LogNode(name) for name in "ab")
-    for name in "ab":
+    for name in "ba":  # processes start in any order
+        trace.append(1, name, "start", {})
         trace.append(1, name, "deliver", {"src": "t", "msg": Write(1, "x" * 80 + name)})
     screen = show_state(trace, values=FieldHistory(trace).saved(0))
     for name in "ab":
         expect(cell(screen, name, "name")).to_contain_text(f"…{name}'")
+    expect(screen.page.locator(".cl-fields thead th")).to_have_text(["field", "a", "b"])
 
 
 # ---- where the values come from ------------------------------------------------------------------

@@ -177,6 +177,10 @@ def test_the_status_line_drops_an_epoch_that_the_node_has_left(show_page, builde
         builder.at(at_ms).set_state("n1", "backup", epoch)
         screen.send_events(builder.events[-1:], at_ms + 10)
         assert screen.status == status
+    builder.at(50).set_state("n1", "leader", 3)
+    screen.js("(view.status.announcedAt = Infinity, null)")  # the next announcement has to wait
+    screen.send_events(builder.events[-1:], 60)
+    assert screen.status == "", "it also drops a role that the node has left"
 
 
 @pytest.mark.browser

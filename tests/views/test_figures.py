@@ -4,10 +4,11 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from clusterlab import Node, Raft, draw
+from clusterlab import Node, Raft, Timer, draw, durable
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.feed import Feed
+from clusterlab.views.palette import role_style
 from clusterlab.views.state import State
 from tests.views import scenes
 from tests.views.test_accessibility import in_both_themes
@@ -18,6 +19,29 @@ MARKUP = "<b>&x</b>"
 class Hostile(Node):
     def drawing(self):
         return [draw.Value(MARKUP, MARKUP), draw.Items(MARKUP, [MARKUP])]
+
+
+class Turn(Timer):
+    pass
+
+
+class Pointer(Node):
+    """Points to a at first, and to its successor from 100 ms on."""
+
+    successor: str
+    target: str = durable("a")
+
+    def on_start(self):
+        self.set_timer(Turn(), 100)
+
+    def on_turn(self, timer):
+        self.target = self.successor
+
+    def status(self):
+        return {"role": "inside" if self.id == "b" else "waiting"}
+
+    def drawing(self):
+        return [draw.Arrow(self.target)]
 
 
 def static(trace):
@@ -93,6 +117,22 @@ def test_logs_line_up_and_follow_the_player(show_page):
 
 
 @pytest.mark.browser
+def test_only_the_current_arrows_are_drawn_and_roles_look_different(show_page):
+    cluster = Simulation([Pointer(a, successor=b) for a, b in ("ab", "bc", "ca")])
+    cluster.run(200)
+    screen = show_page(cluster.trace)
+    heads = screen.page.locator(".cl-arrow[transform]")
+    assert heads.count() == 3
+    screen.js("view.goToTime(50)")
+    screen.wait()
+    assert heads.count() == 2  # a points to itself
+    roles = ["waiting", "inside"]
+    for name, role in zip("ab", roles, strict=True):
+        body = screen.node(name).locator(".cl-body").evaluate("body => body.outerHTML")
+        assert role_style(role, roles).colour in body
+
+
+@pytest.mark.browser
 def test_a_partition_runs_between_the_rows_and_divergence_is_marked(show_page):
     screen = show_page(scenes.cap())
     wall = boxes(screen, ".cl-is-divider")[0]["top"]
@@ -102,6 +142,7 @@ def test_a_partition_runs_between_the_rows_and_divergence_is_marked(show_page):
 
 
 @pytest.mark.browser
+@pytest.mark.extra
 def test_a_stream_shows_the_records_on_both_sides_of_its_offset(show_page):
     screen = show_page(scenes.stream(), reduced_motion="reduce")
     consumed = boxes(screen, ".cl-is-solid[data-of=broker]")[-1]

@@ -82,6 +82,28 @@ def test_the_view_knows_no_protocol() -> None:
     assert found == []
 
 
+SHARED_CLASSES = {
+    *("cl-caption", "cl-chaptertext", "cl-harms", "cl-movestitle", "cl-movetext", "cl-spoken"),
+    *("cl-transport", "pl-actions", "pl-small", "pl-spoken"),
+}
+
+
+def test_no_two_components_share_a_class_by_accident() -> None:
+    """All views of a notebook share their style sheets. Different tags suggest different uses."""
+    created = re.compile(r'''(?:html|svg)\(\s*"(\w+)",\s*\{\s*class: "([^"]+)"''')
+    uses: dict[str, set[tuple[Path, str]]] = {}
+    for path in (FOLDER / "js").rglob("*.js"):
+        for tag, names in created.findall(path.read_text(encoding="utf-8")):
+            for name in names.split():
+                uses.setdefault(name, set()).add((path, tag))
+    shared = {
+        name
+        for name, places in uses.items()
+        if len({path for path, _ in places}) > 1 and len({tag for _, tag in places}) > 1
+    }
+    assert shared == SHARED_CLASSES
+
+
 def test_the_bundles_were_built_from_the_current_sources() -> None:
     assert (bundle.BUNDLES / bundle.CHECKSUM).read_text("utf-8") == bundle.checksum(), bundle.STALE
 

@@ -144,6 +144,7 @@ def snapshot_of(state: State) -> Any:
     [
         ("", "."),
         ("n1:helper n2:helper n3:guard", ": 2 helpers, 1 guard."),
+        ("n1:joined n2:joined n3:inside n4:inside", ": 2 joined, 2 inside."),
         ("n2:leader", ": n2 is the leader in epoch 3."),
         ("n2:leader n2:other", ": there is no leader."),
     ],

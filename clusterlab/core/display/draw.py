@@ -8,6 +8,8 @@ The views have room for a limited amount:
 
 - A node can show 12 figures, each with up to 24 entries or items. A log keeps its newest entries,
   and a few where the logs diverge.
+- A row draws the figures that fit, and counts the others, as in "+2". A card beside a node draws
+  the first four. Hover over the node to read them all, or widen the view.
 - Figures that would have to shrink appear only with Details on. With more than 12 servers, they
   also need a view that is at least 600 px wide.
 - Up to four kinds of messages are named at a time.
@@ -282,7 +284,8 @@ class Lease:
 class Arrow:
     """An arrow from this node to a node that it sends to, such as its successor in a ring.
 
-    If any node declares an arrow, the view draws the arrows instead of links between all nodes.
+    If any node declares an arrow, the view draws the current arrows instead of links between all
+    nodes. It omits an arrow from a node to itself.
     """
 
     to: NodeId

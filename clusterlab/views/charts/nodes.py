@@ -27,7 +27,7 @@ from clusterlab.views.charts.parts import (
 )
 from clusterlab.views.intervals import fault_periods
 from clusterlab.views.page import trace_snapshot
-from clusterlab.views.palette import LEADER_ROLES, SHAPES, message_style, role_style
+from clusterlab.views.palette import LEADER_ROLES, SHAPES, RoleStyle, message_style, role_style
 from clusterlab.views.records import type_of
 
 DEAD = "crashed"
@@ -69,6 +69,7 @@ def roles(trace: Trace) -> Chart:
     figure = figure_of("Roles", _roles_summary(spans), "", trace, faults=False)
     _mark_faults(figure, trace)
     shown: set[str] = set()
+    styles = _role_styles(spans)
     whole_ms = max(span.until_ms for span in spans) - min(span.since_ms for span in spans)
     for span in spans:
         dead = span.role == DEAD
@@ -83,7 +84,7 @@ def roles(trace: Trace) -> Chart:
             legendgroup=escape_text(span.role),
             showlegend=span.role not in shown,
             marker={
-                "color": DOWN if dead else role_style(span.role).colour,
+                "color": DOWN if dead else styles[span.role].colour,
                 "pattern": {"shape": "x" if dead else ""},
                 "line": {"color": "white", "width": 1},
             },
@@ -91,7 +92,7 @@ def roles(trace: Trace) -> Chart:
             hovertext=[escape_text(label)],
             textposition="inside",
             textangle=0,
-            textfont={"color": "white" if dead else role_style(span.role).ink},
+            textfont={"color": "white" if dead else styles[span.role].ink},
             insidetextanchor="middle",
             hovertemplate=f"%{{y}}: %{{hovertext}}<br>{span.until_ms - span.since_ms:,.0f} ms"
             "<extra></extra>",
@@ -168,6 +169,13 @@ def _role_spans(trace: Trace) -> list[_Span]:
     return spans
 
 
+def _role_styles(spans: list[_Span]) -> dict[str, RoleStyle]:
+    """The style of each role, as in the cluster view."""
+    ordered = sorted(spans, key=lambda span: span.since_ms)
+    roles = list(dict.fromkeys(span.role for span in ordered if span.role != DEAD))
+    return {role: role_style(role, roles) for role in roles}
+
+
 def _role_counts(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     """Plot the number of nodes in each role over time."""
     changes: dict[float, Counter[str]] = {}
@@ -184,8 +192,9 @@ def _role_counts(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     }
     final = ", ".join(f"{row[-1]} {role}" for role, row in counts.items() if row[-1])
     figure = figure_of("Roles", f"at the end of the run: {final}", "Nodes", trace)
+    styles = _role_styles(spans)
     for role, row in counts.items():
-        color = DOWN if role == DEAD else role_style(role).colour
+        color = DOWN if role == DEAD else styles[role].colour
         figure.add_scatter(
             x=[seconds(at_ms) for at_ms in (*moments, end_ms)],
             y=[*row, row[-1]],

@@ -117,15 +117,23 @@ function hashOf(name) {
 
 export const leads = (role) => PALETTE.leads.includes(role);
 
-export function roleStyle(role) {
-  if (role === null || Object.hasOwn(PALETTE.roles, role)) return role === null ? PALETTE.noRole : PALETTE.roles[role];
-  const { colours: colors, bodies } = PALETTE;
-  const number = hashOf(role);
-  const color = colors[number % colors.length];
-  const [sides, turn, scale] = bodies[Math.floor(number / colors.length) % bodies.length];
-  const ink = luminance(toRgb(color)) < 0.4 ? "#ffffff" : "#14181d";
-  PALETTE.roles[role] = { colour: color, ink, sides, turn, scale };
-  return PALETTE.roles[role];
+// The color and shape of a role, as in `role_style` in palette.py. `roles` has the run's roles in order of appearance.
+export function roleStyle(role, roles = []) {
+  if (role === null) return PALETTE.noRole;
+  const first = roles.slice(0, PALETTE.colours.length);
+  const taken = new Set();
+  for (const earlier of first.slice(0, Math.max(0, first.indexOf(role))))
+    taken.add(styleAvoiding(earlier, taken).colour);
+  return styleAvoiding(role, taken);
+}
+
+function styleAvoiding(role, taken) {
+  const { roles, otherRoles, reserved, colours: colors } = PALETTE;
+  if (Object.hasOwn(roles, role)) return roles[role];
+  let number = hashOf(role) % otherRoles.length;
+  while (reserved.includes(number) || taken.has(otherRoles[number].colour))
+    number = (number + colors.length + 1) % otherRoles.length;
+  return otherRoles[number];
 }
 
 let stylesInUse = 0;

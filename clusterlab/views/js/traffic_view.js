@@ -141,7 +141,7 @@ class TrafficView {
     this.legend = scene.design ? designLegend() : legend();
     this.legend.root.hidden = Boolean(scene.telemetry || scene.fleet);
     this.scores = scene.design || scene.fleet ? scorePanel((message) => this.replay(message)) : null;
-    this.message = html("p", { class: "cl-verdict", role: "status" });
+    this.message = html("p", { class: "cl-trafficverdict", role: "status" });
     this.summary = html("p", { class: "cl-spoken" });
     [this.stage, this.charts] = [{ root: html("div") }, { root: html("div") }];
     const parts = [this.task?.root, this.message, this.controls.root, this.scores?.root, this.stage.root, this.summary];

@@ -113,7 +113,7 @@ export class TraitorPanel extends GameControls {
     const sends = receivers.map((dst) => button("send", dst, `Send the edited message to ${dst}`, () => send(dst)));
     this.list.replaceChildren(
       html("div", { class: "cl-movestitle" }, `Edit ${message.type}`, back),
-      html("div", { class: "cl-fields" }, ...rows.flatMap(({ cells }) => cells)),
+      html("div", { class: "cl-draftfields" }, ...rows.flatMap(({ cells }) => cells)),
       html("div", { class: "cl-transport" }, "Send to", ...sends),
     );
     this.list.scrollTop = 0;

@@ -66,7 +66,7 @@ export class SpaceTimeDrawing {
       const at = y.get(lane.node.name);
       if (!lane.node.client) this.drawEpochs(view, lane, at);
       each(lane.spans, left, right, now, (span, from, to) =>
-        this.drawSpan(c, theme, span, Math.max(x(from), GUTTER - 4), x(to), at, thick, lane),
+        this.drawSpan(c, theme, span, Math.max(x(from), GUTTER - 4), x(to), at, thick, lane, history.model.roles),
       );
       const { operations } = lane; // sequential, so they are also sorted by end time
       let drawn = -Infinity;
@@ -99,8 +99,8 @@ export class SpaceTimeDrawing {
     });
   }
 
-  drawSpan(c, theme, { health, role }, from, to, at, thick, { node }) {
-    const line = node.client ? theme.line : forBackground(roleStyle(role).colour, theme);
+  drawSpan(c, theme, { health, role }, from, to, at, thick, { node }, roles) {
+    const line = node.client ? theme.line : forBackground(roleStyle(role, roles).colour, theme);
     const width = node.client ? 1.5 : leads(role) ? thick * 1.7 : thick;
     if (health === "dead") strokeLine(c, { line: theme.muted, alpha: 0.5, dash: [2, 5] }, [from, at], [to, at]);
     else strokeLine(c, { line, width, dash: health === "paused" ? [2, 3] : [] }, [from, at], [to, at]);

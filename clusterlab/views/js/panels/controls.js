@@ -149,7 +149,7 @@ export class Status {
     while (this.waiting.size > 4) this.waiting.delete(this.waiting.keys().next().value);
   }
 
-  // Replace an announcement that is no longer accurate, whether it is waiting or on display.
+  // Replace an announcement that is no longer accurate, whether it is waiting or on display. An empty text removes it.
   revise(key, text) {
     if (this.waiting.has(key)) this.waiting.set(key, text);
     if (this.shown.has(key) && this.shown.get(key) !== text) this.writeAnnouncements(this.shown.set(key, text));
@@ -174,8 +174,8 @@ export class Status {
   }
 
   writeAnnouncements(announcements) {
-    const text = [...announcements.values()].join("; ");
-    this.writeEvents(text.endsWith("…") ? text : `${text}.`);
+    const text = [...announcements.values()].filter(Boolean).join("; ");
+    this.writeEvents(!text || text.endsWith("…") ? text : `${text}.`);
     this.shown = announcements;
   }
 

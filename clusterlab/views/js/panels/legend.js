@@ -71,7 +71,7 @@ export class Legend {
         .map(([, d, style, words]) => item(svg("path", { class: style, d }), words(history)));
     this.nodes.replaceChildren(
       ...roles.map((role) =>
-        item(svg("path", { d: bodyPath(roleStyle(role), 6), fill: roleStyle(role).colour }), role),
+        item(svg("path", { d: bodyPath(roleStyle(role, roles), 6), fill: roleStyle(role, roles).colour }), role),
       ),
       ...[...Map.groupBy(types, messageStyle)].map(([appearance, names]) => {
         const fill = forBackground(appearance.colour, theme);

@@ -8,6 +8,7 @@ import { shortenAll } from "../topology/shorten.js";
 const DRAW_EVERY_MS = 90;
 const DRAW_SHARE = 8; // the pause after a redraw, as a multiple of the time that the redraw took
 const VALUE_CHARS = 43; // the kernel shortens longer values
+const SHORTENED_MIN = 12; // characters; with fewer, the start and the end of a value say nothing
 const CHAR_WIDTH = 7.3;
 const CELL_PADDING = 32; // px, including the mark for a change
 const COLUMNS_MAX = 7; // with more nodes, nodes are rows instead of columns
@@ -121,7 +122,11 @@ export class StatePanel {
     this.body.hidden = !known;
     if (!known) return;
     const nodes = this.values.at(seq);
-    const names = [...nodes.keys()].filter((name) => this.clients.checked || !this.view.model.nodes.get(name)?.client);
+    const { model } = this.view;
+    const ordered = new Set([...model.servers, ...model.clients, ...nodes.keys()]); // as in the picture
+    const names = [...ordered].filter(
+      (name) => nodes.has(name) && (this.clients.checked || !model.nodes.get(name)?.client),
+    );
     this.offer(names);
     const shown = names.map((name) => ({ name, ...nodes.get(name) }));
     this.newest = Math.max(this.values.from, ...shown.map((node) => node.seq)); // older changes aren't marked
@@ -226,6 +231,7 @@ export class StatePanel {
         "data-changed": changed,
         "data-differs": differs,
         title: value?.whole,
+        style: texts && "max-width: none", // these texts are already shortened
       },
       changed ? html("i", {}, "● ") : null,
       text,
@@ -356,11 +362,16 @@ const tableOf = (kind, caption, head, rows) =>
   );
 
 // If a column of this width would cut different values of a field to the same text, return shorter texts that differ.
+// They may need a wider column.
 function distinctTexts(nodes, field, width) {
   const chars = Math.min(VALUE_CHARS, Math.floor((width - CELL_PADDING) / CHAR_WIDTH));
   const values = [...new Set(nodes.map((node) => node.fields.get(field)?.whole).filter(Boolean))];
   const starts = new Set(values.map((value) => value.slice(0, chars)));
-  return starts.size < values.length ? shortenAll(values, chars) : null;
+  if (starts.size === values.length) return null;
+  for (let length = Math.max(chars, SHORTENED_MIN); ; length++) {
+    const texts = shortenAll(values, length);
+    if (length === VALUE_CHARS || ![...texts.values()].some((text) => /~\d+$/.test(text))) return texts;
+  }
 }
 
 // Patch `old` to match `fresh`. Touching only the differences keeps the focus and avoids most layout work.

@@ -287,6 +287,7 @@ function onState(model, r, announce) {
   const change = /^\w+ed an? /.test(role) ? role : `became ${role}`;
   // The epoch in which the node took its role would now contradict the node's label.
   if (!changed) return announce?.(`role ${r.node}`, `${r.node} ${change}`, true);
+  announce?.(`role ${r.node}`, "", true); // so would its previous role
   // Don't announce "bank became bank" when a node that is named after its role restarts.
   const isNotable = leads(role) || (node.changes > 1 && role !== r.node);
   if (isNotable) announce?.(`role ${r.node}`, `${r.node} ${change}${inEpoch}`);

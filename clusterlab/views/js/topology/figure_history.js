@@ -16,9 +16,9 @@ class FigureHistory {
     this.peers = drawings?.peers ?? []; // the servers that are drawn in rows
     this.reached = 0; // the figures are known for the events before this one
     this.changes = new Map(); // name -> [seq, figures], in order
-    this.arrows = new Map(); // "src dst" -> [src, dst], for every arrow that was ever declared
-    this.onlyArrows = true;
     // What the figures have needed so far. These only grow, so that the layout stays calm.
+    this.arrows = new Map(); // "src dst" -> [src, dst], for every arrow that labels and cards must keep clear of
+    this.onlyArrows = true;
     this.kinds = new Set(); // the kinds of the peers' figures
     this.columns = new Map(); // key -> the width of the peers' figures, apart from logs
     this.logs = { chars: 0, epochDigits: 0, length: 0, writers: [] };

@@ -25,7 +25,7 @@ export class Links {
   drawPlan(layout) {
     this.boxes.replaceChildren(
       ...layout.boxes.flatMap(({ name, x, y, width, height }) => [
-        svg("rect", { class: "cl-region", x, y, width, height, rx: 12 }),
+        svg("rect", { class: "cl-regionbox", x, y, width, height, rx: 12 }),
         svg("text", { class: "cl-regionname", x: x + 12, y: y + 18, text: fit(name, Math.floor(width / 8)) }),
       ]),
     );
@@ -58,9 +58,7 @@ export class Links {
 
   draw(model) {
     const { places, layout } = this.stage;
-    const arrows = [...this.stage.figureHistory.arrows.values()].filter(
-      ([a, b]) => a !== b && !this.stage.isPartitioned(a, b),
-    );
+    const arrows = this.stage.arrows.filter(([a, b]) => a !== b && !this.stage.isPartitioned(a, b));
     const lines = (this.stage.figureHistory.arrows.size ? [] : this.pairs(model)).map(([a, b]) => {
       const routes = layout.bulge ? [this.stage.routeOf(a, b), this.stage.routeOf(b, a)] : null;
       return svg("path", {

@@ -241,7 +241,7 @@ export class NodeData {
       else if (table)
         shapes.push(
           stripe(name, row, table),
-          ...heading(name, model.nodes.get(name), names.get(name), table.left, row.y),
+          ...heading(name, model.nodes.get(name), names.get(name), table.left, row.y, model.roles),
         );
       else shapes.push(this.bandShape(name, row));
       for (const [key, column] of columns) {
@@ -269,7 +269,7 @@ export class NodeData {
       const { left, y } = table.tallies[i];
       const shapes = FIGURES.quorum.shapes(group, FIGURES.quorum.width(group, context), context);
       return [
-        ...heading(`tally ${node.name}`, node, names.get(node.name), left, y),
+        ...heading(`tally ${node.name}`, node, names.get(node.name), left, y, model.roles),
         ...onStage(shapes, node.name, "quorum", left + x - table.left, y - COMPACT_HEIGHT / 2, 1, node.dead),
       ];
     });
@@ -400,8 +400,8 @@ function stripe(name, { y, lift }, { left, right, pitch }) {
 }
 
 // A small copy of a node, and its name.
-function heading(key, { role, dead }, text, left, y) {
-  const style = roleStyle(role);
+function heading(key, { role, dead }, text, left, y, roles) {
+  const style = roleStyle(role, roles);
   const d = dead ? "M-4 -4 L4 4 M4 -4 L-4 4" : leads(role) ? SMALL_CROWN : bodyPath(style, 5.5);
   return [
     { key: `role ${key}`, kind: dead ? "lane" : "role", x: left + 8, y, d, color: style.colour },

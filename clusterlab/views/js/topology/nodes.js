@@ -104,7 +104,7 @@ export class Nodes {
   }
 
   draw(data, node, parts, radius) {
-    const style = roleStyle(node.role);
+    const style = roleStyle(node.role, data.stage.model.roles);
     const starting = node.dead && node.starting;
     const plain = node.dead || node.client;
     const descriptions = [

@@ -75,6 +75,7 @@ export class Stage {
     this.moves = new Map(); // name -> [from, to]
     this.sides = new Map(); // name -> index of its side of the partition
     this.routes = new Map(); // "src dst" -> route, cached while no node moves
+    this.arrows = []; // [src, dst] for each arrow among the figures on display
     this.walls = []; // each wall as a list of points
     this.known = new Set(); // "src dst" for every pair of nodes that communicate
     this.arrangement = null;
@@ -127,8 +128,17 @@ export class Stage {
     this.seen = seen;
     if (changed) this.arrange(model, width, height, reducedMotion);
     if (!this.data.update(model, this.view.cursor.seq, this.view.clock.shown, reducedMotion) && !changed) return;
+    this.updateArrows();
     this.nodes.update(this, this.busyRoutes());
     this.links.leaveGaps();
+  }
+
+  updateArrows() {
+    const arrows = [...this.data.figures].flatMap(([name, own]) =>
+      own.filter(({ kind }) => kind === "arrow").map(({ to }) => [name, to]),
+    );
+    this.rewire ||= String(arrows) !== String(this.arrows);
+    this.arrows = arrows;
   }
 
   // In a cell or on a page, the stage grows until its figures fit at full size. A panel sets the height itself.
@@ -192,7 +202,8 @@ export class Stage {
     const others = cluster.servers.length - peers.length;
     const automatic = this.corner.chosen === AUTO && !isGrouped;
     // Arrows are easiest to follow with the data next to the nodes, as long as there is room for cards around them.
-    const hasRoom = figureHistory.onlyArrows || (width >= RING_WITH_CARDS && peers.length <= 6);
+    const cardsMax = figureHistory.kinds.has("ring") ? 2 : 6; // a hash ring makes a card tall
+    const hasRoom = figureHistory.onlyArrows || (width >= RING_WITH_CARDS && peers.length <= cardsMax);
     const inCards =
       peers.length < (needs.hasLogs ? 1 : 2) || !figureHistory.kinds.size || (figureHistory.arrows.size > 0 && hasRoom);
     let layout;
