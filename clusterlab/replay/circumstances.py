@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Any
 
-from clusterlab.core.faults import DropMessage, Heal, Isolate, Link, Partition, Restart
+from clusterlab.core.faults import DropMessage, Fault, Heal, Isolate, Link, Partition, Restart
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.trace_events import AnyEvent, DropEvent, fault_of
 from clusterlab.core.values import equal
@@ -33,6 +33,33 @@ def trigger(event: AnyEvent) -> Cause:
     if src == WORLD:
         return cause("asked", event, node=node, message=getattr(message, "operation", message))
     return cause("received", event, node=node, message=message, src=src)
+
+
+def describe_fault(fault: Fault) -> str:
+    """Like `Fault.describe`, but say if a disk is lost, or a link is blocked or only delayed."""
+    match fault:
+        case Restart(disk="lose"):
+            return f"{fault.describe()} with an empty disk"
+        case Link(src, dst, block=True):
+            return f"The link from {src} to {dst} is blocked"
+        case Link(src, dst, loss=None, duplicate=None, reorder=None) if fault.delay_ms:
+            return f"The link from {src} to {dst} now has a delay of {_span(fault.delay_ms)}"
+    return fault.describe()
+
+
+def _span(range_ms: Iterable[float]) -> str:
+    return f"{' to '.join(dict.fromkeys(f'{ms:,g}' for ms in range_ms))} ms"
+
+
+def injected_delay(history: StepHistory, src: NodeId, dst: NodeId, seq: int) -> str | None:
+    """Return the delay that a fault has given a link, in words."""
+    for event in history.faults(seq):
+        match event.fault:
+            case Heal():
+                break
+            case Link() as link if (link.src, link.dst) == (src, dst):
+                return _span(link.delay_ms) if link.delay_ms else None
+    return None
 
 
 def outage(history: StepHistory, node: NodeId, seq: int) -> Cause | None:

@@ -18,7 +18,15 @@ from clusterlab.replay import aspects, why, why_replicas, why_results
 from clusterlab.replay.agreement import OUTPUTS, STEPS
 from clusterlab.replay.causes import Cause, cause
 from clusterlab.replay.changes import fields_of, glimpse
-from clusterlab.replay.circumstances import absence, is_routine, outage, sender_of, timeout, trigger
+from clusterlab.replay.circumstances import (
+    absence,
+    describe_fault,
+    is_routine,
+    outage,
+    sender_of,
+    timeout,
+    trigger,
+)
 from clusterlab.replay.data_flow import leaves
 from clusterlab.replay.disclosure import Disclosure, is_puzzle
 from clusterlab.replay.drawings import OBSERVER, Drawings
@@ -256,7 +264,7 @@ class Explainer:
         if event.kind in OUTPUTS and event.cause is not None:
             return self._step(self.trace[event.cause])
         if event.fault is not None:
-            return f"{event.fault.describe()}. Why?", [cause("injected", event)]
+            return f"{describe_fault(event.fault)}. Why?", [cause("injected", event)]
         return self._step(event)
 
     def _step(self, event: AnyEvent) -> Found:

@@ -99,6 +99,8 @@ def promotion(history: StepHistory, state: AnyEvent) -> list[Cause]:
         return [cause("became", began, **facts), *timers[:1], *rest]
     is_direct = silence is not None and silence.event is began
     kind = "took over" if is_direct else "succeeded" if fault else "suspected"
+    if kind == "succeeded" and deposed == [node]:
+        kind = "leads again"
     lead = cause(
         kind, began, **facts, running=silence and not silence.facts["why"] and silence.facts["peer"]
     )

@@ -6,6 +6,7 @@ from contextlib import suppress
 from itertools import islice, product
 from typing import Any, NamedTuple
 
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Buy, Get, Put
@@ -15,6 +16,7 @@ from clusterlab.replay import aspects
 from clusterlab.replay.causes import Cause, cause
 from clusterlab.replay.changes import fields_of
 from clusterlab.replay.circumstances import (
+    injected_delay,
     loss,
     obstacle,
     sender_of,
@@ -294,8 +296,22 @@ def _parties(
                 yield field_set(step, field, item)
 
 
+def _lost_copies(history: StepHistory, write: Served, end: int) -> list[Cause]:
+    """Return the restarts up to an event that took a write out of a log, oldest first."""
+    operation, found = write.operation, []
+    for restart in history.faults(end)[::-1]:
+        if restart.kind == "restart" and restart.seq > write.invoked.seq:
+            servers, node = history.servers_at(restart.seq - 1), restart.node or ""
+            holders = [name for name in servers if _holds(servers[name], operation)]
+            if node in holders and not _holds(history.step_of(restart).after, operation):
+                holders.remove(node)
+                facts = {"node": node, "operation": operation, "holders": holders}
+                found.append(cause("lost copy", restart, **facts, why=trigger(restart)))
+    return found
+
+
 def _gap(history: StepHistory, write: Served, dst: NodeId, end: int) -> Cause | None:
-    """Return why a write hadn't reached a server by an event, or None if it may have."""
+    """Return why a server didn't have a write at an event, or None if it may have had it."""
     src, operation = write.server, write.operation
     if not isinstance(operation, Buy | Put):
         return None
@@ -305,6 +321,9 @@ def _gap(history: StepHistory, write: Served, dst: NodeId, end: int) -> Cause | 
         names = (operation.key, getattr(operation, "seat", operation.key))
         return leaves(_value_of(operation)) <= found and not found.isdisjoint(names)
 
+    own = [one for one in _lost_copies(history, write, end) if one.facts["node"] == dst]
+    if own and not _holds(history.node_at(dst, end), operation):
+        return own[-1]
     events = history.trace.events[write.invoked.seq : end + 1]
     servers = history.trace.meta.get("servers", ())
     ends = [e for e in events if e.kind in ("deliver", "drop") and e.node == dst]
@@ -320,7 +339,8 @@ def _gap(history: StepHistory, write: Served, dst: NodeId, end: int) -> Cause | 
         return cause("missed", drop, src=src, dst=dst) if is_down else loss(history, drop)
     sends = [e for e in events if e.kind == "send" and (e.node, e.data["dst"]) == (src, dst)]
     if update := next(filter(carries, sends), None):
-        return cause("in flight", update, src=src, dst=dst)
+        delay = injected_delay(history, src, dst, update.seq)
+        return cause("in flight", update, src=src, dst=dst, delay=delay)
     later = [e.seq for e in history.faults(end)[::-1] if e.seq > write.reply.seq]
     faults = (obstacle(history, src, dst, seq) for seq in (write.reply.seq, *later))
     fault = next(filter(None, faults), None)
@@ -415,22 +435,42 @@ def _dropped_order(history: StepHistory, other: Served, sale: Served) -> Cause |
 def _lost(history: StepHistory, write: Served, event: AnyEvent, text: str) -> list[Cause]:
     end = cause("reported", event, text=text.rstrip("."))
     facts = {"node": write.server, "operation": write.operation}
-    acknowledged = _acknowledgment(history, write)
+    copies = _lost_copies(history, write, event.seq)
+    was_copied = any(one.facts["holders"] or one.facts["node"] != write.server for one in copies)
+    acknowledged = _sale(write) if was_copied else _acknowledgment(history, write)
+    for copy in copies:
+        if led := _led_without(history, copy, event.seq):
+            lead = cause("led without it", **copy.facts, status=led.data)
+            return [lead, acknowledged, copy, end]
     own = leaders_at(history, write.reply.seq).get(write.server)
     for leader, state in reversed(leaders_at(history, event.seq).items()):
         is_successor = own is not None and state.seq > own.seq and leader != write.server
         if is_successor and (gap := _gap(history, write, leader, event.seq - 1)):
             kind = "write lost" if state.seq > write.reply.seq else "written too late"
-            took_over = promotion(history, state)[0]
+            # What became of the write after a takeover can't be why the leader started without it.
+            why = _gap(history, write, leader, state.seq) if kind == "write lost" else gap
+            if why is None:
+                continue
+            took_over, fault = promotion(history, state)[0], why.facts.get("why", why)
             if kind == "written too late" and gap.kind == "not stored":
-                kind, gap = "written unaware", took_over.facts.get("fault") or gap
-            lead = cause(kind, **facts, leader=leader, status=state.data, why=gap)
-            fault = gap.facts.get("why", gap)
+                kind, why = "written unaware", took_over.facts.get("fault")
+                fault = why or gap
+            lead = cause(kind, **facts, leader=leader, status=state.data, why=why)
             if counted := [one for one in result(history, write) if one.kind == "counted"]:
                 lead = cause("lost although counted", **lead.facts, commit=counted[0])
-                return [lead, acknowledged, took_over, end]
-            return [lead, acknowledged, *filter(None, [fault]), took_over, end]
-    return [end, acknowledged, *violation(history, event, text)[1:]]
+                return [lead, acknowledged, *copies, took_over, end]
+            return [lead, acknowledged, *copies, *filter(None, [fault]), took_over, end]
+    return [end, acknowledged, *(copies or violation(history, event, text)[1:])]
+
+
+def _led_without(history: StepHistory, copy: Cause, end: int) -> AnyEvent | None:
+    """Return the event at which a node that had lost its copy of a write led without it."""
+    assert copy.event is not None
+    node, operation = copy.facts["node"], copy.facts["operation"]
+    for event in history.trace.events[copy.event.seq : end + 1]:
+        if event.kind == "state" and event.node == node and event.data.get("role") in LEADER_ROLES:
+            return None if _holds(history.node_at(node, event.seq), operation) else event
+    return None
 
 
 def _stale(history: StepHistory, read: Served) -> list[Cause]:

@@ -17,7 +17,7 @@ from clusterlab.core.spec import Buy, Get, Put
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.causes import Cause
 from clusterlab.replay.changes import glimpse
-from clusterlab.replay.circumstances import trigger
+from clusterlab.replay.circumstances import describe_fault, trigger
 from clusterlab.replay.deciding import Decision, Meaning
 from clusterlab.replay.disclosure import Disclosure, Level
 from clusterlab.replay.own_decisions import deed_of
@@ -105,6 +105,7 @@ CLAUSES = {
     "became": "{node} became {status:a role} because {why}",
     "took over": "{node} took over as {status:role} because {silence}{fault:aside}",
     "succeeded": "{node} took over as {status:role} after {fault:named}, because {why}",
+    "leads again": "{node} became {status:role} again after {fault}, because {why}",
     "suspected": "{node} became {status:a role} because {why}, after a timeout: {silence:named}"
     "{running:, although % was running}",
     "still leads": "{node} still acts as {status:role} because news of {rival}'s takeover can't "
@@ -210,7 +211,8 @@ CLAUSES = {
     "slip": "your {frame.function.__name__} on {node} {frame:deed}: {why:named}",
     "held": "{node}'s {name} was {value:value} (since {why:named})",
     "alone": "{sale:named} before any other server had a copy, because {why}",
-    "in flight": "{src}'s update to {dst} was still in flight",
+    "in flight": "{src}'s update to {dst} was still in flight{delay:, on a link with a delay of %}",
+    "lost copy": "{node} lost its copy of {operation:order} when {why}",
     "not sent": "{src} had sent {dst} no update about it{why:, and %}",
     "missed": "{dst} was down when {src}'s update arrived",
     "crashed first": "{src} crashed before it had told {dst}",
@@ -223,13 +225,15 @@ CLAUSES = {
     "both sold": "{first:named}, and {second:named}, but no deciding cause was found",
     "write lost": "{operation:ticket} was lost because {leader} took over as {status:role} "
     "without a copy of it: {why:named}",
+    "led without it": "{operation:ticket} was lost because {why:named}, and then acted as "
+    "{status:role} without it{holders:, although % had a copy}",
     "lost although counted": "{commit:named}, but {leader} could still take over without it",
     "written too late": "{operation:ticket} was lost because {leader} had already taken over as "
     "{status:role} and got no copy in time: {why:named}",
     "written unaware": "{operation:ticket} was lost because {node} didn't yet know that {leader} "
-    "had taken over as {status:role} after {why:named}",
-    "stale": "{node} returned the old value {value:value} from its own replica, which "
-    "{operation:order} hadn't reached: {why:named}",
+    "had taken over as {status:role}{why: after %}",
+    "stale": "{node} returned the old value {value:value} from its own replica, which didn't have "
+    "{operation:order}: {why:named}",
 }
 """What each kind of cause says. `_FORMATS` and `Wording.format_field` explain the formats."""
 
@@ -318,7 +322,7 @@ _FORMATS: dict[str, Callable[[Any], str]] = {
     "a role": with_article,
     "epoch": _epoch_name,
     "in": lambda state: f" in {_epoch_name(state)} {state['epoch']}" if state.get("epoch") else "",
-    "fault": lambda fault: fault.describe(),
+    "fault": describe_fault,
     "deed": lambda frame: deed_of(frame) or "changes nothing",
 }
 

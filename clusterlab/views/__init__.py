@@ -98,7 +98,7 @@ def watch(
 def show(what: Verdict) -> IntervalChart | CycleChart: ...
 @overload
 def show(
-    what: Trace | HasViolation | Diagnosis,
+    what: Trace | BaseCluster | HasViolation | Diagnosis,
     nodes: Iterable[Node] = ...,
     layout: LayoutName = ...,
     unfold: Sequence[Part] = ...,
@@ -108,7 +108,7 @@ def show(
     path: Iterable[int] | None = ...,
 ) -> ClusterView: ...
 def show(
-    what: Trace | HasViolation | Diagnosis | Verdict,
+    what: Trace | BaseCluster | HasViolation | Diagnosis | Verdict,
     nodes: Iterable[Node] = (),
     layout: LayoutName = "auto",
     unfold: Sequence[Part] = (),
@@ -130,7 +130,8 @@ def show(
         ])
 
     Args:
-        what: A trace, a report or counterexample with a violation, a diagnosis, or a verdict.
+        what: A trace, a cluster, a report or counterexample with a violation, a diagnosis, or a
+            verdict.
         nodes: For a trace that was loaded from a file, the nodes that the cluster started with. If
             you omit this argument, the view can show only the fields that were saved to disk, and
             an older file has no figures.
@@ -163,6 +164,7 @@ def show(
         return IntervalChart(what)
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
 
+    what = what.trace if isinstance(what, BaseCluster) else what
     trace = _trace_of(what, nodes)
     if path is not None:
         trace, chapters = with_path(trace, list(path)), chapters or []
@@ -238,7 +240,7 @@ def svg_of(what: object) -> str | None:
 
 
 def save_html(
-    what: Trace | HasViolation | Diagnosis,
+    what: Trace | BaseCluster | HasViolation | Diagnosis,
     path: str | os.PathLike[str],
     nodes: Iterable[Node] = (),
     *,
@@ -248,7 +250,7 @@ def save_html(
     """Write a replay to one HTML file that works in any browser, without a kernel or a network.
 
     Args:
-        what: A trace, a report or counterexample with a violation, or a diagnosis.
+        what: A trace, a cluster, a report or counterexample with a violation, or a diagnosis.
         path: The file to write.
         nodes: The nodes that the cluster started with, as in `show`.
         chapters: Pairs of an anchor and a caption, as in `show`.
@@ -263,6 +265,7 @@ def save_html(
     """
     from clusterlab.views.page import save  # noqa: PLC0415 - only needed here
 
+    what = what.trace if isinstance(what, BaseCluster) else what
     trace = _trace_of(what, nodes)
     return save(
         trace,

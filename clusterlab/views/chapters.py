@@ -24,6 +24,7 @@ from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, StateEvent, endpoints
+from clusterlab.replay.circumstances import describe_fault
 from clusterlab.views.records import type_of
 
 Anchor: TypeAlias = str | Callable[[AnyEvent], object]
@@ -119,6 +120,7 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
     chapters: list[Chapter] = []
     roles: dict[str | None, object] = {}
     active = ActiveFaults()
+    leader: str | None = None
     for event in trace:
         if event.kind == "send" and not chapters and event.data["dst"] != WORLD:
             text = f"{event.node} sends the first message, {type_of(event.data['msg'])}."
@@ -127,12 +129,13 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
             and _takes_new_role(event, roles)
             and event.data.get("role") in LEADER_ROLES
         ):
-            text = f"{event.node} becomes {event.data.get('title') or event.data['role']}."
+            again, leader = " again" if event.node == leader else "", event.node
+            text = f"{event.node} becomes {event.data.get('title') or event.data['role']}{again}."
         elif event.kind == "error":
             text = f"{event.node} crashes because its code raised an exception."
         elif (fault := event.fault) is not None and _deserves_chapter(fault, active):
             active.add(fault)
-            text = f"{fault.describe()}."
+            text = f"{describe_fault(fault)}."
         else:
             continue
         if event.kind in ("kill", "error"):

@@ -26,6 +26,8 @@ REPLAY_S = 10.0
 """The time budget for counting the decisions of a recorded run."""
 SAVED_MAX = 60
 """The most chapters whose answers a page stores."""
+SAVED_DAMAGE_MAX = 20
+"""The most moments of each kind of damage whose answers a page stores."""
 OWN_CAUSES_MAX = 3
 _PROTOCOLS = ("clusterlab.protocols", "clusterlab.course")
 _OUTPUT_CALLS = frozenset(("print", "debug", "info", "warning", "error"))
@@ -104,13 +106,17 @@ class Explanations:
         return {"type": "why", "to": request["view"], "number": request["number"], **answer}
 
     def saved(self, seqs: Iterable[int], *, source: bool) -> list[dict[str, Any]] | None:
-        """Return the answers at a page's chapters. A page never includes an exercise's solution."""
+        """Return the answers at a page's chapters and damage. They never quote a solution."""
         if not self._can_answer:
             return None
         disclosure = Disclosure(shows_users_code=source)
+        asked = set(sorted(set(seqs))[-SAVED_MAX:])
+        marks = [mark for mark in damage_in(self._trace) if mark.amount > 0]
+        for kind in {mark.kind for mark in marks}:
+            asked.update([mark.seq for mark in marks if mark.kind == kind][-SAVED_DAMAGE_MAX:])
         answers = [
             {**self._answer({"ask": "event", "seq": seq}, disclosure), "chapter": seq}
-            for seq in sorted(set(seqs))[-SAVED_MAX:]
+            for seq in sorted(asked)
         ]
         return answers or None
 

@@ -81,7 +81,9 @@ def _label_chars(label: str) -> int:
     """Return the number of characters that a label needs to be readable."""
     if "=" not in label and len(label) <= WHOLE_CHARS:
         return len(label)
-    return min(LABEL_CHARS_MAX, len(without_key(label) if len(label) > LABEL_CHARS_MAX else label))
+    if len(label) <= LABEL_CHARS_MAX:
+        return len(label)
+    return min(LABEL_CHARS_MAX, max(label.find("="), len(without_key(label))))  # key or value
 
 
 def has_overwritten(log: FigureJson) -> bool:

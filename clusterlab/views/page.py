@@ -236,7 +236,7 @@ def replay_page(
 ) -> str:
     """Return an HTML page that replays a trace, below a title and some paragraphs of text.
 
-    Unless `source` is None, the page answers "Why?" at its chapters, as `save_html` describes.
+    Unless `source` is None, the page answers "Why?" about its chapters and its damage.
     """
     state = State.of(trace)
     drawings = Drawings(trace)

@@ -10,6 +10,7 @@ from itertools import count
 
 VALUE_MIN = 4
 """A shorter value says too little without its key."""
+_LETTERS = str.maketrans("0123456789", "abcdefghij")
 
 
 def without_key(label: str) -> str:
@@ -18,23 +19,40 @@ def without_key(label: str) -> str:
     return value if len(value) >= VALUE_MIN else label
 
 
+def _digits(text: str) -> int:
+    return len(text) - len(text.rstrip("0123456789"))
+
+
 def _shortenings(label: str, length: int) -> Iterator[str]:
     """Yield ways to write a label in `length` characters, best first.
 
-    A number at the end is the last thing to go.
+    A number at the end is the last thing to go. A long key keeps its end too, or `order19=paid`
+    would become `order1…`, which reads as another key.
     """
-    digits = min(len(label) - len(label.rstrip("0123456789")), length - 2)
+
+    def cut(text: str, tail: int) -> str:
+        short = f"{text[: length - 1 - tail]}…{text[len(text) - tail :]}"
+        return text if len(text) <= length else short
+
+    digits = min(_digits(label), length - 2)
+    key, equals, value = label.partition("=")
+    if equals and len(key) + digits >= length - 1:
+        ending = max(1, _digits(key))
+        if len(value) >= VALUE_MIN:
+            yield cut(value, digits)
+        elif (tail := ending + 1 + len(value)) <= length - 2:
+            yield cut(label, tail)
+        yield cut(key, min(ending, length - 2))
     for tail in (digits, *range(length)):
         for text in (without_key(label), label):
-            cut = f"{text[: length - 1 - tail]}…{text[len(text) - tail :]}"
-            yield text if len(text) <= length else cut
+            yield cut(text, tail)
 
 
 def shorten_all(labels: Iterable[str], length: int) -> dict[str, str]:
     """Map each label to a text of at most `length` characters, which must be at least 2.
 
     Labels that would look the same move on to their next shortenings together. As a last resort,
-    they are numbered.
+    they get letters, because a number would read as a part of the key.
 
     >>> shorten_all(["cart=west:15", "cart=east:15", "x=1"], 6)
     {'x=1': 'x=1', 'cart=east:15': 'eas…15', 'cart=west:15': 'wes…15'}
@@ -46,11 +64,12 @@ def shorten_all(labels: Iterable[str], length: int) -> dict[str, str]:
         texts = {label: next(own) for label, own in shortenings.items() if label not in short}
         rivals = Counter([*texts.values(), *short.values()])
         short |= {label: text for label, text in texts.items() if rivals[text] == 1}
-    numbers = count(1)
+    numbers = count()
     for label in every:
         if label not in short:
-            numbered = (f"{label[: max(0, length - 1 - len(str(n)))]}~{n}" for n in numbers)
-            short[label] = next(text for text in numbered if text not in short.values())
+            marks = (str(number).translate(_LETTERS) for number in numbers)
+            marked = (f"{label[: max(0, length - 1 - len(mark))]}~{mark}" for mark in marks)
+            short[label] = next(text for text in marked if text not in short.values())
     return short
 
 

@@ -19,6 +19,8 @@ from clusterlab import (
     Raft,
     Timer,
     component,
+    draw,
+    durable,
     run_experiment,
     save_html,
     show,
@@ -33,6 +35,7 @@ from clusterlab.course.lab_21_bug_hunt.models import ForgetsCommitsAsCandidate
 from clusterlab.course.lab_29_caches.puzzles import stale_set
 from clusterlab.fuzz.fuzzer import run_seed
 from clusterlab.fuzz.targets import TARGETS
+from clusterlab.protocols.client import Reply
 from clusterlab.protocols.paxos import Propose, paxos_cluster
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.protocols.replication import Asynchronous
@@ -41,6 +44,7 @@ from clusterlab.replay.explainer import Explainer
 from clusterlab.replay.own_decisions import OwnDecisions
 from clusterlab.replay.probe import Probe
 from clusterlab.replay.step_history import StepHistory
+from clusterlab.views.chapters import automatic_chapters
 from clusterlab.views.damage import damage_in
 
 EXERCISES = [row["name"] for row in json.loads(TABLE.read_text(encoding="utf-8"))]
@@ -354,6 +358,74 @@ def test_a_lost_write_is_blamed_on_the_partition_although_a_copy_came_later():
     assert lost.facts["why"].kind == "partition"
 
 
+def damage_answers(trace):
+    marks = [mark for mark in damage_in(trace) if mark.amount > 0]
+    explainer = Explainer(StepHistory(trace), BEGINNER, None, marks)
+    return [explainer.reply({"ask": "event", "seq": mark.seq}) for mark in marks]
+
+
+def paused_primary():
+    """The primary freezes before it has sent a write, and sends it after the takeover."""
+    store = Cluster(Asynchronous.group(2, lag_ms=50), engine="sim")
+    store.run_until_leader()
+    store.add_client(Client("api", servers=("n1",)))
+    store.run(60)
+    store.invoke("api", Put("order19", "paid"))
+    store.pause("n1")
+    store.run(700)
+    store.resume("n1")
+    store.run(150)
+    return store
+
+
+def test_an_update_that_was_sent_after_the_takeover_is_no_cause():
+    [answer] = damage_answers(paused_primary().trace)
+    assert answer.parts[0]["text"].endswith("no update about it, and n1 was paused.")
+    assert "in flight" not in sentences(answer)
+
+
+class Shipped(Message):
+    log: tuple
+
+
+class Shipper(Node):
+    """The node `a` is always the primary, and overwrites the log of `b` with its own."""
+
+    log: tuple = durable(("start",))
+
+    def on_request(self, src, m):
+        self.log += (m.operation,)
+        self.send(src, Reply(m.serial, None))
+        self.send("b", Shipped(self.log))
+
+    def on_shipped(self, src, m):
+        self.log = m.log
+
+    def status(self):
+        return {"role": "primary" if self.id == "a" else "backup"}
+
+    def drawing(self):
+        return [draw.Log(self.log, committed=len(self.log))]
+
+
+def test_a_lost_disk_is_blamed_for_a_write_that_the_backup_had():
+    pair = Cluster([Shipper("a"), Shipper("b")], engine="sim")
+    pair.add_client(Client("api", servers=("a",)))
+    pair.invoke("api", Put("x", 1))
+    pair.run(50)
+    pair.kill("a")
+    pair.restart("a", disk="lose")
+    pair.invoke("api", Put("y", 2))
+    pair.run(50)
+    [answer] = damage_answers(pair.trace)
+    assert answer.parts[0]["text"] == (
+        "The write x=1 was lost because a restarted with an empty disk, and then acted as primary "
+        "without it, although b had a copy."
+    )
+    assert "before any other server" not in sentences(answer)
+    assert "a restarts with an empty disk." in [c.text for c in automatic_chapters(pair.trace)]
+
+
 def test_a_takeover_waits_for_a_timer_a_manager_or_a_witness():
     cluster = Cluster(Asynchronous.group(2, warm_up_ms=400), engine="sim")
     cluster.run_until_leader()
@@ -642,6 +714,12 @@ def test_a_page_has_the_users_code_only_on_request(tmp_path):
         assert "m.last_log_index = 1" in text
         assert ("my_secret" in text, "My own words" in text) == (source, source)
         assert "self.voted_for in" not in text
+
+
+def test_a_page_of_a_cluster_explains_damage_that_has_no_chapter(tmp_path):
+    store = paused_primary()
+    page = save_html(store, tmp_path / "run.html", chapters=[]).read_text(encoding="utf-8")
+    assert damage_answers(store.trace)[0].parts[0]["text"] in page
 
 
 def test_the_decisions_of_the_users_method_agree_with_the_replies():

@@ -34,6 +34,10 @@ def test_different_labels_stay_different_and_fit(case):
         (["x=precious"], 8, ["precious"]),
         (["x=precious", "y=precious"], 8, ["x=preci…", "y=preci…"]),
         (["replica-a", "replica-b"], 5, ["rep…a", "rep…b"]),
+        (["order5=paid", "order19=paid", "order20=paid"], 7, ["order5", "order19", "order20"]),
+        (["order5=paid", "order19=paid"], 5, ["ord…5", "or…19"]),
+        (["customer15=7", "customer7=8"], 10, ["custo…15=7", "custom…7=8"]),
+        (["order/5/state=paid", "order/6/state=paid"], 7, ["order~a", "order~b"]),
     ],
 )
 def test_what_distinguishes_the_labels_is_kept(labels, length, expected):

@@ -9,7 +9,7 @@ from clusterlab import Raft, check_exercise, show
 from clusterlab.protocols.paxos import Accepted, Acceptor, Promise, Proposal
 from clusterlab.views import explanations
 from clusterlab.views.page import replay_message
-from tests.replay.test_why import Mine, refusals, split_brain, stale_candidate
+from tests.replay.test_why import Mine, paused_primary, refusals, split_brain, stale_candidate
 
 
 def relay(screen, view):
@@ -96,7 +96,7 @@ def test_a_red_seat_and_a_crown_ask_and_a_cause_shows_its_moment(show_page):
 
 @pytest.mark.browser
 def test_a_saved_answer_follows_the_chapter(show_page):
-    view = show(trace := stale_candidate())
+    view = show(trace := paused_primary().trace)
     message = replay_message(trace)
     seqs = [chapter["seq"] for chapter in message["chapters"]]
     message["why"] = view._explanations.saved(seqs, source=False)
@@ -107,6 +107,10 @@ def test_a_saved_answer_follows_the_chapter(show_page):
         screen.button("next-chapter").click()
         screen.wait(600)
         screen.wait(600)
+    screen.page.locator("input[type=range]").first.press("End")
+    screen.wait(600)
+    screen.wait(600)
+    assert "order19=paid was lost because" in screen.page.locator(".cl-whylead").inner_text()
     assert screen.sent == []
     caption = screen.page.locator(".cl-chaptertext").inner_text()
     answer = {"parts": [{"text": caption}, {"text": "A cause."}], "listing": [], "others": []}

@@ -28,6 +28,11 @@ export class DamagePanel {
     return this.rows.get("lost")?.names[0] ?? "";
   }
 
+  // The marks behind the counters on display.
+  get current() {
+    return this.marks.slice(0, this.counted ?? 0).filter(({ kind, amount }) => amount > 0 && this.rows.get(kind).total);
+  }
+
   newRow(kind, names) {
     const count = pushButton({
       class: "cl-button cl-damagecount",

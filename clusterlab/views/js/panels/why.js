@@ -1,5 +1,5 @@
 // The "Why?" panel. It sends a question about the moment on display, and shows the answer (see replay/explainer.py).
-// `past.why` is true if a kernel can answer. In a saved page, it holds the answers for the chapters.
+// `past.why` is true if a kernel can answer. In a saved page, it holds the answers for the chapters and the damage.
 
 import { button, html, msText, pushButton, put } from "../dom.js";
 import { reveals } from "../hiding.js";
@@ -89,7 +89,12 @@ export class WhyPanel {
   askHere() {
     const { chapters, game, timeline, anchor } = this.view;
     const chapter = chapters?.chapters[chapters.index];
-    if (chapter && (!this.canAsk || timeline.count === chapters.countOf(chapters.index)))
+    const isAtChapter = chapter && timeline.count === chapters.countOf(chapters.index);
+    // A saved page can't offer a list of questions, so between chapters it explains the latest damage.
+    const marks = this.canAsk ? [] : this.view.damage.current;
+    const mark = isAtChapter ? marks.find(({ seq }) => seq === anchor) : marks.at(-1);
+    if (mark) this.ask({ ask: "event", seq: mark.seq });
+    else if (chapter && (!this.canAsk || isAtChapter))
       this.ask({ ask: "event", seq: chapter.seq, violation: chapter.violation ? chapter.text : undefined });
     else if (anchor !== null) this.ask({ ask: "event", seq: anchor });
     else this.ask({ ask: game?.position.moves && game.markers ? "latest" : "list" });

@@ -39,7 +39,8 @@ export function hasSeveralWriters(figures) {
 // The number of characters that a label needs to be readable.
 export function labelChars(label) {
   if (!label.includes("=") && label.length <= WHOLE_CHARS) return label.length;
-  return Math.min(LABEL_CHARS[1], (label.length > LABEL_CHARS[1] ? withoutKey(label) : label).length);
+  if (label.length <= LABEL_CHARS[1]) return label.length;
+  return Math.min(LABEL_CHARS[1], Math.max(label.indexOf("="), withoutKey(label).length)); // the key or the value
 }
 
 const tabWidth = ({ epochDigits, prefix = "" }) => (epochDigits ? 6 + 8 * epochDigits + 7 * prefix.length : 0);

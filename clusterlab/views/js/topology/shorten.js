@@ -8,18 +8,31 @@ export function withoutKey(label) {
   return [...value].length >= VALUE_MIN ? value : label;
 }
 
+const digitsOf = (text) => /[0-9]*$/.exec(text)[0].length;
+
 // Ways to write a label in `length` characters, best first. A number at the end is the last thing to go.
+// A long key keeps its end too, or `order19=paid` would become `order1…`, which reads as another key.
 function* shortenings(label, length) {
   const texts = [withoutKey(label), label].map((text) => [...text]);
   const cut = (chars, tail) =>
     chars.length <= length ? chars : [...chars.slice(0, length - 1 - tail), "…", ...chars.slice(chars.length - tail)];
-  const digits = Math.min(/[0-9]*$/.exec(label)[0].length, length - 2);
+  const digits = Math.min(digitsOf(label), length - 2);
+  const at = texts[1].indexOf("=");
+  if (at >= 0 && at + digits >= length - 1) {
+    const [key, value] = [texts[1].slice(0, at), texts[1].slice(at + 1)];
+    const ending = Math.max(1, digitsOf(key.join("")));
+    const tail = ending + 1 + value.length;
+    if (value.length >= VALUE_MIN) yield cut(value, digits).join("");
+    else if (tail <= length - 2) yield cut(texts[1], tail).join("");
+    yield cut(key, Math.min(ending, length - 2)).join("");
+  }
   for (const chars of texts) yield cut(chars, digits).join("");
   for (let tail = 0; tail < length; tail++) for (const chars of texts) yield cut(chars, tail).join("");
 }
 
 // Return a map from each label to a text of at most `length` characters, which must be at least 2.
-// Labels that would look the same move on to their next shortenings together. As a last resort, they are numbered.
+// Labels that would look the same move on to their next shortenings together. As a last resort, they get letters,
+// because a number would read as a part of the key.
 export function shortenAll(labels, length) {
   const short = new Map();
   let open = [];
@@ -36,10 +49,12 @@ export function shortenAll(labels, length) {
   }
   let number = 0;
   for (const [label] of open) {
-    const numbered = () => `${[...label].slice(0, Math.max(0, length - 1 - `${number}`.length)).join("")}~${number}`;
-    do number++;
-    while (taken.has(numbered()));
-    take(label, numbered());
+    let text;
+    do {
+      const mark = `${number++}`.replace(/./g, (digit) => "abcdefghij"[digit]);
+      text = `${[...label].slice(0, Math.max(0, length - 1 - mark.length)).join("")}~${mark}`;
+    } while (taken.has(text));
+    take(label, text);
   }
   return short;
 }
