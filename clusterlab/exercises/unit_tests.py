@@ -144,7 +144,7 @@ class UnitTest:
                     raise
                 has_setup = number or self.initial_state
                 before = self._describe_setup(self.events[:number], answer) if has_setup else ""
-                raise type(error)(f"{before}{_describe_error(error, event)}") from error
+                raise type(error)(_join(before, _describe_error(error, event))) from error
         for assertion in assertions:
             problem = assertion(node, effects)
             if problem:
@@ -177,7 +177,8 @@ class UnitTest:
             try:
                 node, _ = step(node, as_received(last))
             except NodeError as error:
-                return f"when the same {type(last.msg).__name__} was delivered again, {error}"
+                when = f"when the same {type(last.msg).__name__} was delivered again, "
+                return _join(when, str(error))
             growing &= {name for name, value in node.state().items() if value != before[name]}
         if not growing:
             return ""
@@ -212,6 +213,13 @@ class OwnStateTest(UnitTest):
             state = {name: copy_value(v) for name, v in node.state().items() if name in given}
             outcomes.append((visible, state))
         return "" if outcomes[-1] == outcomes[1] else problem
+
+
+def _join(start: str, error: str) -> str:
+    """Append an error's text, which is a whole sentence if it comes from the grader's sandbox."""
+    if start.endswith(", ") and error.startswith("Your "):
+        error = f"y{error[1:]}"
+    return start + error
 
 
 def _describe_error(error: NodeError, event: Event) -> str:
@@ -412,9 +420,12 @@ class GeneratedTests:
             try:
                 problem = test.problem(answer, settles=False)
                 problems += [] if problem is None else [problem]
-            except NodeError:
-                if not any(problems):  # otherwise, an earlier failure probably caused this error
-                    raise
+            except NodeError as error:
+                if any(problems):  # an earlier failure probably caused this error
+                    continue
+                if str(error).startswith("after "):  # the text lacks the start of its sentence
+                    raise type(error)(f"The test “{self.description}” failed: {error}") from error
+                raise
         if problem := next(filter(None, problems), ""):
             return failed_test(self.description, problem)
         count = pluralize(len(problems), "unit test", commas=True)

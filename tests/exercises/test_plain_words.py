@@ -6,6 +6,7 @@ import tomllib
 import pytest
 
 from clusterlab import Deliver, Raft
+from clusterlab.core.errors import NodeError
 from clusterlab.exercises import UnitTest, has
 from clusterlab.exercises.catalog import _text_of, exercises, labs, mistakes, rules
 from clusterlab.exercises.evaluation import evaluate
@@ -87,6 +88,18 @@ def test_a_long_test_lists_only_its_first_and_last_events():
     words = {VoteReply: "term {m.term}"}
     test = UnitTest("", lambda kind: kind.group(3)[0], events, (has(current_term=0),), "", words)
     assert "term 3, 14 more events, term 18, term 19 and term 20, " in test.problem(Raft)
+
+
+def test_an_error_from_the_sandbox_is_part_of_a_whole_sentence():
+    class Raises(Raft):
+        def on_vote_reply(self, src, m: VoteReply):
+            if m.term == 2:
+                raise NodeError("Your code raised KeyError.")
+
+    events = tuple(Deliver("n2", VoteReply(term, False)) for term in (1, 2))
+    test = UnitTest("", lambda kind: kind.group(3)[0], events, ())
+    with pytest.raises(NodeError, match=r"^The test “votes” failed: after .*, your code raised"):
+        GeneratedTests("votes", lambda: [test])(Raises, print)
 
 
 @pytest.mark.parametrize(
