@@ -128,6 +128,8 @@ def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_p
     points, notes = grade("--lab", "15")
     assert points == {"ann": 0, "ben": 0, "cem": 0}
     assert "submitted by some students but not graded: 01." in notes
+    assert "optional in their labs" not in notes
+    assert "count toward the maximum: 14/slots. To leave them out" in grade("--lab", "14")[1]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])

@@ -269,6 +269,44 @@ def test_an_unknown_id_does_not_get_the_row_of_a_namesake(tmp_path):
     assert roster_of(tmp_path, "Name,ID\nAnn,1\nKim,2\n").match(students) == {students[0]: 1}
 
 
+@pytest.mark.parametrize(
+    ("listed", "rows", "reported"),
+    [
+        ("Dan Wu,1002|Daniel Kim,1003", {"Dan": None, "Dan Wu": 1}, ["Dan"]),
+        ("Dan Wu,1002|Daniel Kim,1003", {"Dan": None}, ["Dan"]),
+        ("Dan Wu,dan@example.org", {"Dan": None, "Dan Wu": 1}, ["Dan"]),
+        ("Dan Wu,1002|Daniel Kim,1003", {"Dan": 1, "Daniel": 2}, ["Dan", "Daniel"]),
+        ("Dan Wu,1002|Daniel Kim,dan@example.org", {"Dan": None}, ["Dan"]),
+        ("Mary Ann Lee,1001", {"Ann Lee": None, "Mary Ann Lee": 1}, ["Ann Lee"]),
+        ("Mary Ann Lee,1001|Ann Lee,1002", {"Ann Lee": 2, "lee_mary_ann": 1}, []),
+        ("Ann Lee,1001,Bob Ray|Bob Ray,1002,Ann Lee", {"Ann Lee": 1, "rayBob v2": 2}, []),
+        ("Ann Lee,1001,Bob Ray", {"Bob Ray": None}, ["Bob Ray"]),
+        ("Ann Lee,1001", {"Ann Lee 1001": 1, "Ann Lee 1007": None}, ["Ann Lee 1007"]),
+        ("Al Wu,1001|Al Wu,s77", {"Al Wu": None, "al-1001": 1, "Al Wu s77": 2}, ["Al Wu"]),
+        ("Jo Ek,1001", {"Jo Ek": 1, "Joe Ek": None}, ["Joe Ek"]),
+        ("Li Li,1|Al B. Wu,2|Al Wu,3", {"Li Li": 1, "Al B Wu": 2, "Al Wu": 3}, []),
+        ("Jo von Bülow,1|Al Wu,awu@example.org", {"buelow_jo_von": 1, "awu": 2}, []),
+    ],
+)
+def test_a_name_matches_exactly_or_is_reported(listed, rows, reported, tmp_path):
+    roster = roster_of(tmp_path, "Name,ID,Lab partner\n" + listed.replace("|", "\n"))
+    found = roster.match([*map(Student, rows)], {Student(name): f"{name}.py" for name in rows})
+    assert {name: found.get(Student(name)) for name in rows} == rows
+    assert [warning.partition(".py)")[0] for warning in roster.warnings] == [
+        f"{name} (in {name}" for name in reported
+    ]
+
+
+def test_merged_submissions_and_partial_names_are_reported_with_their_files(read, tmp_path):
+    files = {"Bob Ray.ipynb": "A", "Bob Ray (1).ipynb": "B", "Bob.ipynb": "C"}
+    files |= {"Al Wu/x.ipynb": "D", "Al Wu/y.ipynb": "E", "Al Wu.pdf": "pdf"}
+    class_ = read(files, roster_of(tmp_path, "Name\nBob Ray\nAl Wu\n"))
+    assert {work.roster_row: marks(work) for work in class_.works} == {1: "AB", 2: "DE", None: "C"}
+    merged, partial = class_.warnings
+    assert all(text in merged for text in ("Bob Ray.ipynb", "Bob Ray (1).ipynb", "together"))
+    assert partial.startswith("Bob (in Bob.ipynb) isn't matched")
+
+
 def graded(name, row):
     return Grade(StudentWork(name, late=False, answers={}, roster_row=row), {}, {"15/x": 1.5}, 2.0)
 

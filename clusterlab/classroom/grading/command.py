@@ -32,7 +32,7 @@ from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, save_text
-from clusterlab.exercises.catalog import exercises, find_exercise
+from clusterlab.exercises.catalog import exercises, find_exercise, optional_in
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
@@ -106,6 +106,7 @@ def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Ro
         chosen = choose_tasks(class_.works, options.labs, points)
         tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
         class_.warnings.extend(_other_labs(class_.works, chosen))
+        class_.warnings.extend(_optional_exercises(chosen.keys() - points.keys()))
         if not options.labs:
             class_.warnings.extend(_minority_labs(class_.works, points))
     if roster is not None:
@@ -131,6 +132,15 @@ def _other_labs(works: Sequence[StudentWork], tasks: Iterable[str]) -> Iterable[
         yield (
             f"These labs were submitted by some students but not graded: {', '.join(others)}. "
             "Use --lab to choose the labs that count."
+        )
+
+
+def _optional_exercises(tasks: Iterable[str]) -> Iterable[str]:
+    if names := sorted(name for name in tasks if name in optional_in(_lab_of(name))):
+        yield (
+            "These exercises are optional in their labs, but count toward the maximum: "
+            f"{', '.join(names)}. To leave them out, list the other exercises in an assignment "
+            "file, and pass it with --assignment instead of --lab."
         )
 
 

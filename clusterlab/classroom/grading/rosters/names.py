@@ -8,6 +8,9 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 
 _PLAIN_LETTERS = str.maketrans("ıøłđ", "iold")
 """Letters that Unicode doesn't decompose into a plain letter and an accent."""
+_SPELLED_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ø": "oe"})
+_ID_LENGTH_MIN = 3
+"""A shorter number in a file's name may be that of a lab or of a copy."""
 NOT_PART_OF_A_NAME = re.compile(
     r"\d+|v\d+|final|new|neu|lab\d*|homework\d*|hw\d*|assignment\d*|mail|from|von|und|and"
 )
@@ -76,6 +79,35 @@ def is_same_name(first: str, second: str) -> bool:
     return is_made_of("".join(first_words), frozenset(second_words)) or is_made_of(
         "".join(second_words), frozenset(first_words)
     )
+
+
+def exactness(listed: Student, name: str) -> tuple[bool, ...]:
+    """The evidence that a file's name identifies a student from a class list, strongest first.
+
+    The first value says whether it has the full name. All are false unless it has the student's
+    full name or ID, and no other name or ID.
+    """
+    known = [] if listed.name in listed.other_ids else words_in(listed.name)
+    words = words_in(name)
+    ids = [words_in(value) for cell in listed.other_ids for value in ids_in(cell)]
+    # An account such as `dan` says no more than the name does.
+    ids = [parts for parts in ids if not is_made_of("".join(parts), frozenset(known))]
+    ids = [parts for parts in ids if len("".join(parts)) >= _ID_LENGTH_MIN]
+    id_words = {word for parts in ids if set(parts) <= set(words) for word in parts}
+    lengths = {len(parts[0]) for parts in ids if "".join(parts).isdigit()}
+    has_other_id = not id_words and any(
+        word.isdigit() and len(word) in lengths and word not in known for word in words
+    )
+    rest = [
+        w for w in words if w in known or not (w in id_words or NOT_PART_OF_A_NAME.fullmatch(w))
+    ]
+    spelled_out = unicodedata.normalize("NFC", listed.name).casefold().translate(_SPELLED_OUT)
+    has_same_words = bool(rest) and sorted(rest) == sorted(known)
+    has_same_letters = has_same_words or is_same_name(" ".join(rest), listed.name)
+    has_name = has_same_letters or is_same_name(" ".join(rest), spelled_out)
+    has_id = bool(id_words) and (has_name or is_made_of("".join(rest), frozenset(known)))
+    evidence = (has_name, has_id, has_same_letters, has_same_words)
+    return tuple(value and not has_other_id for value in evidence)
 
 
 def are_comparable(listed: Student, name: str) -> bool:

@@ -1,14 +1,14 @@
 """Matches students to the rows of a CSV class roster, and writes a copy with their grades.
 
 The roster may have any columns. Students are matched by ID if one of the columns holds their IDs.
-Otherwise, a student is matched by name, provided that exactly one row contains the words in that
-name. For example, `mueller_anna` matches a row with Müller and Anna. If a match is uncertain, the
-student stays unmatched and is reported.
+Otherwise, a student is matched by full name. For example, `mueller_anna` matches Anna Müller. Any
+other match is reported. It counts only if the name fits one row, and no other submission fits that
+row.
 """
 
 import re
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from pathlib import Path
 
@@ -17,8 +17,11 @@ from clusterlab.classroom.grading.reports.tables import grade_rows
 from clusterlab.classroom.grading.rosters.class_lists import ClassList
 from clusterlab.classroom.grading.rosters.names import (
     NOT_PART_OF_A_NAME,
+    are_comparable,
+    exactness,
     ids_in,
     is_made_of,
+    is_same_name,
     may_be_same,
     without_umlauts,
     without_zeros,
@@ -38,6 +41,9 @@ _MOODLE_GRADE, _MOODLE_MAXIMUM, _MOODLE_COMMENTS = "Grade", "Maximum Grade", "Fe
 _COMMENT_START = "Points by task: "
 _TASK_POINTS = r"[^,:]+: (\d+(\.\d+)?|not attempted|not graded)"
 _OWN_COMMENT = re.compile(rf"{_COMMENT_START}{_TASK_POINTS}(, {_TASK_POINTS})*\.(?!\d)")
+_REMEDY = (
+    "write the student's full name and ID in the name of the file or folder, or correct the roster."
+)
 
 
 class Roster:
@@ -76,6 +82,7 @@ class Roster:
             for n in sorted({*self.class_list.students, *self.class_list.doubtful_rows})
         }
         self._folded = {n: frozenset(map(without_umlauts, w)) for n, w in self._words.items()}
+        self._names = {n: frozenset(words_in(self._listed(n).name)) for n in self._words}
         self.warnings = list(self.class_list.warnings)
 
     def _find_column(self, title: str, *, is_chosen: bool) -> int:
@@ -105,31 +112,54 @@ class Roster:
         student = self.class_list.students[row]
         return student._replace(id=min(ids_in(student.id), key=len)) if self.is_moodle else student
 
-    def match(self, students: Sequence[Student]) -> dict[Student, int]:
-        """The row of each student who can be matched with certainty.
+    def match(
+        self, students: Sequence[Student], paths: Mapping[Student, str] | None = None
+    ) -> dict[Student, int]:
+        """The row of each student who can be matched.
 
-        Uncertain matches are reported in `warnings`.
+        Partial and ambiguous matches are reported in `warnings`, with the student's `paths`.
         """
         by_name = {student: self._rows_by_name(student.name) for student in students}
         by_id = self._rows_by_id([student for student in students if student.id], by_name)
+        exact = {s: self._exact_rows(s.name, by_name[s]) for s in students if s not in by_id}
+        exact |= by_id
+        candidates = {
+            s: by_id.get(s, exact[s] & by_name[s] or exact[s] or by_name[s]) for s in students
+        }
+        demand = Counter(min(rows) for rows in candidates.values() if len(rows) == 1)
         claims: dict[int, list[Student]] = defaultdict(list)
-        for student in students:
-            found = by_id.get(student, by_name[student])
-            if len(found) > 1:
-                self.warnings.append(f"{student.name} matches {len(found)} rows of the roster.")
+        for student, found in candidates.items():
+            label = f"{student.name} (in {paths[student]})" if paths else student.name
+            is_partial = len(found) == 1 and len(exact[student]) != 1
+            rivals = self._longer_names(student.name) - demand.keys() if is_partial else set()
+            is_contested = is_partial and (
+                demand[min(found)] > 1 or self._is_only_mentioned(student.name, min(found))
+            )
+            if len(found) > 1 or rivals or is_contested:
+                people = [self._name_and_id(row) for row in sorted(found | rivals)]
+                people += ["someone else"] if len(people) == 1 else []
+                self.warnings.append(
+                    f"{label} isn't matched with the roster, because it may be "
+                    f"{' or '.join(people)}. To match it, {_REMEDY}"
+                )
             elif found and self.is_moodle and not self._resembles(student, min(found)):
                 # Moodle numbers groups and participants separately, so the numbers can collide.
                 self.warnings.append(
                     f"{student.name} ({student.id}) has the number of a participant with another "
                     "name. If it is a group, the worksheet needs its column Group."
                 )
-            elif found and by_name[student] and not found <= by_name[student]:
+            elif found and student in by_id and by_name[student] and not found <= by_name[student]:
                 self.warnings.append(
                     f"The name and the ID of {student.name} ({student.id}) match different rows "
                     "of the roster."
                 )
             elif found:
                 claims[min(found)].append(student)
+                if is_partial:
+                    self.warnings.append(
+                        f"{label} is graded as {self._name_and_id(min(found))}, but isn't an exact "
+                        f"match. If that is the wrong student, {_REMEDY}"
+                    )
         matched: dict[Student, int] = {}
         for row, claimants in claims.items():
             if len({student.id for student in claimants if student.id}) > 1:
@@ -140,6 +170,42 @@ class Roster:
         if min(matched.values(), default=self._header + 1) <= self._header:
             self._header = -1  # the roster has no header row
         return matched
+
+    def _listed(self, row: int) -> Student:
+        return self.class_list.students.get(row, Student(" ".join(filter(None, self._rows[row]))))
+
+    def _name_and_id(self, row: int) -> str:
+        listed = self._listed(row)
+        return listed.name if listed.id in ("", listed.name) else f"{listed.name} ({listed.id})"
+
+    def _exact_rows(self, name: str, similar: set[int]) -> set[int]:
+        """The rows of the students whose full name or ID a name has, if it has anyone's."""
+        words = set(words_in(name))
+        rows = similar | {n for n, known in self._names.items() if known <= words}
+        evidence = {n: exactness(self._listed(n), name) for n in rows}
+        best: tuple[bool, ...] = max(evidence.values(), default=(False,))
+        if not any(best) or (not best[0] and len(similar) > 1):
+            return set()  # one student's account, such as `dan`, may be another's first name
+        return {n for n in rows if evidence[n] == best}
+
+    def _longer_names(self, name: str) -> set[int]:
+        """The rows whose names this one may abbreviate, as Dan abbreviates Daniel."""
+        words = [word for word in words_in(name) if not NOT_PART_OF_A_NAME.fullmatch(word)]
+        return {
+            n
+            for n, known in self._names.items()
+            if words and all(any(full.startswith(word) for full in known) for word in words)
+        }
+
+    def _is_only_mentioned(self, name: str, row: int) -> bool:
+        """Whether a name is in another column than the student's name, such as `Lab partner`."""
+        listed = self._listed(row)
+        cells = zip(self._titles, self._rows[row], strict=True)
+        return are_comparable(listed, name) and any(
+            title and " " in cell.strip() and cell.strip() not in listed.name
+            for title, cell in cells
+            if is_same_name(cell, name)
+        )
 
     def _resembles(self, student: Student, row: int) -> bool:
         listed = self.class_list.students.get(row, Student(""))

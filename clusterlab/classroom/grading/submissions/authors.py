@@ -83,9 +83,23 @@ class FilesByStudent:
             for student in upload.students:
                 self.files[student].append(SubmittedFile(entry, upload, depth, inner))
 
+    def paths(self) -> dict[Student, str]:
+        """The files or folders that identify each student, for use in a warning."""
+        return {student: ", ".join(origins(files)) for student, files in self.files.items()}
+
     def skip(self, entries: list[ArchiveEntry], reason: str) -> None:
         """List files as skipped."""
         self.skipped += [f"{entry.path} ({entry.ignored or reason})" for entry in entries]
+
+
+def origins(files: list[SubmittedFile]) -> list[str]:
+    """The files or folders whose names identify the student, with one for each platform account."""
+    found: dict[str | tuple[Student, ...], str] = {}
+    for file in files:
+        path = "/".join(file.entry.parts[: file.depth]) or file.entry.path
+        is_by_name = file.upload.platform == BY_NAME and file.depth
+        found.setdefault(path if is_by_name else file.upload.students, path)
+    return list(found.values())
 
 
 def assign(entries: list[ArchiveEntry], root: str) -> FilesByStudent:

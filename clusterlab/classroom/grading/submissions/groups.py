@@ -72,7 +72,8 @@ def share_submissions(
         individuals = [
             student for student in assigned.files if student not in found and student not in named
         ]
-        submitters = {row: student for student, row in groups.match(individuals).items()}
+        matched = groups.match(individuals, assigned.paths())
+        submitters = {row: student for student, row in matched.items()}
         for name, members in rows.items():
             uploaders = [submitters[row] for row in members if row in submitters]
             if len(uploaders) == 1 and name not in uses:

@@ -29,6 +29,7 @@ from clusterlab.classroom.grading.submissions.notebooks import (
     attempts_in,
     misplaced_answers,
 )
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import decode_text
 from clusterlab.exercises.answer_code import Attempt, Shapes
@@ -44,6 +45,7 @@ READING_CPU_S = 30
 """The CPU time limit for reading one student's files."""
 PROGRESS_MAX = 2_000_000
 """The maximum number of characters to keep from a student's progress files."""
+_MAY_HAVE_ANSWERS = (*GRADED, *MAYBE_NOTEBOOK)
 
 
 class ClassWork(NamedTuple):
@@ -78,10 +80,10 @@ def read_class(
         root = source.resolve().name
         assigned = authors.assign(entries, printable(root if source.is_dir() else source.stem))
         owned = [file.entry for files in assigned.files.values() for file in files]
-        if not any(e.problem or e.path.lower().endswith((*GRADED, *MAYBE_NOTEBOOK)) for e in owned):
+        if not any(e.problem or e.path.lower().endswith(_MAY_HAVE_ANSWERS) for e in owned):
             raise ScenarioError(f"{source} has no notebooks or Python files: check the path.")
         shared = share_submissions(assigned, roster, groups)
-        rows = {} if roster is None else roster.match(list(assigned.files))
+        rows = {} if roster is None else roster.match(list(assigned.files), assigned.paths())
         if roster is not None:
             alone = {student: row for student, row in rows.items() if student not in shared}
             assigned.warnings += possible_groups(assigned, roster, alone)
@@ -107,12 +109,24 @@ def read_class(
             if group is not None:
                 work = work._replace(group=group.name, authors=group.members)
             works.append(work._replace(roster_row=rows.get(student)))
+            if not work.is_ambiguous:
+                assigned.warnings += _merges(label, files[student])
     if all(work.is_ambiguous for work in works):
         raise ScenarioError(f"the layout of {source} is ambiguous. {works[0].problems[0]}")
     layouts = {file.upload.platform for submitted in files.values() for file in submitted}
     warnings = assigned.warnings + ([] if roster is None else roster.warnings)
     works.sort(key=lambda work: work.learner.casefold())
-    return ClassWork(works, sorted(layouts), assigned.skipped, warnings)
+    return ClassWork(works, sorted(layouts), assigned.skipped, list(dict.fromkeys(warnings)))
+
+
+def _merges(label: str, files: list[SubmittedFile]) -> Iterator[str]:
+    """Yield a warning if separate submissions are graded as one student's work."""
+    paths = authors.origins([f for f in files if f.entry.path.lower().endswith(_MAY_HAVE_ANSWERS)])
+    if len(paths) > 1:
+        yield (
+            f"{join_with_and(paths)} are graded together, as the work of {label}. If they are from "
+            "different students, write each student's full name and ID in their names."
+        )
 
 
 def exercise_shapes() -> Shapes:
