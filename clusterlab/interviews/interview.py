@@ -90,7 +90,8 @@ def draw(what: str | Path | Design | None = None) -> VBox:
     """Open the design editor, in which you change a design by clicking its diagram or by typing.
 
     Every change is saved in a Python file, such as my_tickets.py or my_design.py. If that file
-    exists, the editor continues with it. No code in it runs until you press Run.
+    exists, the editor continues with it, or with a newer one such as my_tickets_2.py. No code in it
+    runs until you press Run.
 
     Args:
         what: One of `challenges()`, a .py file that defines `design`, or a `Design` without

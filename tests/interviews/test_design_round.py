@@ -389,6 +389,7 @@ def test_the_terminal_keeps_an_existing_file_and_ends_with_a_summary(typed, tmp_
     output = typed("interview --design", "[bold]How much traffic?", "", "", "4k")
     for expected in ("100 million links", "Good. It is 3,900", "Measured", "my_short_links_2.py"):
         assert expected in output
+    assert "only the empty template" in " ".join(output.split())
     assert (tmp_path / "my_short_links.py").read_text("utf-8") == "mine"
 
 

@@ -12,9 +12,10 @@ from clusterlab.design.playback import Playback
 from clusterlab.design.source import FUNCTIONS
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.design_round.drawing import draw
+from clusterlab.interviews.design_round.files import create_program
 from clusterlab.interviews.design_round.sketching import SketchSession, open_program
 from clusterlab.interviews.design_round.widgets import Panel
-from clusterlab.interviews.design_round.workbench import Workbench, sketch_of
+from clusterlab.interviews.design_round.workbench import Workbench, empty_page_of, sketch_of
 
 STAR = "from clusterlab import *\nfrom clusterlab.design import *\n"
 PLAIN = STAR + "design = Design(Users(), AppServers(2), Database())\n"
@@ -266,6 +267,20 @@ def test_a_notebook_continues_with_its_file_but_neither_runs_nor_overwrites_it(t
     assert board.respond({"run": code})["state"]["has_run"]
     assert mark.exists()
     assert board.respond({"play": "crash db"})["outcome"] == "Requests fail for more than a moment."
+
+
+@pytest.mark.parametrize(("name", "stem"), [("tickets", "my_tickets"), (None, "my_design")])
+def test_the_editor_reopens_the_file_with_the_latest_work(name, stem, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    bench, file = open_program(name)
+    file.save(bench.code)
+    file.path.write_text(f"{bench.code}# from another editor", "utf-8")
+    file.save(f"{bench.code}# final")
+    if name:  # an interview that was ended early, and `--save`
+        create_program(name, empty_page_of(bench.challenge))
+        create_program(name, bench.challenge.brief.program())
+    assert open_program(name)[1].path.name == f"{stem}_2.py"
+    assert "another editor" in open_program(f"{stem}.py")[0].code
 
 
 def test_a_design_object_can_be_drawn_unless_it_has_code():

@@ -7,6 +7,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text
 
 LAST_LINE = "print(challenge.check(design))"
+NUMBER_MAX = 99
+"""The highest number that is looked for in a name such as my_tickets_2.py."""
 
 
 def file_stem(challenge: str) -> str:
@@ -32,6 +34,23 @@ class ProgramFile:
             self.path = next(name for name in names if not name.exists())
         save_program(self.path, code)
         self.known = read_program(self.path)
+
+
+def versions_of(path: Path) -> list[Path]:
+    """Return a file and the numbered files that `ProgramFile` has moved on to, newest first."""
+    numbered = (path.with_stem(f"{path.stem}_{number}") for number in range(NUMBER_MAX, 1, -1))
+    files = [file for file in (*numbered, path) if file.is_file()]
+    return sorted(files, key=lambda file: -file.stat().st_mtime)
+
+
+def is_unchanged(path: Path, *templates: str) -> bool:
+    """Whether a file holds nothing but one of these programs."""
+    try:
+        text = read_program(path)
+    except ScenarioError:
+        return False
+    saved, *originals = (code.replace(LAST_LINE, "").split() for code in (text, *templates))
+    return saved in originals
 
 
 def create_program(challenge: str, code: str) -> Path:

@@ -13,7 +13,13 @@ from clusterlab.design.source import Source
 from clusterlab.interviews.challenges.brief import RECOVERY
 from clusterlab.interviews.challenges.challenge import DesignChallenge, find_challenge
 from clusterlab.interviews.design_round.drawing import challenge_of
-from clusterlab.interviews.design_round.files import ProgramFile, file_stem, read_program
+from clusterlab.interviews.design_round.files import (
+    ProgramFile,
+    file_stem,
+    is_unchanged,
+    read_program,
+    versions_of,
+)
 from clusterlab.interviews.design_round.screens import (
     Block,
     Editor,
@@ -23,7 +29,12 @@ from clusterlab.interviews.design_round.screens import (
     as_html,
 )
 from clusterlab.interviews.design_round.session import Dialog, Session, wait, waiting
-from clusterlab.interviews.design_round.workbench import IMPORTS, Workbench, sketch_of
+from clusterlab.interviews.design_round.workbench import (
+    IMPORTS,
+    Workbench,
+    empty_page_of,
+    sketch_of,
+)
 from clusterlab.views.page_frames import folded
 
 OWN, OWN_TITLE = "own", "Your own design"
@@ -95,6 +106,10 @@ def open_program(what: str | Path | Design | None) -> tuple[Workbench, ProgramFi
     if path.suffix != ".py":
         challenge = find_challenge(str(what))
         path = Path(f"{file_stem(challenge.name)}.py")
+        templates = (empty_page_of(challenge), challenge.brief.program())
+        path = next((p for p in versions_of(path) if not is_unchanged(p, *templates)), path)
+    elif not what:
+        path = next(iter(versions_of(path)), path)
     known = read_program(path) if path.exists() else None
     code = known or (sketch_of(challenge) if challenge else OWN_SKETCH)
     with suppress(ScenarioError):

@@ -10,7 +10,7 @@ from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.core.display.words import format_clock
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard, WrongResult
-from clusterlab.interviews.design_round.files import create_program, read_program
+from clusterlab.interviews.design_round.files import create_program, is_unchanged, read_program
 from clusterlab.interviews.design_round.pushback import ReviewSession
 from clusterlab.interviews.design_round.screens import (
     Aside,
@@ -29,7 +29,7 @@ from clusterlab.interviews.design_round.screens import (
 )
 from clusterlab.interviews.design_round.session import Session
 from clusterlab.interviews.design_round.whole import DesignInterview
-from clusterlab.interviews.design_round.workbench import Workbench
+from clusterlab.interviews.design_round.workbench import Workbench, empty_page_of
 
 WIDTH_MAX = 100
 
@@ -74,7 +74,12 @@ class Terminal:
                 self._console.print()
                 session.end()
         self._show_screen()
-        self._show(Aside(f"Your design is in {self._path}."))
+        kept = f"Your design is in {self._path}."
+        if isinstance(session, DesignInterview) and is_unchanged(
+            self._path, empty_page_of(session.challenge)
+        ):
+            kept = f"You haven't saved a design, so {self._path} has only the empty template."
+        self._show(Aside(kept))
 
     def _show_screen(self) -> None:
         screen, self._replay = self._session.screen, None

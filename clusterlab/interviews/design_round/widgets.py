@@ -88,6 +88,8 @@ class Panel:
         )
         self.box.add_class("clusterlab-studio").add_class("clusterlab-round")
         self._step(lambda: None, takes_focus=False)
+        if file and file.known:
+            self.status.value = as_html(Aside(f"Opened {file.path}."))
 
     def send_line(self, text: str) -> None:
         """Submit a line, unless the interview has moved on since it was typed."""
