@@ -103,6 +103,34 @@ def test_the_first_cause_of_stale_reads_names_both_the_replica_and_the_cache(cac
     card = replace(design.run(1), requirements=Requirements(staleness_ms=300))
     (cause,) = causes_of(card, ["staleness_ms"])
     assert cause.index('read_from="primary"') < cause.index("can reach the cache")
+    assert ("leases=True" in cause) == (not cache)
+
+
+ZONES = ("us/a", "us/b", "us/c", "eu/a")
+OVERLOADED = Database(replicas=2, read_from="replicas", slots=1, service_ms=200)
+
+
+@pytest.mark.parametrize(
+    ("parts", "row", "kind", "taken"),
+    [
+        ((Cache(confirm_writes=True), Database()), "stale_reads", "", ["confirm_writes"]),
+        ((Cache(local_ttl_ms=1), OVERLOADED), "p99_ms", "", ["a cache", "replicas"]),
+        ((Cache(local_ttl_ms=1), OVERLOADED), "p99_ms", "hot key", ["cache", "replicas", "ttl"]),
+        ((Database(replicas=2, zones=ZONES[1:3]),), "availability", "zone", ["one place"]),
+        (
+            (Database(replicas=3, replication="raft", zones=ZONES[1:]),),
+            "availability",
+            "zone",
+            ["three replicas"],
+        ),
+    ],
+)
+def test_advice_never_recommends_what_the_design_has(parts, row, kind, taken):
+    design = Design(Users(40, writes=0.5), AppServers(zones="us/a"), *parts, zones=ZONES)
+    faults = [(100, Kill(zone)) for zone in ZONES[1:3] if kind == "zone"]
+    advice = " ".join(causes_of(design.run(1.5, faults=faults), [row], kind))
+    assert advice
+    assert [setting for setting in taken if setting in advice] == []
 
 
 def test_shards_do_not_help_with_a_hot_key():

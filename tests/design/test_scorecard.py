@@ -1,11 +1,12 @@
 """`Design.run`: its numbers against the checkers and against theory, its faults and its replays."""
 
 from dataclasses import replace
+from functools import partial
 from itertools import product
 
 import pytest
 
-from clusterlab import Heal, Isolate, Kill, Link, Partition, Restart
+from clusterlab import CompareAndSet, Heal, Isolate, Kill, Link, Partition, Restart
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.history import Operation
@@ -20,14 +21,18 @@ from clusterlab.design import (
     Increment,
     LoadBalancer,
     Log,
+    RateLimiter,
     Requirements,
     Spike,
     Users,
     Workers,
+    WrongResult,
     compare,
 )
 from clusterlab.design.scoring import run as running
+from clusterlab.design.scoring.replays import record
 from clusterlab.design.scoring.scorecard import _card_of
+from clusterlab.design.scoring.wrong_results import Finding, Request
 from clusterlab.histories import check_counter, check_set, check_staleness, lost_writes
 from clusterlab.histories.models import AddElement, ReadSet
 from clusterlab.views.arrangements import contacts
@@ -83,6 +88,31 @@ def wrong(card, kind):
 
 def captions(result):
     return " ".join(text for _, text in result.trace().meta["captions"])
+
+
+def refused_twice(_):
+    yield CompareAndSet("lock", None, 1)
+    yield CompareAndSet("lock", None, 2)
+    yield Increment("total", 2, limit=1)
+    return False
+
+
+def test_a_replay_tells_refusals_from_successes_and_shows_the_steps_of_a_retry():
+    users = Users(10, writes=1, attempts=2, timeout_ms=100)
+    design = Design(
+        users, RateLimiter(shared=True), AppServers(1, handler=refused_twice), Database()
+    )
+    card = design.run(0.5, faults=[(0, Link("app", "limiter", block=True))])
+    request = Request(("users", 1), Operation("users", Get("k1"), 0.0), "the request")
+    text = captions(
+        WrongResult(
+            Finding("invalid result", "", (request,), 0, 900), partial(record, card._script)
+        )
+    )
+    for expected in ("Written: the", "Not written", "Not added", "result is False", "the quota"):
+        assert expected in text
+    assert text.count("write lock=2") == 2
+    assert "replicates" not in text
 
 
 REPLICATED = shop(Database(replicas=2, read_from="replicas"))

@@ -20,9 +20,12 @@ from clusterlab import (
     watch_traffic,
 )
 from clusterlab.cli import main
+from clusterlab.core.history import Operation
+from clusterlab.course.design_challenges import tickets
 from clusterlab.design import Append, AppServers, Cache, Database, Design, Log, Users, Workers
 from clusterlab.design.follow_ups.review import EVENTS_MAX
 from clusterlab.design.scoring.scorecard import _card_of, card_contents
+from clusterlab.design.scoring.wrong_results import Request
 from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews import terminal
 from clusterlab.interviews.challenges.challenge import RUNS, design_challenges
@@ -394,6 +397,17 @@ def test_a_cache_that_hides_the_workers_writes_is_named():
     assert "don't invalidate the cache, so it can hide them for up to 60 s" in words
     assert "print challenge.check(design).replay()" in words
     assert "invalidate" not in words_of(short_feed_run(design.replace("workers", fan_out=0), 3))
+
+
+def test_a_wrong_refusal_is_explained_by_the_purchase_that_wrote_first():
+    def purchase(number, outcome, value):
+        call = tickets.Buy("k1", f"users:{number}")
+        return Request(("users", number), Operation("users", call, number, 9, outcome, value))
+
+    for first, advice in (("ok", False), tickets.OWN_WRITE), (("info", ""), tickets.LEFT_BEHIND):
+        requests = [purchase(1, *first), purchase(2, "ok", False)]
+        *_, finding = tickets._audit_answers("k1", requests, 100, requests[0])
+        assert (finding.diagnosis, len(finding.requests)) == (advice, 2)
 
 
 def test_a_feed_with_the_readers_own_posts_gets_its_own_advice():

@@ -88,6 +88,9 @@ class Payments(DesignChallenge):
             "See lab 26, “Part 1: isolation”.",
         )
         quiet = design.replace("users", requests_per_s=20)
+        fix = "Check and write in one step, with idempotency keys or a conditional write."
+        if all(group.idempotency_keys for group in users):
+            fix = "Your idempotency keys protect each write, but not a decision based on a read."
         yield FollowUp(
             "overlapping attempts",
             "duplicate",
@@ -96,8 +99,7 @@ class Payments(DesignChallenge):
             quiet.replace("users", timeout_ms=1, attempts=2, backoff_ms=0, budget=None),
             is_about_results=True,
             cause="Two attempts can both find that a transfer is new before either has written it. "
-            "Check and write in one step, with idempotency keys or a conditional write. "
-            "See lab 26, “Part 1: isolation”.",
+            f"{fix} See lab 26, “Part 1: isolation”.",
         )
         yield from chain(failed_calls(quiet), _long_outages(design))
         apps = parts_of(design, AppServers)
@@ -108,6 +110,12 @@ class Payments(DesignChallenge):
         firsts = [db.machine_ids()[0] for db in parts_of(design, Database) if db.shards > 1]
         cuts += [Link(app.name, primary, block=True) for app in apps for primary in firsts]
         crash = (*outage((app.name for app in apps), 200, 300), (300, Heal()))
+        fix = (
+            "With your outbox, check that the workers can finish it from its first write alone."
+            if any(log.outbox for log in parts_of(design, Log))
+            else "Commit the duty to finish it along with its first write, as Log(outbox=True) "
+            "does, and let workers do the rest."
+        )
         yield FollowUp(
             "no retry",
             "cut",
@@ -117,8 +125,7 @@ class Payments(DesignChallenge):
             (*((0, cut) for cut in cuts), *crash, *crash_loop(design, 600)),
             is_suspect=True,
             is_about_results=True,
-            cause="Only a retry would finish the transfer. Commit the duty to finish it along with "
-            "its first write, as Log(outbox=True) does, and let workers do the rest. "
+            cause=f"Only a retry would finish the transfer. {fix} "
             "See lab 30, “Getting the event into the log”.",
         )
 
@@ -176,8 +183,9 @@ def _long_outages(design: Design) -> Iterator[FollowUp]:
                 scaled,
                 ((0, Link(group.name, database.name, block=True)), (60_000, Heal())),
                 is_about_results=True,
-                cause="A job that is dropped leaves its transfer unfinished, so don't limit the "
-                "workers' `attempts` or the log's `retention`. "
+                cause="A job that is dropped leaves its transfer unfinished. Each partition of "
+                "the log keeps only its latest `retention` records, and workers give up on a job "
+                "if they have a limit on `attempts`. "
                 "See lab 30, “A record that always fails”.",
             )
 

@@ -22,10 +22,13 @@ from clusterlab.interviews.challenges.rules import Conditions
 from clusterlab.interviews.challenges.verdict import AuditedRequirements
 
 LEFT_BEHIND = (
-    "An earlier attempt wrote to the database, but no buyer was told that the seat is theirs. Let "
-    "one conditional write both decide and record the sale. A retry must recognize its own write, "
-    "so use Users(idempotency_keys=True), or ask the primary who has the seat. "
-    "See lab 03, “Retries”."
+    "A purchase stopped between two writes, and what it left in the database keeps other buyers "
+    "out. Let one conditional write both decide and record the sale. See lab 03, “Retries”."
+)
+OWN_WRITE = (
+    "A purchase wrote to the database, and yet your handler returned False to that same buyer. A "
+    "retry must recognize the write of its own earlier attempt. Idempotency keys make a repeated "
+    "write return its first result, but a read still finds the seat taken. See lab 03, “Retries”."
 )
 
 
@@ -60,8 +63,8 @@ class Tickets(DesignChallenge):
         racing = design.replace("users", requests_per_s=200, spikes=(), write=_buy_in_threes)
         question = "For every seat, three fans click at almost the same moment. What happens?"
         cause = (
-            "Another buyer can come between two steps. Let one conditional write decide. "
-            "See lab 26, “Part 1: isolation”."
+            "Another buyer can come between two steps, so only the result of a conditional write "
+            "can tell who got the seat. See lab 26, “Part 1: isolation”."
         )
         yield FollowUp("race", "race", question, racing, is_about_results=True, cause=cause)
         yield FollowUp(
@@ -104,8 +107,8 @@ class Tickets(DesignChallenge):
         for seat, requests in by_seat.items():
             owners = (r for r in requests if _has_bought(r, evidence, writes_per_sale))
             taken_ms = min((r.operation.invoked_ms for r in owners), default=evidence.now_ms)
-            writers = (r.operation.invoked_ms for r in requests if evidence.writes[r.origin])
-            yield from _audit_answers(seat, requests, taken_ms, min(writers, default=taken_ms))
+            writer = next((r for r in requests if evidence.writes[r.origin]), None)
+            yield from _audit_answers(seat, requests, taken_ms, writer)
             yield from _audit_record(seat, requests, evidence)
 
 
@@ -138,7 +141,7 @@ def _audit_record(seat: str, requests: Sequence[Request], evidence: Evidence) ->
 
 
 def _audit_answers(
-    seat: str, requests: Sequence[Request], taken_ms: float, written_ms: float
+    seat: str, requests: Sequence[Request], taken_ms: float, writer: Request | None
 ) -> Iterator[Finding]:
     sale: Request | None = None
     for request in (request for request in requests if request.operation.outcome == "ok"):
@@ -155,8 +158,23 @@ def _audit_answers(
             yield invalid("malformed result", text, named)
         elif answered_ms < taken_ms:
             text = f"At {when}, a buyer was told that {seat} is taken, but no other buyer had it."
-            diagnosis = LEFT_BEHIND if written_ms < answered_ms else ""
-            yield invalid("wrongly refused", text, named)._replace(diagnosis=diagnosis)
+            yield _explained(invalid("wrongly refused", text, named), writer)
+
+
+def _explained(refusal: Finding, writer: Request | None) -> Finding:
+    """Add the first purchase that wrote for this seat, if it explains a wrong refusal."""
+    if writer is None or writer.operation.invoked_ms >= refusal.until_ms:
+        return refusal
+    if writer.operation.outcome != "ok":
+        refusal = refusal._replace(diagnosis=LEFT_BEHIND)
+    elif writer.operation.value is False:
+        refusal = refusal._replace(diagnosis=OWN_WRITE)
+    (own,) = refusal.requests
+    if writer.origin == own.origin:
+        return refusal
+    requests = writer._replace(name="the other purchase"), own._replace(name="the refused purchase")
+    since_ms = min(refusal.since_ms, writer.operation.invoked_ms)
+    return refusal._replace(requests=requests, since_ms=since_ms)
 
 
 CHALLENGE = Tickets("tickets")

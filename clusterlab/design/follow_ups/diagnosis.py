@@ -145,6 +145,7 @@ class _Run:
         for part in self.design.parts:
             shard = max(part.shard_ids(), key=lambda ids: len(down.intersection(ids)))
             alive = [machine for machine in shard if machine not in down]
+            zones = {self.design.zone_of(machine) for machine in shard}
             if isinstance(part, Cache):
                 if part.confirm_writes and down.intersection(part.machine_ids()):
                     yield (
@@ -157,16 +158,23 @@ class _Run:
                     f"{shard[0]} is a single point of failure. Give {part.name} {fix}. "
                     "See lab 05, “A primary and a backup”."
                 )
-            elif not alive:
+            elif not alive and len(zones) == 1:
                 yield (
                     f"All machines of {part.name} are in one place. Spread them with `zones=`. "
                     "See lab 35, “Place the replicas”."
                 )
+            elif not alive:
+                yield (
+                    f"{part.name} is in several zones, but they failed together, as the zones of "
+                    "one region can. See lab 35, “Place the replicas”."
+                )
             elif getattr(part, "replication", "") == "raft" and 2 * len(alive) <= len(shard):
+                fix = "Use three replicas in three zones."
+                if len(zones) >= 3:
+                    fix = "A zone or region that fails must hold fewer than half of them."
                 yield (
                     f"Raft needs a majority, and {len(alive)} of {len(shard)} replicas aren't one. "
-                    "Use three replicas in three zones. "
-                    "See lab 35, “Place the replicas”."
+                    f"{fix} See lab 35, “Place the replicas”."
                 )
             elif isinstance(part, LoadBalancer):
                 yield from self._balancing(part, alive, down)
@@ -184,9 +192,11 @@ class _Run:
                     "See lab 06, “Adding servers”."
                 )
             elif down.issuperset(route.nearby or route.nodes):
+                fix = f"Put two machines of {route.name} in each region that has users."
+                if len(route.nearby) > 1:
+                    fix = f"Those of {route.name} failed together, so check which zones they share."
                 yield (
-                    f"{balancer} uses only the machines in its own region, and none is left. Put "
-                    f"two machines of {route.name} in each region that has users."
+                    f"{balancer} uses only the machines in its own region, and none is left. {fix}"
                 )
 
     def overload(self) -> Iterator[str]:
@@ -228,12 +238,16 @@ class _Run:
 
     def _capacity(self, part: Part) -> str:
         name, caches = part.name, self.parts(Cache)
+        unused = [] if caches else ["a cache"]
+        if isinstance(part, Database) and part.read_from == "primary":
+            unused.append("read replicas")
         if self.kind == "hot key" and part.is_backend:
+            if not any(cache.local_ttl_ms for cache in caches):
+                unused.append("`local_ttl_ms`")
+            reads = f" Serve its reads with {' or '.join(unused)}." if unused else ""
             return (
-                f"One key lives on one machine of {name}, however many there are. Serve its reads "
-                "from a cache, from replicas or with `local_ttl_ms`, and split a key that is "
-                "written. "
-                "See lab 29, “Hot keys”."
+                f"One key lives on one machine of {name}, however many there are.{reads} "
+                "Split a key that is written. See lab 29, “Hot keys”."
             )
         if self.kind == "data":
             return (
@@ -245,13 +259,13 @@ class _Run:
         if any(self.crashed.intersection(cache.machine_ids()) for cache in caches):
             return (
                 f"Without its cache server, a key is read from {name}, which can't take that load. "
-                "With more cache servers, each takes fewer keys down. Shards or read replicas help "
-                "too. "
+                "With more cache servers, each takes fewer keys down. More shards or read replicas "
+                "help too. "
                 "See lab 29, “A cold start”."
             )
+        reads = f", and {' or '.join(unused)} would take only reads" if unused else ""
         return (
-            f"{name} can't serve this load. More shards spread the reads and the writes, and a "
-            "cache or read replicas take only reads. "
+            f"{name} can't serve this load. More shards spread the reads and the writes{reads}. "
             "See lab 23, “More requests than it can handle”."
         )
 
@@ -379,9 +393,20 @@ class _Run:
                 )
             elif cache.on_write != "delete":
                 yield 'Two writes can reach the cache in the wrong order. Use on_write="delete".'
-            elif not (cache.leases and cache.confirm_writes):
+            elif not cache.confirm_writes:
+                race = "" if cache.leases else ", or put an old value back after it"
+                fix = (
+                    "confirm_writes=True"
+                    if cache.leases
+                    else "leases=True with confirm_writes=True"
+                )
                 yield (
-                    "A read can reach the cache before a write's delete, or put an old value back "
-                    "after it. leases=True with confirm_writes=True prevents that, but then writes "
-                    "fail while a cache server is down. See lab 29, “Be the network”."
+                    f"A read can reach the cache before a write's delete{race}. {fix} prevents "
+                    "that, but then writes fail while a cache server is down. "
+                    "See lab 29, “Be the network”."
+                )
+            elif not cache.leases:
+                yield (
+                    "A slow read can put an old value back after a write's delete. leases=True "
+                    "prevents that. See lab 29, “Be the network”."
                 )

@@ -6,10 +6,11 @@ from typing import Any
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.reprs import brief, format_call
 from clusterlab.core.display.sentences import declared_sentence, sentence
-from clusterlab.core.display.words import truncate
+from clusterlab.core.display.words import pluralize, truncate
 from clusterlab.core.message import snake_case
-from clusterlab.core.spec import Get, Put
+from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace_events import AnyEvent, endpoints
+from clusterlab.design.database import Database
 from clusterlab.design.scoring.blueprint import describe_fault
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.simulation import DesignSimulation
@@ -17,6 +18,8 @@ from clusterlab.design.tiers import LoadBalancer, Users
 from clusterlab.histories.duplicates import effect_of
 from clusterlab.protocols.load_balancing.messages import Done, Rejected
 from clusterlab.protocols.services.messages import Query
+from clusterlab.protocols.services.operations import Increment, ReadChanges
+from clusterlab.protocols.services.rate_limiting import TakePermit
 
 _WHY_DROPPED = {"dead": "{dst} is down", "lost": "the network loses it"}
 
@@ -26,7 +29,8 @@ class Captions:
 
     def __init__(self, sim: DesignSimulation, first_seq: int) -> None:
         self._first_seq = first_seq
-        self._parts = sim.part_names
+        databases = (part for part in sim.design.parts if isinstance(part, Database))
+        self._replicas = {node for part in databases for node in part.node_ids()}
         parts = (part for part in sim.design.parts if isinstance(part, Users | LoadBalancer))
         self._front = {node for part in parts for node in part.node_ids()}
         self._users = {*sim.clients}
@@ -37,6 +41,8 @@ class Captions:
         text = self._describe(event, request) if event.seq >= self._first_seq else ""
         if not text or (event.kind in ("deliver", "drop") and (request, text) in self._written):
             return ""
+        if event.kind == "send":  # the user's retry, whose steps may repeat the first attempt's
+            self._written = {step for step in self._written if step[0] != request}
         self._written.add((request, text))
         return f"{seconds(event.at_ms)}: {text}."
 
@@ -53,7 +59,7 @@ class Captions:
             return retry if getattr(event.data["msg"], "attempt", 1) > 1 else ""
         if event.kind == "return":
             return f"{request.capitalize()} {_describe_outcome(event.data)}"
-        if event.kind in ("deliver", "drop") and self._parts[src or ""] == self._parts[dst or ""]:
+        if event.kind in ("deliver", "drop") and self._replicas.issuperset((src, dst)):
             lost = "" if event.kind == "deliver" else ", but the message doesn't arrive"
             return f"{src} replicates {request} to {dst}{lost}"
         if event.kind == "deliver" and self._front.isdisjoint((src, dst)):
@@ -77,8 +83,11 @@ class Captions:
 def _describe_outcome(data: Mapping[str, Any]) -> str:
     if data["outcome"] != "ok":
         return f"fails: {data['value']}"
-    if isinstance(data["operation"].operation, Get):
+    operation = data["operation"].operation
+    if isinstance(operation, Get) or data["value"] is False:
         return f"returns {_describe_value(data['value'])}"
+    if _is_over_limit(operation, data["value"]):
+        return "is refused, because it would exceed the limit"
     return "is acknowledged" + ("" if data["value"] is None else f" with {brief(data['value'])}")
 
 
@@ -94,11 +103,27 @@ def _describe_message(message: Any) -> str:
     if isinstance(message, Rejected):
         return f"Error: {message.why}"
     if isinstance(message, Done):
-        is_read = isinstance(getattr(message.request, "operation", None), Get)
-        if message.value is None:
-            return f"{message.request.key} has no value" if is_read else "Done"
-        return f"{message.request.key} is {brief(message.value)}" if is_read else "Done"
+        return _describe_result(getattr(message.request, "operation", None), message.value)
     return snake_case(type(message).__name__).replace("_", " ").capitalize()
+
+
+def _describe_result(operation: object, value: Any) -> str:
+    """Say what a `Done` means, which may be that the operation was refused."""
+    if isinstance(operation, Get):
+        return f"{operation.key} " + ("has no value" if value is None else f"is {brief(value)}")
+    if isinstance(operation, CompareAndSet) and isinstance(value, bool):
+        return "Written: the condition held" if value else "Not written: the condition failed"
+    if _is_over_limit(operation, value):
+        return "Not added: the total would exceed the limit"
+    if isinstance(operation, TakePermit):
+        return "Within the quota" if value else "Over the quota"
+    if isinstance(operation, ReadChanges):
+        return f"I have {pluralize(len(value), 'change')} for you"
+    return "Done" if value is None else f"The result is {brief(value)}"
+
+
+def _is_over_limit(operation: object, value: Any) -> bool:
+    return isinstance(operation, Increment) and operation.limit is not None and value is None
 
 
 def value_label(event: AnyEvent) -> str | None:

@@ -50,9 +50,9 @@ def stale_read(read: Request, missed: Request, since_ms: float) -> Finding:
     """Describe a read that missed a write."""
     age_ms = _begin(read) - _end(missed)
     text = (
-        f"At {seconds(_begin(read))}, {format_call(read.operation.call)} returned "
+        f"{format_call(read.operation.call)} began at {seconds(_begin(read))} and returned "
         f"{shown(read.operation.value)}, although {format_call(missed.operation.call)} had been "
-        f"acknowledged {age_ms:,.0f} ms earlier."
+        f"acknowledged {age_ms:,.0f} ms before it began."
     )
     requests = (missed._replace(name="the write"), read._replace(name="the read"))
     return Finding("stale read", text, requests, since_ms, _end(read), age_ms, MISSED_WRITE)
