@@ -13,8 +13,8 @@ from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 
-CALLS_THE_SOLUTION = "Your answer can't call"
-"""How the error of a stub begins. Only the error's text comes back from the grader's sandbox."""
+CALLS_THE_SOLUTION = "answer can't call"
+"""Identifies the error of a stub. Only the error's text comes back from the grader's sandbox."""
 
 
 def is_empty(function: Any) -> bool:
@@ -57,8 +57,8 @@ def replace_with_stubs(
         @functools.wraps(part)
         def stub(*_: Any) -> None:
             raise NodeError(
-                f"{CALLS_THE_SOLUTION} {owner}.{name}, because it is part of what this exercise "
-                "asks you to write. Implement that logic yourself."
+                f"Your {CALLS_THE_SOLUTION} {owner}.{name}, because it is part of what this "
+                "exercise asks you to write. Implement that logic yourself."
             )
 
         del vars(stub)["__wrapped__"]  # hides the solution

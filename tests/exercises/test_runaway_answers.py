@@ -107,8 +107,8 @@ def asks_the_user(self, src, m):
         (waits, "`time.sleep(1000)`. A handler must return"),
         (grows, "memory limit of 1 GB"),
         (ends_the_process, "Your code ended the process that was checking it (exit code 3)"),
-        (writes_a_file, "Your code writes the file 'log.txt'"),
-        (starts_a_process, "Your code starts a process"),
+        (writes_a_file, "your code writes the file 'log.txt'"),
+        (starts_a_process, "your code starts a process"),
         (asks_the_user, "raised EOFError"),
     ],
 )

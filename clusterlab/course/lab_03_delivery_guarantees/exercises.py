@@ -220,6 +220,7 @@ def _duplicate_cases() -> Iterator[Case]:
     # numbering.
     later = [_pay(1, 1), _pay(2, 2), _pay(1, 1, "shop-2")]
     yield from in_every_order(later, 3, made_once, [_pay(1, 1)])
+    yield [_pay(1, 1, "kiosk"), _pay(2, 2), _pay(1, 1, "kiosk")], made_once  # an unrelated name
     # Many requests are in flight, and the first request arrives last. Then every request is
     # duplicated.
     many = [*(_pay(number, 1) for number in range(2, 12)), _pay(1, 1)]
