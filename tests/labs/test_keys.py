@@ -70,7 +70,7 @@ def cell(page: Page, index: int) -> Locator:
 
 
 def type_into(page: Page, index: int, text: str) -> None:
-    cell(page, index).locator(".cm-content").click()
+    cell(page, index).locator(".jp-InputArea .cm-content").click()  # an output may have an editor
     page.keyboard.press("Control+a")
     page.keyboard.insert_text(text)
 
