@@ -95,7 +95,7 @@ def test_the_outage_is_the_longest_gap_that_ends_after_the_kill() -> None:
     assert gap_after(before, killed_s=3.05) == QUIET_S
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_importing_the_benchmark_has_no_side_effects_or_optional_dependencies() -> None:
     names = [f"tests.bench.{m.name}" for m in pkgutil.iter_modules(tests.bench.__path__)]
     assert "tests.bench.heartbeats" in names

@@ -53,7 +53,7 @@ def test_browser(number): ...
 """
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.ray
 @pytest.mark.browser
 def test_ray_has_one_worker_and_tests_in_real_time_have_priority(tmp_path: Path) -> None:
@@ -67,7 +67,7 @@ def test_ray_has_one_worker_and_tests_in_real_time_have_priority(tmp_path: Path)
         assert (int(niceness) > os.nice(0)) == (test == "test_computing")
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_interrupted_run_names_the_running_test(tmp_path: Path) -> None:
     source = "import signal\ndef test_ends(): ...\ndef test_hangs(): signal.raise_signal(2)"
     output = run_pytest(tmp_path, source)[1]
@@ -118,7 +118,7 @@ def test_it():
 """
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_without_a_browser_a_learner_sees_a_notice_and_ci_fails(tmp_path: Path) -> None:
     code, output = run_pytest(tmp_path, BROWSER_TEST, PATH=str(tmp_path))
     assert code == 0, output

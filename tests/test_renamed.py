@@ -92,7 +92,7 @@ def test_nothing_is_renamed_any_more():
     assert (len(pairs), crc32(repr(pairs).encode())) == (566, 2339655469)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_every_alias_leads_to_a_member_or_an_argument():
     declared, missing = list(declared_aliases()), []
     assert len(declared) > 100
@@ -108,7 +108,7 @@ def test_every_alias_leads_to_a_member_or_an_argument():
     assert missing == []
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_no_renamed_argument_is_passed_by_keyword_to_a_method_of_self():
     # A user's override still has the old name.
     renamed = {

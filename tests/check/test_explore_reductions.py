@@ -174,7 +174,7 @@ def test_symmetry_reduction_preserves_the_verdict(
         assert_reproducible(reduced, nodes, low, network=network, **budgets)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_reductions_shrink_the_paxos_state_space() -> None:
     nodes = [
         Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in dueling_proposers()
@@ -200,6 +200,7 @@ def test_two_leaders_are_found_under_symmetry() -> None:
     assert_reproducible(report, nodes, raft.ELECTION_SAFETY, **options)
 
 
+@pytest.mark.extra
 def test_the_correct_raft_holds_with_fewer_states() -> None:
     """Without symmetry there are 17,739."""
     one_election = {"timers": {"ElectionTimeout": 1, "HeartbeatDue": 1}, "crashes": 1}

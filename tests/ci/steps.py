@@ -44,6 +44,8 @@ FOR_SITE = (BROWSER, NODE)
 FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
+SLOWEST_LAB = "31_testing"
+"""The tests run this lab's cells on its recordings, and find its first bug in the real library."""
 OLD_LABS = [
     f"make old-labs RELEASE={release} ARGS={lab}"
     for release, lab in zip(RELEASES, cycle(("09", "14", "00")))
@@ -71,7 +73,12 @@ def on_newest_python(*packages: str) -> str:
 
 
 COMPUTING = (
-    Step("notebooks", "make notebooks ARGS='-n 0'", (BROWSER,), budget_minutes=10.5),
+    Step(
+        "notebooks",
+        f"make notebooks ARGS='-n 0 -k \"not {SLOWEST_LAB}\"'",
+        (BROWSER,),
+        budget_minutes=10.5,
+    ),
     Step("check", script("make help", "make check"), (NODE,), budget_minutes=2.5),
     Step(
         "other-python",
@@ -92,7 +99,8 @@ COMPUTING = (
             "make experiments EXPERIMENT=raft-failover ARGS='--seeds 2'",
             "make queueing ARGS='--loads 0.5 --seeds 8 --requests 500'",
             "make cell-order ARGS=00",
-            "make grades ARGS='--once --every 5'",
+            "make cell-order ARGS='09 --stray 1'",
+            "make grades ARGS='--once --every 15'",
         ),
         budget_minutes=3,
     ),
@@ -183,6 +191,14 @@ EXTRA = (
         "make grades ARGS=--once",
         budget_minutes=3,
         concerns=folders("classroom", "exercises", "runner"),
+        in_background=True,
+    ),
+    Step(
+        "notebooks",
+        f"make notebooks ARGS='-n 0 -k {SLOWEST_LAB}'",
+        (BROWSER,),
+        budget_minutes=4.5,
+        concerns=folders("course", "fuzz", "labs", "programs"),
         in_background=True,
     ),
     Step(

@@ -116,7 +116,7 @@ def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, capfd, visib
     assert "The grader doesn't have `import numpy`" in views[0]["output"]
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_zip_file_shows_the_same_whether_the_hidden_test_passes_or_fails(tmp_path):
     with forgetting_courses():
         options = [new_course(tmp_path) / "homework-1.toml", "--to", tmp_path / "autograder.zip"]

@@ -69,7 +69,7 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
     assert {*psutil.Process().children(recursive=True)} <= before
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_earlier_attempt_counts_if_the_latest_is_wrong(tmp_path, capsys):
     """The results of an older version, inside the graded folder, are neither read nor reused."""
     (correct, *_), (mistake, *_) = answers(TASK)
@@ -109,7 +109,7 @@ def test_every_submitted_lab_counts_unless_labs_are_chosen():
     assert choose_tasks(works, ["14"], {}).keys() == exercises("14").keys()
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_path, capsys):
     def grade(*options):
         out = ["--out", str(tmp_path / "graded"), "--json"]

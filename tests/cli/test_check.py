@@ -42,6 +42,7 @@ def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, comman
     assert trace.meta["seed"] == 0
 
 
+@pytest.mark.extra
 def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
     target = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
     arguments = [

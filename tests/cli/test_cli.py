@@ -14,6 +14,7 @@ from clusterlab.experiments.base import Check
 from clusterlab.experiments.raft.failover import RaftFailover
 
 
+@pytest.mark.extra
 def test_a_run_prints_its_progress_and_is_saved(command, tmp_path):
     trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
     output = command(

@@ -71,7 +71,7 @@ def sells_tickets(server):
         return first and not shop.invoke("east", Buy(7, "Bob"))
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_only_the_answers_that_pass_are_used(workspace, capsys):
     workspace("15", ("self.voted_for = None\n", "pass\n"))
     workspace("16")

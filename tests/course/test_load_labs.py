@@ -220,6 +220,7 @@ def test_a_rollback_can_avoid_all_errors(plan: list[tuple[int, int]], is_noticed
     assert outcome.ok is not is_noticed
 
 
+@pytest.mark.extra
 def test_correct_alert_rules_pass_on_every_seed() -> None:
     for seed in range(100, 106):
         measured = generate_nights(seed)

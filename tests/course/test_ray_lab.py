@@ -199,7 +199,7 @@ def test_every_mutant_of_a_solution_fails(name):
     assert [change for change, ok in verdicts.items() if ok and harmless not in change] == []
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_endless_loop_is_stopped():
     assert "terminate" in CHECKOUT.check(answer_in(*task("while True: pass"))).sentence
 
@@ -385,7 +385,7 @@ def rays_processes():
     return [one for daemon in daemons for one in (daemon, *daemon.children(recursive=True))]
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.ray
 def test_machines_listen_on_loopback_and_an_interrupt_leaves_nothing_on_ray(live):
     processes, addresses = [], set()

@@ -190,7 +190,7 @@ def test_the_disk_a_saved_trace_and_the_model_checker_agree_with_plain_python(se
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("seed", range(5))
 def test_ray_agrees_with_plain_python(seed):
     run_with_crashes(seed, "live", (STEPS // 2, STEPS))

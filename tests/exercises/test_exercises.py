@@ -38,7 +38,6 @@ def test_a_correct_answer_passes_and_the_checks_are_listed():
     assert feedback.trace is None
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("name", CLASSES)
 def test_known_mistakes_are_caught_and_named(name):
     """Checks each exercise's first mistake. `make answers` checks all of them."""

@@ -103,13 +103,17 @@ def asks_the_user(self, src, m):
     ("body", "sentence"),
     [
         (loops, "It was stopped in loops, line "),
-        (prints_and_loops, "prints_and_loops, line "),
-        (waits, "`time.sleep(1000)`. A handler must return"),
+        pytest.param(prints_and_loops, "prints_and_loops, line ", marks=pytest.mark.extra),
+        pytest.param(waits, "`time.sleep(1000)`. A handler must return", marks=pytest.mark.extra),
         (grows, "memory limit of 1 GB"),
-        (ends_the_process, "Your code ended the process that was checking it (exit code 3)"),
+        pytest.param(
+            ends_the_process,
+            "Your code ended the process that was checking it (exit code 3)",
+            marks=pytest.mark.extra,
+        ),
         (writes_a_file, "your code writes the file 'log.txt'"),
-        (starts_a_process, "your code starts a process"),
-        (asks_the_user, "raised EOFError"),
+        pytest.param(starts_a_process, "your code starts a process", marks=pytest.mark.extra),
+        pytest.param(asks_the_user, "raised EOFError", marks=pytest.mark.extra),
     ],
 )
 def test_a_runaway_answer_gets_a_one_line_message(body, sentence):

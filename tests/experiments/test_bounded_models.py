@@ -43,7 +43,7 @@ def test_an_unexpected_result_fails_the_check():
     assert "but n2, the leader of term 4, doesn't have" in outcome.checks[0].explanation
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_infinite_model_is_searched_deeply_enough():
     class AdoptsNothing(Distinguished):
         def pick_value(self):

@@ -115,7 +115,7 @@ def test_partial_broadcasts_expose_a_read_that_skips_the_write_back():
     assert not list(failing_runs(register(writes_back=True)))
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_deep_search_finds_the_missing_write_back_where_its_other_runs_miss_it():
     report = deep_search(register(writes_back=False), 80, model_check=False)
     assert is_broadcast_seed(report.seed)

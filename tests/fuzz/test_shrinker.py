@@ -98,7 +98,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     assert play_scenario(scenario, fixed, raft.SAFETY).violation is None
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_model_checking_a_smaller_cluster_shrinks_further() -> None:
     five = vote_given_twice()
     found = shrink_trace(

@@ -84,7 +84,7 @@ def test_the_first_level_can_be_won_by_touch_and_stays_won(chromium: Any, url: s
         expect(tile.get_by_role("img", name="2 of 3 stars")).to_be_visible()
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("level", sample(GAME.levels))  # test_layout.py plays every level
 def test_a_level_has_its_par_and_its_verdicts_on_screen(player: Player, level: str) -> None:
     attack, attacked = attack_on(level), ""
@@ -211,7 +211,7 @@ def test_a_fix_has_hints_of_its_own(player: Player) -> None:
     expect(player.sentence).to_contain_text("What does it remember afterward?")
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_puzzle_leads_to_a_challenge_and_to_the_end_of_its_chapter(
     chromium: Any, url: str
 ) -> None:

@@ -89,6 +89,7 @@ class Inspector:
         self.problems += [f"{moment}: {problem}" for problem in found]
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("part", range(PARTS))
 def test_every_position_of_every_shortest_attack(player: Player, part: int) -> None:
     problems = []
@@ -107,6 +108,7 @@ def test_every_position_of_every_shortest_attack(player: Player, part: int) -> N
     assert not problems, "\n".join(problems)
 
 
+@pytest.mark.extra
 def test_the_sandbox_running_stopped_and_broken(player: Player) -> None:
     page, inspector = player.page, Inspector(player)
     page.goto(f"{player.url}#/levels")  # the page may still be at the next address

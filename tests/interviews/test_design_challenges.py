@@ -95,6 +95,7 @@ def test_a_solution_passes_the_first_run(name):
     assert verdict.ok, verdict
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(("name", "label"), cases(SOLUTIONS, first=1))
 def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
     monkeypatch.setattr("clusterlab.interviews.challenges.verdict.BEYOND_MAX", 0)
@@ -139,7 +140,7 @@ def test_other_seeds_agree(name, seed):
         assert challenge.run_once(challenge.review_of(design), RUNS + seed).ok
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challenge(monkeypatch):
     challenge, run = CHALLENGES["news-feed"], CHALLENGES["news-feed"].run_once
     unlucky = challenge.review_of(MISTAKES["news-feed"]["made-up posts"].design)

@@ -272,6 +272,7 @@ def test_no_answer_is_shown_before_it_is_asked_for():
     assert session.answers[0].is_strong
 
 
+@pytest.mark.extra
 def test_the_deck_is_reproducible(tmp_path):
     first, second = (
         write_deck(tmp_path / name, "election", timestamp=1.8e9).read_bytes()

@@ -32,7 +32,7 @@ def peak(run, node, ms):
     return max(sample.held.get(node, 0) for sample in run.recent(ms))
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("seed", SEEDS)
 def test_each_remedy_works_in_its_animation(seed):
     runs = []

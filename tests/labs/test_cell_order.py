@@ -44,7 +44,7 @@ def test_a_cluster_ends_when_the_cell_that_shows_it_runs_again(tmp_path):
     assert output.data["text/plain"] == "1"
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_cells_can_be_skipped_or_run_twice(tmp_path):
     with kernel("sim", tmp_path) as client:
         learner = Learner("00", client, tmp_path)

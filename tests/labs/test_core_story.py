@@ -500,7 +500,10 @@ STORIES = {
 @pytest.mark.parametrize(
     "take", [0, *(pytest.param(n, marks=pytest.mark.thorough) for n in range(1, 10))]
 )
-@pytest.mark.parametrize("number", STORIES)
+@pytest.mark.parametrize(
+    "number",
+    [pytest.param(one, marks=pytest.mark.extra if one == "33" else ()) for one in STORIES],
+)
 def test_every_explanation_agrees_with_its_run(number, take, monkeypatch, tmp_path):
     def start(nodes, seed=0, **options):
         return Cluster(nodes, seed=seed + take, **options)

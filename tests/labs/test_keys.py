@@ -117,6 +117,7 @@ def test_the_qr_code_of_a_room_can_fill_the_window(page: Page) -> None:
     expect(large).to_be_hidden()
 
 
+@pytest.mark.extra
 def test_ctrl_z_undoes_the_fault_in_the_side_panel_and_in_the_cell(page: Page) -> None:
     show(page, "watch(Cluster(Raft.group(3)))")
     for place in (".clusterlab-side", ".jp-Cell"):

@@ -8,7 +8,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from tests.labs.jupyter import browser_page, lab_server, scroll_to
 
-pytestmark = [pytest.mark.browser, pytest.mark.long]
+pytestmark = [pytest.mark.browser, pytest.mark.extra]
 
 START = """from clusterlab import *
 cluster = Cluster(Raft.group(3))
@@ -89,7 +89,6 @@ def test_the_notebook_keeps_its_place_when_the_panel_closes_and_opens(page):
         assert output.evaluate(SETTLED_TOP) == pytest.approx(top, abs=4)
 
 
-@pytest.mark.extra
 def test_a_new_chart_stays_on_screen_when_the_cluster_stops(page):
     chart = run(page, 5).locator(".js-plotly-plot")
     expect(chart).to_be_visible()

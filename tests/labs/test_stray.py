@@ -16,13 +16,13 @@ WITH_VIEW = [
 ELECTIVES = [lab for lab in WITH_VIEW if lab not in CORE]
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="each run is a forked process")
 @pytest.mark.parametrize(
     ("labs", "runs"),
     [
         pytest.param(CORE, 3, id="core"),
-        pytest.param(ELECTIVES, 1, id="electives", marks=pytest.mark.extra),
+        pytest.param(ELECTIVES, 1, id="electives"),
     ],
 )
 def test_a_learner_who_presses_extra_buttons_is_told_nothing_false(labs, runs):

@@ -113,6 +113,7 @@ def test_kill_ends_the_process_and_restart_reads_the_disk(cluster: LiveCluster) 
     assert {e.kind for e in after[: [e.kind for e in after].index("restart")]} <= {"drop"}
 
 
+@pytest.mark.extra
 def test_recover_starts_all_processes_before_any_node_and_survives_an_interrupt(monkeypatch):
     with LiveCluster(counters(), network=FAST, progress=quiet) as cluster:
         processes, waits = cluster._processes, []
@@ -162,7 +163,7 @@ def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster)
     assert cluster.state("n2")["log"] == ()
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_faults_reach_a_node_whose_process_has_not_been_seen_to_exit(cluster, monkeypatch):
     cluster.invoke("n1", Add(7))
     until(cluster, lambda: cluster.state("n2")["log"])
@@ -186,6 +187,7 @@ def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
         cluster.invoke("n1", Add(0))
 
 
+@pytest.mark.extra
 def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):
     kill, stopped_ms = cluster._processes.kill, []
 
@@ -242,6 +244,7 @@ def test_pause_stops_the_process_and_resume_delivers_its_queued_messages(
     assert not is_alive(pid)
 
 
+@pytest.mark.extra
 def test_an_externally_killed_process_is_detected(cluster: LiveCluster) -> None:
     psutil.Process(cluster.pid("n3")).kill()
     until(cluster, lambda: cluster.health("n3") == "dead")
@@ -473,6 +476,7 @@ class Trap:
         return operator.truediv, (1, 0)
 
 
+@pytest.mark.extra
 def test_a_failed_start_leaves_nothing_running(cluster: LiveCluster) -> None:
     class Caught(Counter):
         trap: object = None

@@ -179,7 +179,7 @@ from clusterlab.live.machine import wait_for
 assert wait_for(lambda: "Importing" in progress._cell.text, 60)"""
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_slow_import_shows_a_line_until_it_ends(start, tmp_path):
     (tmp_path / "slow.py").write_text(SLOW_IMPORT)
     outputs = start(CLUSTERLAB_ENGINE="sim").run("import clusterlab, slow", is_watched=True)
@@ -188,7 +188,7 @@ def test_a_slow_import_shows_a_line_until_it_ends(start, tmp_path):
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.parametrize("moment", ["gcs_server", "raylet --", "default_worker.py --node"])
 def test_a_kernel_that_ends_during_the_startup_leaves_nothing(start, moment, killed):
@@ -199,7 +199,7 @@ def test_a_kernel_that_ends_during_the_startup_leaves_nothing(start, moment, kil
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_cell_continues_in_the_simulator_if_the_raylet_dies(start):
     kernel = start()
     (raylet,) = kernel.wait_for_processes("raylet --")

@@ -9,7 +9,7 @@ from tests.event_types import type_errors
 pytestmark = pytest.mark.ray
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_ray_retries_the_task_of_a_killed_process():
     seen = []
     watched = lambda trace: seen.append(len(trace))  # noqa: E731

@@ -768,7 +768,7 @@ with Cluster(Raft.group(1), engine="live") as cluster:
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 def test_ray_starts_from_any_path_even_if_its_agents_never_do(tmp_path: Path) -> None:
     home = tmp_path / ODD_NAME
     home.mkdir()

@@ -194,7 +194,7 @@ def test_a_program_that_exits_normally_leaves_nothing_running_and_prints_nothing
     assert temporary(program) == []
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_ctrl_c_during_the_start_leaves_nothing(start: Callable[..., Program]) -> None:
     program = start("-c", PROGRAM + "make(progress=lambda text: print(text, flush=True))")
     program.wait_for("starting Ray")

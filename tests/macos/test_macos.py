@@ -54,7 +54,7 @@ def test_a_correct_project_passes(mac):
     )
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_answer_or_a_project_that_grows_is_stopped(mac):
     mac.write({"answer.py": homework.answer(GROWS), **homework.project("store", GROWS)})
     assert "exceeded the memory limit of 1 GB" in mac.run("answer.py")

@@ -19,7 +19,7 @@ CONDITION = "leaderCommitIndex > self.__raftCommitIndex:"
 FAULTY_LINE = ">  1033                 self.__raftCommitIndex = min(leaderCommitIndex,"
 
 
-@pytest.mark.extra  # lab 31 finds and fixes the same bug
+@pytest.mark.long
 def test_the_lost_write_is_found_shrunk_and_fixed(tmp_path):
     model, seeds = syncobj_model(), range(2_000, 2_020)
     run = fuzz_model(model, seeds, until_violation=True, check_determinism=False).run

@@ -89,14 +89,14 @@ def test_the_fuzzer_finds_lost_writes_only_in_the_forgetful_store():
     assert run_seed(CORRECT, seed=report.seed).violation is None
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_workers_do_not_change_the_result():
     alone, together = (fuzz_model(FORGETFUL, SEEDS, workers=count) for count in (1, 2))
     assert not alone.ok
     assert list(together.run.trace) == list(alone.run.trace)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_the_deep_search_runs_without_the_model_checker():
     assert deep_search(CORRECT, runs=3).ok
     assert deep_search(FORGETFUL, runs=12).run.violation.property == "linearizable"

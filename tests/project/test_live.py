@@ -60,7 +60,7 @@ def leader_at(url):
 
 
 @pytest.mark.ray
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.skipif(not shutil.which("curl"), reason="curl is not installed")
 def test_ray_serves_curl_while_leaders_are_killed(folder):
     command = [sys.executable, "-m", "clusterlab", "project", "live", "7", "--port", "0"]

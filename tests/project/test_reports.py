@@ -70,7 +70,7 @@ def test_only_a_replay_shows_all_of_a_long_report(tmp_path):
     assert failure_report(tmp_path, result, in_full=True).count("step\n") == 900
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_leader_that_overestimates_a_follower_is_blamed_instead_of_the_follower(explained):
     edit = "max(self.match_index.get(src, 0), m.index)\n", "self.last_index()\n"
     suspect = explained("4/message_loss", "raft.py", *edit).suspects[0]
@@ -98,7 +98,7 @@ def test_a_lost_shard_version_shows_the_move_and_the_conflicting_operations(expl
     assert ", but should return " in found.counterexample
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.parametrize("name", ["7/fuzz", "10/fuzz"])
 def test_a_correct_run_with_faults_has_no_step_that_looks_wrong(reference, name):
     (test,), code = find_tests(name), Code(reference)

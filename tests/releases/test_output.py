@@ -34,6 +34,8 @@ def _empty_directory(tmp_path, monkeypatch):
 def programs():
     for path in sorted(HERE.glob("*/programs/*.py")):
         marks = () if path.stem in QUICK else pytest.mark.long
+        if path.stem == "every_protocol":  # the experiments compare each protocol's results too
+            marks = pytest.mark.extra
         yield pytest.param(path, id=f"{path.parts[-3]}/{path.stem}", marks=marks)
 
 

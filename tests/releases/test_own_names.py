@@ -316,7 +316,7 @@ def test_a_dataclass_that_extends_one_of_ours_accepts_old_keywords():
     assert read_as_package(trial, "fault_phase_ms") == 300
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_an_answer_can_have_a_helper_with_the_new_name_of_the_method_that_it_writes():
     class OldAnswer(Raft):
         def has_entry(self, index, term):

@@ -81,6 +81,7 @@ def test_a_wait_for_a_click_is_not_cut_short(five: BaseCluster) -> None:
         five.run_until(lambda c: c.health("n2") == "paused", 500, "a pause", fail_fast=True)
 
 
+@pytest.mark.extra
 def test_waits_fail_early_and_print_progress_during_playback(
     five: BaseCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -41,7 +41,7 @@ def in_both_themes(page: Any, within: str | None = None) -> list[str]:
     return found
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> None:
     trace = raft_run_with_faults()
     values = FieldHistory(trace).saved(0)

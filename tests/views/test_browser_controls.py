@@ -213,6 +213,7 @@ def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
     assert 0 < screen.js("view.clock.shown") < 40, "it plays from its beginning"
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("ending", ["second.close()", "second.begin(view.past)"])
 def test_an_unanswered_view_asks_again_without_flooding_the_front_end(show_page, builder, ending):
     screen = show_page(builder.trace)

@@ -76,6 +76,7 @@ def test_a_counterexample_opens_at_the_violation_and_replays_step_by_step(show_p
     assert screen.js("view.anchor") == len(report.trace) - 1
 
 
+@pytest.mark.extra
 def test_a_saved_counterexample_opens_at_the_violation_and_is_accessible(
     chromium, report, tmp_path
 ):

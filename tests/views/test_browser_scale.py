@@ -42,6 +42,7 @@ def test_the_diagram_keeps_a_usable_time_range(show_page, delay_ms, gap_ms, star
     assert screen.js(f"{shown}.length") == 2500
 
 
+@pytest.mark.extra
 def test_the_diagram_shows_about_as_many_instant_messages_at_any_rate(show_page):
     for gap_ms, speed in ((0.3, 0.01), (200, 1)):
         screen = show_page(chatter(300, 0, gap_ms))
@@ -86,6 +87,7 @@ def test_figures_that_change_in_every_frame_are_not_animated(show_page, frame_ms
     assert animated.count() > 0
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(("gap_ms", "is_animated"), [(300, False), (1000, True)])
 def test_logs_are_animated_only_if_they_rest_between_scrolls(show_page, gap_ms, is_animated):
     cluster = Cluster(Raft.group(3), engine="sim", seed=1)

@@ -173,7 +173,7 @@ def test_dragging_a_line_across_the_view_creates_a_partition(show_page: Any) -> 
     assert screen.sent == [], "it was given up"
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_nodes_and_partition_lines_match_the_python_layouts(show_page: Any) -> None:
     groups = (("n1", "n3"), ("n2", "n4", "n5"))
     builder = sample_run()

@@ -184,7 +184,7 @@ def test_figures_stay_inside_the_view_at_any_width(show_page, scene):
 
 
 @pytest.mark.browser
-@pytest.mark.long
+@pytest.mark.extra
 def test_figures_have_no_serious_accessibility_fault(show_page):
     page = show_page(scenes.lease(), paused=False, bypass_csp=True).page
     page.locator(".cl-is-solid").first.wait_for()

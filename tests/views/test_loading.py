@@ -224,7 +224,7 @@ def opened(show_page, trace, **options):
 
 
 @pytest.mark.browser
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_jump_ahead_of_the_batches_ends_in_the_same_frame_as_in_a_saved_page(show_page):
     trace = trace_of("raft")
     screen, kernel = opened(show_page, trace, chapters=[])

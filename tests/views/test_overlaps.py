@@ -79,7 +79,7 @@ def checker(chromium: Any) -> Iterator[SceneChecker]:
     checker.tab.close()
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_nothing_overlaps_a_label(checker: SceneChecker) -> None:
     found = {}
     for name, trace, layout in views():

@@ -293,7 +293,7 @@ def skip_to_the_editor(visitor):
         visitor.press("skip" if "skip" in offered else offered[0])
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_a_design_interview_has_the_screens_and_marks_of_the_api(visit, monkeypatch):
     visitor, now = visit("design-interview/short-links"), [0]
     api = DesignInterview("short-links", random=Random(SEED), clock=lambda: now[0])

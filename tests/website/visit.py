@@ -223,6 +223,22 @@ def check_exercises(page: Page, address: str) -> None:
     cell.get_by_role("button", name=re.compile("Your on_accept")).last.click(timeout=LIMIT_MS)
     expect(cell.get_by_text("your on_accept on").first).to_be_attached(timeout=LIMIT_MS)
     started = report("its counterexample says why", started)
+    cell = run_in_new_cell(page, ANSWER.format(condition=RIGHT))
+    expect(cell.get_by_text("14/acceptor passed.")).to_be_visible(timeout=LIMIT_MS)
+    started = report("a correct answer passes", started)
+    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
+    started = report("a cell has waited for a cluster", started)
+    # The notebook saves itself after a while.
+    expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
+    report("it is saved", started)
+
+
+def check_recovery(page: Page, address: str) -> None:
+    """Stop endless loops and repeat failed downloads, and go on with the same kernel."""
+    page.goto(f"{address}/14_paxos.html")
+    page.get_by_role("link", name="Run this lab").click()
+    open_lab(page, "14_paxos")
+    started = time.monotonic()
     cell = run_in_new_cell(page, ANSWER.format(condition=ENDLESS))
     expect(cell.get_by_text("doesn't terminate")).to_be_visible(timeout=LIMIT_MS)
     started = report("an endless loop is stopped", started)
@@ -232,16 +248,9 @@ def check_exercises(page: Page, address: str) -> None:
     page.keyboard.press("i")
     expect(cell.get_by_text("KeyboardInterrupt").first).to_be_visible(timeout=LIMIT_MS)
     started = report("a cell that never ends is interrupted", started)
-    cell = run_in_new_cell(page, ANSWER.format(condition=RIGHT))
-    expect(cell.get_by_text("14/acceptor passed.")).to_be_visible(timeout=LIMIT_MS)
-    started = report("a correct answer passes", started)
-    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
-    started = report("a cell has waited for a cluster", started)
     draw_chart_after_failed_downloads(page)
     report("a Plotly chart is drawn", started)
-    # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
-    report("it is saved", started)
 
 
 def draw_chart_after_failed_downloads(page: Page) -> None:
@@ -513,6 +522,7 @@ def visit(site: Path, labs: Sequence[str]) -> None:
         check_lab_page,
         check_exercises,
         check_saved_work,
+        check_recovery,
         check_two_tabs,
         check_interview,
     ]
@@ -539,7 +549,8 @@ def smoke_test(site: Path) -> None:
 
 def extra_test(site: Path) -> None:
     """Run the slow checks that `smoke_test` leaves out, and the whole of lab 00."""
-    run_checks(site, [*EXTRA_CHECKS, check_graphs, partial(run_whole_lab, lab="00_start_here")])
+    lab_00 = partial(run_whole_lab, lab="00_start_here")
+    run_checks(site, [*EXTRA_CHECKS, check_recovery, check_graphs, lab_00])
 
 
 def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False) -> None:
