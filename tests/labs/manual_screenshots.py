@@ -84,6 +84,7 @@ def take_finale(page: Page) -> None:
         shop.get_by_role("button").nth(seat - 1).click()
         expect(shop.get_by_role("status")).to_contain_text(f"{customer} has the", timeout=60_000)
     cells.nth(2).evaluate("cell => cell.scrollIntoView({block: 'center'})")
+    page.get_by_text("Cleo got seat 8").wait_for()  # the election plays in slow motion first
     page.wait_for_timeout(1500)
     page.screenshot(path=FOLDER / "finale.png")
 
@@ -114,7 +115,10 @@ def opened(folder: Path, lab: str) -> Iterator[Page]:
 def main() -> None:
     with tempfile.TemporaryDirectory() as temporary:
         take_design_editor(Path(temporary, "design"))
-        with opened(take_copy(Path(temporary, "finale"), "33"), "33") as page:
+        folder = take_copy(Path(temporary, "finale"), "33")
+        for lab in ("15", "16"):  # the view shows only the methods that the learner has written
+            take_copy(folder, lab, "solutions")
+        with opened(folder, "33") as page:
             take_finale(page)
         folder = take_copy(Path(temporary, "pictures"), "00")
         (path,) = folder.glob("labs/*/*.ipynb")

@@ -11,6 +11,7 @@ from clusterlab._runtime.cleanup_process import working_in
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.history import Apply
 from clusterlab.core.spec import Read
+from clusterlab.experiments.real.kubernetes_operators import KubernetesController
 from clusterlab.real import KubernetesCluster, programs
 from clusterlab.real.kubernetes import Api, ApiError, manifests
 from clusterlab.real.kubernetes.cluster import phase_of, port_of, short_name
@@ -203,3 +204,12 @@ def test_a_cluster_serves_requests_survives_a_partition_and_cleans_up() -> None:
         assert addresses == {"127.0.0.1"}
     assert not root.exists()
     assert not list(working_in(str(root)))
+
+
+@needs_servers
+@pytest.mark.thorough
+def test_the_controller_experiment_passes_if_the_crashed_node_has_several_pods() -> None:
+    experiment = KubernetesController()
+    experiment.machines = 2  # for three pods
+    outcome = experiment.run(engine="real")
+    assert outcome.ok, outcome.failures()

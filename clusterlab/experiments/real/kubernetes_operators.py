@@ -103,15 +103,22 @@ class KubernetesController(KubernetesExperiment):
             cluster.run(500)
             cluster.run_until_ready(mine=3)
             context.say("mine-1 was deleted and has been re-created")
-            victim = node_of(cluster, "mine-2")
+            # The scheduler doesn't spread standalone pods, so a node may have several.
+            victim = max(cluster.machines, key=lambda name: len(cluster.running(name)))
+            stranded = sorted(cluster.running(victim))
             cluster.kill(victim)
             cluster.run_until(
                 lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
             )
-            cluster.run_until(lambda: cluster.phase("mine-2") == "terminating", what="eviction")
-            cluster.api.delete("pods", "mine-2", gracePeriodSeconds=0)
+            cluster.run_until(
+                lambda: all(cluster.phase(pod) == "terminating" for pod in stranded),
+                what="eviction",
+            )
+            for pod in stranded:
+                cluster.api.delete("pods", pod, gracePeriodSeconds=0)
             cluster.run_until_ready(mine=3)
-            context.say(f"{victim} crashed; mine-2 was force-deleted and now runs on another node")
+            names = ", ".join(stranded)
+            context.say(f"{victim} crashed; after a force-delete, other nodes took over {names}")
         finally:
             self.going = False
         yield {"pods at most": self.most, "made twice, refused": self.refused}
