@@ -77,6 +77,7 @@ def take_finale(page: Page) -> None:
     for number in range(3):
         cells.nth(number).locator(".jp-InputPrompt").click()
         page.keyboard.press("Control+Enter")
+    shop.wait_for(timeout=300_000)  # the first cell checks six answers
     for seat, customer in ((2, "Ada"), (3, "Bob"), (8, "Cleo")):
         if customer == "Cleo":
             page.locator('.clusterlab-side [data-role="leader"]').click()
