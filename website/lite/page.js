@@ -125,6 +125,15 @@
     });
   };
 
+  // JupyterLite reveals a link's file in the file browser, at times after we have closed that. Menus pass `args`.
+  const keepBrowserClosed = (path, { commands }) => {
+    const { execute } = commands;
+    commands.execute = (id, args) =>
+      id === "docmanager:show-in-file-browser" && !args
+        ? execute.call(commands, "filebrowser:go-to-path", { path, dontShowBrowser: true })
+        : execute.call(commands, id, args);
+  };
+
   const requestedPaths = new URLSearchParams(location.search).getAll("path");
   Object.defineProperty(window, "jupyterapp", {
     configurable: true,
@@ -132,7 +141,10 @@
       Object.defineProperty(window, "jupyterapp", { value: app });
       detectOtherTabs(app.serviceManager.contents);
       protectFiles(app.serviceManager.contents);
-      if (requestedPaths.length) restoreOnly(requestedPaths, app);
+      if (requestedPaths.length) {
+        keepBrowserClosed(requestedPaths.at(-1), app);
+        restoreOnly(requestedPaths, app);
+      }
       // Restoring the tabs of the last visit closes the lab that the link asked for, so open it again.
       app.restored.then(() => {
         for (const path of requestedPaths) app.commands.execute("docmanager:open", { path });
