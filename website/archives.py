@@ -1,7 +1,7 @@
 """Divide Python's packages into the archive that every kernel loads, and parts that can wait.
 
-`python/deferred_imports.py` downloads a part when one of its modules is imported. All of
-clusterlab's sources and data files are in the archive, so they can always be read.
+`python/deferred_imports.py` downloads a part when one of its modules is imported. clusterlab's
+data files and most of its sources are in the archive, so they can always be read.
 """
 
 import gzip
@@ -41,6 +41,8 @@ OWN_PARTS = re.compile(
     r"|project|design|hunts|real|(course|experiments|fuzz|protocols)\.\w+(?=\.))\b"
 )
 """Our packages that few labs import. The bytecode of each is a part."""
+LATE_SOURCES = re.compile(r"clusterlab/(_authoring|classroom|cli|live|maelstrom|programs|project)/")
+"""These packages do little in a browser, so their parts also have their sources."""
 IN_SNAPSHOT = "Python's modules"
 """The part that is only needed to reload a module, or if the snapshot can't be restored."""
 PIECE_BYTES = 500_000
@@ -76,6 +78,8 @@ def write_archives(files: Mapping[str, bytes], imported: Collection[str], folder
             parts[part][file] = content
             if not _has_source(file):
                 at_start[file] = b""  # so that code completion still lists the module
+        elif part := _part_of_source(file, imported):
+            parts[part][file], at_start[file] = content, b""
         elif file.startswith(("jedi/third_party/", "plotly/")):  # only that library reads its data
             parts[LIBRARIES[file.partition("/")[0]]][file] = content
         else:
@@ -84,6 +88,11 @@ def write_archives(files: Mapping[str, bytes], imported: Collection[str], folder
     listing = [_write_part(name, members, folder) for name, members in parts.items()]
     at_start["deferred_imports.json"] = json.dumps(listing).encode()
     (folder / ARCHIVE).write_bytes(packed(at_start))
+
+
+def _part_of_source(file: str, imported: Collection[str]) -> str | None:
+    is_late = file.endswith(".py") and LATE_SOURCES.match(file) and module_of(file) not in imported
+    return part_of(module_of(file), imported) if is_late else None
 
 
 def _has_source(bytecode_file: str) -> bool:
