@@ -36,13 +36,13 @@ LIBRARIES = {
 """Deferred packages, and the names of their parts, which the progress bar shows."""
 FOR_TRACEBACKS = ("pygments.lexers", "pygments.lexers._mapping", "pygments.lexers.python")
 """These modules are never deferred, because they show the error if a download fails."""
-OWN_PARTS = re.compile(
+OWN_PACKAGES = re.compile(
     r"clusterlab\.(_authoring|classroom|cli|game|interviews|live|maelstrom|problems|programs"
-    r"|project|design|hunts|real|(course|experiments|fuzz|protocols)\.\w+(?=\.))\b"
+    r"|project|design|hunts|real)\b"
 )
-"""Our packages that few labs import. The bytecode of each is a part."""
-LATE_SOURCES = re.compile(r"clusterlab/(_authoring|classroom|cli|live|maelstrom|programs|project)/")
-"""These packages do little in a browser, so their parts also have their sources."""
+"""Our packages that few labs import. Each is a part, with its sources and its bytecode."""
+OWN_CONTENT = re.compile(r"clusterlab\.(course|experiments|fuzz|protocols)\.\w+(?=\.)")
+"""Only the bytecode of each of these is a part, because other packages read their sources."""
 IN_SNAPSHOT = "Python's modules"
 """The part that is only needed to reload a module, or if the snapshot can't be restored."""
 PIECE_BYTES = 500_000
@@ -61,7 +61,7 @@ def part_of(module: str, imported: Collection[str]) -> str | None:
         return IN_SNAPSHOT
     if module in FOR_TRACEBACKS:
         return None
-    if own := OWN_PARTS.match(module):
+    if own := OWN_PACKAGES.match(module) or OWN_CONTENT.match(module):
         return own.group()
     for package, part in LIBRARIES.items():
         if f"{module}.".startswith(f"{package}."):
@@ -91,8 +91,9 @@ def write_archives(files: Mapping[str, bytes], imported: Collection[str], folder
 
 
 def _part_of_source(file: str, imported: Collection[str]) -> str | None:
-    is_late = file.endswith(".py") and LATE_SOURCES.match(file) and module_of(file) not in imported
-    return part_of(module_of(file), imported) if is_late else None
+    module = module_of(file)
+    own = OWN_PACKAGES.match(module)
+    return own.group() if own and file.endswith(".py") and module not in imported else None
 
 
 def _has_source(bytecode_file: str) -> bool:

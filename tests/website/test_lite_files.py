@@ -25,10 +25,10 @@ def test_the_archive_and_its_parts_contain_every_file(tmp_path):
         with tarfile.open(fileobj=io.BytesIO(content)) as archive:
             return {entry.name: archive.extractfile(entry).read() for entry in archive}
 
-    at_start = {"clusterlab/game/run.py": b"a", "pygments/lexers/python.pyc": b"b"}
+    at_start = {"clusterlab/protocols/raft/run.py": b"a", "pygments/lexers/python.pyc": b"b"}
     files = {
         **at_start,
-        "clusterlab/game/__pycache__/run.cpython-314.pyc": b"c",
+        "clusterlab/protocols/raft/__pycache__/run.cpython-314.pyc": b"c",
         "clusterlab/cli/run.py": b"e",
         "clusterlab/cli/__pycache__/run.cpython-314.pyc": b"f",
         "networkx/__init__.pyc": Random(0).randbytes(PIECE_BYTES + 1),
@@ -39,7 +39,7 @@ def test_the_archive_and_its_parts_contain_every_file(tmp_path):
     parts = json.loads(found.pop("deferred_imports.json"))
     assert {name: content for name, content in found.items() if content} == at_start
     assert [(part["modules"], part["has_sources"], len(part["pieces"])) for part in parts] == [
-        (["clusterlab.game.run"], True, 1),
+        (["clusterlab.protocols.raft.run"], True, 1),
         (["clusterlab.cli.run"], False, 1),
         (["networkx"], False, 2),
         (["IPython.core.magic"], False, 1),
