@@ -223,11 +223,12 @@ def check_exercises(page: Page, address: str) -> None:
     cell.get_by_role("button", name=re.compile("Your on_accept")).last.click(timeout=LIMIT_MS)
     expect(cell.get_by_text("your on_accept on").first).to_be_attached(timeout=LIMIT_MS)
     started = report("its counterexample says why", started)
+    # This isn't the last cell, so that the save of a later edit includes its output.
+    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
+    started = report("a cell has waited for a cluster", started)
     cell = run_in_new_cell(page, ANSWER.format(condition=RIGHT))
     expect(cell.get_by_text("14/acceptor passed.")).to_be_visible(timeout=LIMIT_MS)
     started = report("a correct answer passes", started)
-    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
-    started = report("a cell has waited for a cluster", started)
     # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     report("it is saved", started)
