@@ -12,6 +12,7 @@ from clusterlab.workspace import progress
 from tests.labs.client import client_of
 from tests.labs.notebooks import settings
 from tests.releases.__main__ import solutions_of
+from tests.releases.versions import RELEASES
 
 CELL_LIMIT_S = 600
 
@@ -47,14 +48,33 @@ def errors_in(path: Path) -> list[str]:
     ]
 
 
+def code_of(path: Path) -> tuple[str, ...]:
+    """The code cells of a notebook."""
+    cells = nbformat.read(path, as_version=4).cells
+    return tuple(cell.source for cell in cells if cell.cell_type == "code")
+
+
+def code_in_later_releases(release: str) -> dict[tuple[str, ...], str]:
+    """Map the code of each notebook of the later releases to the last release that has it."""
+    found = {}
+    for later in RELEASES[RELEASES.index(release) + 1 :] if release in RELEASES else ():
+        with solutions_of(later) as notebooks:
+            found |= {code_of(path): later for path in notebooks}
+    return found
+
+
 def main(release: str = "", *labs: str) -> int:
-    """Run the notebooks whose names start with one of `labs`, or all of them."""
+    """Run the notebooks whose names start with one of `labs`, or all that no later release has."""
     failed = False
+    repeated = {} if labs else code_in_later_releases(release)
     with solutions_of(release) as notebooks:
         selected = [path for path in notebooks if path.name.startswith(labs or "")]
         if not selected:
             sys.exit(f"{release} has no such lab. Choose from {[one.stem for one in notebooks]}.")
         for path in selected:
+            if later := repeated.get(code_of(path)):
+                print(f"{path.stem}: not run, because {later} has the same code", flush=True)
+                continue
             errors = errors_in(path)
             failed |= bool(errors)
             result = f"{len(errors)} cells failed" if errors else "ok"
