@@ -168,7 +168,9 @@ def test_every_display_is_readable_and_appears_once_in_every_theme(server, page)
     run_to_the_end(page)
     page.set_viewport_size({"width": 1366, "height": 4000})
     page.evaluate("document.querySelectorAll('details').forEach((part) => (part.open = true))")
-    expect(page.locator(".jp-mod-outputsScrolled .cl-question")).to_have_count(0)
+    cards = page.locator(".jp-Cell-outputArea", has=page.locator(".cl-question"))
+    cut_off = cards.evaluate_all("areas => areas.map((a) => a.scrollHeight - a.clientHeight)")
+    assert max(cut_off) <= 1, "Notebook 7 has put a card into a scroll box"
     problems = {}
     for editor, scheme in THEMES if THOROUGH else (THEMES[0], THEMES[-1]):
         page.emulate_media(color_scheme=scheme)
