@@ -104,6 +104,18 @@ DISK_FULL = """{
     return put.call(this, value, key);
   };
 }"""
+TYPE_WHILE_SAVING = """async () => {
+  const { context, model } = jupyterapp.shell.currentWidget;
+  const cell = model.sharedModel.addCell({ cell_type: "code" });
+  const { contents } = jupyterapp.serviceManager;
+  const { save } = contents;
+  contents.save = (...args) => {
+    contents.save = save;
+    cell.source = "# typed during a save";
+    return save.apply(contents, args);
+  };
+  await context.save();
+}"""
 ADD_RECORD = """from clusterlab.workspace import progress as saved
 print("records found:", len(saved.every("passed")))
 saved.note("passed", "14/acceptor")
@@ -223,12 +235,11 @@ def check_exercises(page: Page, address: str) -> None:
     cell.get_by_role("button", name=re.compile("Your on_accept")).last.click(timeout=LIMIT_MS)
     expect(cell.get_by_text("your on_accept on").first).to_be_attached(timeout=LIMIT_MS)
     started = report("its counterexample says why", started)
-    # This isn't the last cell, so that the save of a later edit includes its output.
-    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
-    started = report("a cell has waited for a cluster", started)
     cell = run_in_new_cell(page, ANSWER.format(condition=RIGHT))
     expect(cell.get_by_text("14/acceptor passed.")).to_be_visible(timeout=LIMIT_MS)
     started = report("a correct answer passes", started)
+    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
+    started = report("a cell has waited for a cluster", started)
     # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     report("it is saved", started)
@@ -396,8 +407,12 @@ def check_saved_work(page: Page, address: str) -> None:
     assert len(set(drawn)) == 2, f"two visits draw the same random numbers: {drawn}"
     written = page.locator(f"{NOTEBOOK} .jp-CodeCell").filter(has_text=f"if {RIGHT}:")
     expect(written.first).to_be_visible(timeout=LIMIT_MS)
+    page.evaluate(TYPE_WHILE_SAVING)
+    expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     files = saved_work(page, address)
-    assert RIGHT in json.dumps(files["my-labs/14_paxos/14_paxos.ipynb"])
+    notebook = json.dumps(files["my-labs/14_paxos/14_paxos.ipynb"])
+    assert RIGHT in notebook
+    assert "typed during a save" in notebook, "the tab was marked as saved too early"
     assert "my-labs/progress.jsonl" in files
 
 

@@ -24,6 +24,27 @@
     }),
   });
 
+  // JupyterLite marks a document as saved even if it changed during the save, so the change is lost.
+  const changesDuringSaves = ({ IDocumentWidgetOpener }) => ({
+    id: `${NAME}:changes-during-saves`,
+    requires: [IDocumentWidgetOpener],
+    activate(_, opener) {
+      const watched = new WeakSet();
+      opener.opened.connect((_, { context }) => {
+        if (watched.has(context)) return;
+        watched.add(context);
+        let hasChanged = false;
+        context.model.contentChanged.connect(() => {
+          hasChanged = true;
+        });
+        context.saveState.connect((_, state) => {
+          if (state === "started") hasChanged = false;
+          if (state === "completed" && hasChanged) context.model.dirty = true;
+        });
+      });
+    },
+  });
+
   // Move the links that `browser.py` has put in the page to both ends of the menu bar.
   const siteLinks = ({ Widget }) => ({
     id: `${NAME}:site-links`,
@@ -67,12 +88,21 @@
   });
 
   const get = async () => {
-    const [notebook, widgets, apputils, settings] = await Promise.all(
-      ["@jupyterlab/notebook", "@lumino/widgets", "@jupyterlab/apputils", "@jupyterlab/settingregistry"].map(
-        importShared,
-      ),
+    const [notebook, documents, widgets, apputils, settings] = await Promise.all(
+      [
+        "@jupyterlab/notebook",
+        "@jupyterlab/docmanager",
+        "@lumino/widgets",
+        "@jupyterlab/apputils",
+        "@jupyterlab/settingregistry",
+      ].map(importShared),
     );
-    const plugins = [queuingExecutor(notebook), siteLinks(widgets), siteTheme(apputils, settings)];
+    const plugins = [
+      queuingExecutor(notebook),
+      changesDuringSaves(documents),
+      siteLinks(widgets),
+      siteTheme(apputils, settings),
+    ];
     return () => plugins.map((plugin) => ({ ...plugin, autoStart: true }));
   };
 
