@@ -17,6 +17,7 @@ from typing import Any
 import hypothesis
 import pytest
 
+from clusterlab.exercises.check import passing_answers
 from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
@@ -85,6 +86,12 @@ def progress_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(progress.VARIABLE, str(folder / progress.FILE))
         yield folder
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_answer_has_passed() -> None:
+    """Keep `your_answer` from returning a class that passed in an earlier module's tests."""
+    passing_answers.clear()
 
 
 @pytest.fixture(scope="session", autouse=True)
