@@ -92,6 +92,9 @@ class _OtherThreads(io.TextIOBase):
     def flush(self) -> None:
         self._original.flush()
 
+    def __del__(self) -> None:
+        """Don't flush, as the base class would, because the stream may have been closed by now."""
+
 
 @contextmanager
 def unobserved() -> Iterator[None]:

@@ -5,14 +5,17 @@ import sys
 import threading
 import time
 import warnings
+from contextlib import redirect_stdout
+from unittest import mock
 
 import pytest
 
 from clusterlab import Cluster, Message, Node, cli, durable, explore
-from clusterlab._runtime.debugging import unobserved
+from clusterlab._runtime.debugging import _OtherThreads, unobserved
 from clusterlab.check import always, check_determinism
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import NodeError
+from clusterlab.course.lab_32_ray.monitor import Console
 from clusterlab.fuzz import fuzz
 
 LOG = logging.getLogger("tests.handlers")
@@ -167,3 +170,12 @@ def test_a_hidden_run_hides_only_its_own_output(log_file, capsys):
         other.join()
     assert capsys.readouterr().out == "shown"
     assert [line.split()[-1] for line in log_file.read_text().splitlines()] == ["shown"]
+
+
+@pytest.mark.parametrize("wrap", [lambda: _OtherThreads(sys.stdout), Console])
+def test_a_discarded_wrapper_leaves_its_stream_alone(wrap):
+    """Since Python 3.13, flushing a closed file at that point prints a traceback."""
+    with redirect_stdout(mock.Mock()) as stream:
+        wrapper = wrap()
+    del wrapper
+    stream.flush.assert_not_called()

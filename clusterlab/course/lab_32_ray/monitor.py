@@ -50,6 +50,9 @@ class Console(io.TextIOBase):
         """Flush standard output."""
         self._out.flush()
 
+    def __del__(self) -> None:
+        """Don't flush, as the base class would, because the stream may have been closed by now."""
+
     def fileno(self) -> int:
         """Return the file descriptor of standard output."""
         return self._out.fileno()
