@@ -408,7 +408,7 @@ def check_saved_work(page: Page, address: str) -> None:
     written = page.locator(f"{NOTEBOOK} .jp-CodeCell").filter(has_text=f"if {RIGHT}:")
     expect(written.first).to_be_visible(timeout=LIMIT_MS)
     page.evaluate(TYPE_WHILE_SAVING)
-    expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
+    page.wait_for_function("!jupyterapp.shell.currentWidget.model.dirty", timeout=SAVED_MS)
     files = saved_work(page, address)
     notebook = json.dumps(files["my-labs/14_paxos/14_paxos.ipynb"])
     assert RIGHT in notebook
