@@ -79,8 +79,7 @@ async def _vote(phones: list[Phone], watch_s: float) -> tuple[float, float]:
     return quantiles(waits, n=100)[-1], most / 1000 / (time.monotonic() - began)
 
 
-async def _attend(link: str, screen_link: str, watch_s: float) -> Section:
-    section = Section(f"A lecture hall with {GUESTS_MAX} phones")
+async def _attend(section: Section, link: str, screen_link: str, watch_s: float) -> None:
     screens = []
     for is_projector in (True, False):
         url = f"ws{screen_link[4:]}/socket"
@@ -106,11 +105,16 @@ async def _attend(link: str, screen_link: str, watch_s: float) -> Section:
     await _seconds(phone.join(link) for phone in late)
     refused = sum("room is full" in phone.latest.get("full", "") for phone in late)
     section.add("latecomers who get a clear refusal", "phones", refused, target=f"≥ {LATECOMERS}")
-    return section
 
 
 def _class(*arguments) -> Section:
-    return asyncio.run(asyncio.wait_for(_attend(*arguments), LIMIT_S))
+    section = Section(f"A lecture hall with {GUESTS_MAX} phones")
+    try:
+        asyncio.run(asyncio.wait_for(_attend(section, *arguments), LIMIT_S))
+    except TimeoutError:
+        measured = "; ".join(line.what for line in section.lines) or "nothing"
+        raise TimeoutError(f"the phones had measured only this in {LIMIT_S} s: {measured}") from None
+    return section
 
 
 def measure(plan: BenchPlan) -> Section:

@@ -241,8 +241,12 @@ class PageSocket(RoomHandler, WebSocketHandler):
         return bool(public and urlsplit(origin).hostname == public) or super().check_origin(origin)
 
     def get_compression_options(self) -> dict[str, Any]:
-        """Compress messages. Events are so repetitive that they shrink to about a twentieth."""
-        return {"compression_level": 4}
+        """Compress messages. Events are so repetitive that they shrink to under a tenth.
+
+        Each page has its own compressor, so this is most of a full room's work. Level 3 is the
+        highest that uses zlib's fast method, and a smaller hash table is quicker to maintain.
+        """
+        return {"compression_level": 3, "mem_level": 6}
 
     def open(self, *_: str, **__: str) -> None:
         """Register the new connection. The page's first message says what it is."""
