@@ -456,9 +456,16 @@ class Explainer:
             has_role &= self.history.status(name, seq).get("role") != "traitor"
             if (has_role or down) if only else not (down and down.kind == "crashed"):
                 may_be_old = bool(only) or name in leaders[:-1]
-                is_old = may_be_old and self._role(name, seq)[0].kind.startswith("still")
+                is_old = may_be_old and self._has_old_role(name, seq)
                 ask = {"ask": "role", "node": name, "seq": seq}
                 yield self._why_role(name, seq, is_old=is_old), ask
+
+    def _has_old_role(self, node: NodeId, seq: int) -> bool:
+        """Whether a role is outdated. Finding out is slow, and each answer about a node asks."""
+        known = self.history._old_roles
+        if (node, seq) not in known:
+            known[node, seq] = self._role(node, seq)[0].kind.startswith("still")
+        return known[node, seq]
 
     def _contents(self, seq: int, name: NodeId) -> Iterator[tuple[str, Question]]:
         """Offer a server's latest item, and the first of the leader's orders that it lacks."""

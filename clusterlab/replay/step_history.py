@@ -40,6 +40,8 @@ class StepHistory:
         self._found: list[AnyEvent] = []
         self._roles: dict[NodeId | None, object] = {}
         self._searched = 0
+        self._old_roles: dict[tuple[NodeId, int], bool] = {}
+        """Whether a node's role is outdated at an event, for those that have been asked about."""
 
     def _rerun(self, node: NodeId, start: Reconstruction, end: int) -> Iterator[RecordedStep]:
         return starmap(step_at, start._alone(node, end))

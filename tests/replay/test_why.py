@@ -892,3 +892,19 @@ def test_a_commit_of_an_old_entry_by_counting_is_named():
     explainer = Explainer(StepHistory(trace), BEGINNER, damage=[lost])
     commit = explainer.find({"ask": "event", "seq": lost.seq})[1][0].facts["commit"]
     assert commit.facts["term"] < commit.facts["status"]["epoch"]
+
+
+def test_earlier_questions_do_not_change_which_role_is_called_outdated():
+    cluster = Cluster(Raft.group(3), engine="sim", seed=1)
+    old = cluster.run_until_leader()
+    before = len(cluster.trace) - 1
+    cluster.partition([old], [name for name in cluster.servers if name != old])
+    cluster.run(1000)
+    shared, titles = StepHistory(cluster.trace), []
+    for seq in (before, len(cluster.trace) - 1) * 2:
+        for node in cluster.servers:
+            question = {"seq": seq, "node": node}
+            offered = Explainer(shared, BEGINNER).suggestions(question)
+            assert offered == Explainer(StepHistory(cluster.trace), BEGINNER).suggestions(question)
+            titles += [part["text"] for part in offered if part["ask"]["ask"] == "role"]
+    assert ["still" in title for title in titles if old in title] == [False, True] * 2
