@@ -113,9 +113,7 @@ def _class(*arguments) -> Section:
         asyncio.run(asyncio.wait_for(_attend(section, *arguments), LIMIT_S))
     except TimeoutError:
         measured = "; ".join(line.what for line in section.lines) or "nothing"
-        raise TimeoutError(
-            f"the phones had measured only this in {LIMIT_S} s: {measured}"
-        ) from None
+        raise TimeoutError(f"not finished after {LIMIT_S} s. Measured so far: {measured}") from None
     return section
 
 
