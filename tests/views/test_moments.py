@@ -198,6 +198,7 @@ def test_slow_motion_gives_way_to_the_learner(show_page):
     assert live.is_at_present
 
     screen.js("void (view.ownCode.element.hidden = false)")  # the toolbar has no room now
+    screen.wait(100)
     assert screen.button("replay-moment").count() == 0
     screen.button("why").click()
     screen.js("view.why.show({ parts: [], listing: [], others: [] })")

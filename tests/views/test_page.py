@@ -104,6 +104,12 @@ def test_no_two_components_share_a_class_by_accident() -> None:
     assert shared == SHARED_CLASSES
 
 
+def test_no_descendant_of_the_view_is_styled_by_what_else_the_view_has() -> None:
+    """The browser would restyle such elements in every frame. Set an attribute instead."""
+    rule = r"\.clusterlab-view(?:\[[^\]]*\])*:has\([^{>\n]*\) [^>{\n]+\{"
+    assert re.findall(rule, style()) == []
+
+
 def test_the_bundles_were_built_from_the_current_sources() -> None:
     assert (bundle.BUNDLES / bundle.CHECKSUM).read_text("utf-8") == bundle.checksum(), bundle.STALE
 

@@ -49,6 +49,7 @@ export function buildComponents(view, past) {
   const chapters = chaptersOf(past);
   view.chapters = chapters.length ? new ChapterPanel(view, chapters) : null;
   view.game = past.game ? new GAME_PANELS[past.game.kind](view) : null;
+  put(view.root, "data-game", Boolean(view.game));
   view.windowTools = new WindowTools(view.spaceTime, () => view.saveSvg("diagram"));
   view.panelPlace = html("div", { class: "cl-panels" });
   view.folds = new Sections(past.unfold ?? [], (name) => {
@@ -141,6 +142,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.damage.update(view.cursor.seq);
   view.stakes.update();
   view.ownCode.update();
+  put(view.toolbar.element, "data-crowded", !view.damage.element.hidden || !view.ownCode.element.hidden);
   view.why.update();
   view.stage.update(view.model, width, reducedMotion);
   view.chapters?.draw();

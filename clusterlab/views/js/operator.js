@@ -1,6 +1,6 @@
 // The controls with which a learner operates a system. The kernel lists the commands, as sentences with blanks.
 
-import { button, html } from "./dom.js";
+import { button, html, put } from "./dom.js";
 import { FillIns } from "./fill_in.js";
 import { GameControls, moveGroup } from "./game_controls.js";
 
@@ -34,6 +34,7 @@ export class OperatorPanel extends GameControls {
 
   showList() {
     const { situation, fill_ins, failed, reached, transcript } = this.position;
+    put(this.view.root, "data-transcript", Boolean(transcript));
     this.list.replaceChildren(
       html("p", { class: "cl-situation", text: situation }),
       ...(transcript && (failed || reached)
