@@ -48,8 +48,8 @@ def tiers_for(recorded, *tests):
 
 
 def test_a_function_keeps_the_cases_that_fit_its_budget_and_at_least_one(recorded):
-    cases = [("a.py::f[1]", 0.1), ("a.py::f[2]", 0.3), ("a.py::f[3]", 0.5), ("a.py::f[4]", 0.5)]
-    assert tiers_for(recorded, *cases) == ["test", "long", "long", "extra"]
+    cases = [("a.py::f[1]", 0.1), ("a.py::f[2]", 0.3), ("a.py::f[3]", 0.3), ("a.py::f[4]", 0.5)]
+    assert tiers_for(recorded, *cases) == ["test", "long", "extra", "extra"]
     slow = [("b.py::f[1]", 9, "long"), ("b.py::f[2]", 8, "long")]
     assert tiers_for(recorded, *slow) == ["extra", "long"]
     assert tiers_for(recorded, *((*case, "every_case") for case in slow)) == ["long", "long"]

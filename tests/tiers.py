@@ -13,7 +13,7 @@ TIERS = ("test", "long", "notebook", "extra")
 """For `make test`, `make long`, `make notebooks` and `make extra-check`."""
 SLOW_CASE_S = 0.2
 SLOW_TEST_S = 0.7
-FUNCTION_BUDGET_S = 1.0
+FUNCTION_BUDGET_S = 0.5
 """How long the cases of one function may take in `.ci/run`."""
 
 

@@ -46,6 +46,9 @@ OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
 SLOWEST_LAB = "31_testing"
 """The tests run this lab's cells on its recordings, and find its first bug in the real library."""
+CORE_LABS = "00_ or 01_ or 05_ or 09_ or 12_ or 14_ or 15_ or 16_ or 33_"
+EXTRA_LABS = f"{SLOWEST_LAB} or (no_label and not ({CORE_LABS}))"
+"""`.ci/run` runs every other lab, but checks the limits of the views only in the core course."""
 OLD_LABS = [
     f"make old-labs RELEASE={release} ARGS={lab}"
     for release, lab in zip(RELEASES, cycle(("09", "14", "00")))
@@ -75,7 +78,7 @@ def on_newest_python(*packages: str) -> str:
 COMPUTING = (
     Step(
         "notebooks",
-        f"make notebooks ARGS='-n 0 -k \"not {SLOWEST_LAB}\"'",
+        f"make notebooks ARGS='-n 0 -k \"not ({EXTRA_LABS})\"'",
         (BROWSER,),
         budget_minutes=10.5,
     ),
@@ -177,7 +180,7 @@ CI = (
 )
 
 EXTRA = (
-    Step("tests", "make long TIER=extra", FOR_TESTS, budget_minutes=20),
+    Step("tests", "make long TIER=extra", FOR_TESTS, budget_minutes=30),
     Step("races", "make test ARGS='--races 1'", FOR_TESTS, budget_minutes=10),
     Step(
         "project",
@@ -195,10 +198,10 @@ EXTRA = (
     ),
     Step(
         "notebooks",
-        f"make notebooks ARGS='-n 0 -k {SLOWEST_LAB}'",
+        f"make notebooks ARGS='-n 0 -k \"{EXTRA_LABS}\"'",
         (BROWSER,),
-        budget_minutes=4.5,
-        concerns=folders("course", "fuzz", "labs", "programs"),
+        budget_minutes=12,
+        concerns=folders("course", "fuzz", "labs", "programs", "views"),
         in_background=True,
     ),
     Step(
