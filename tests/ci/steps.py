@@ -48,7 +48,7 @@ SLOWEST_LAB = "31_testing"
 """The tests run this lab's cells on its recordings, and find its first bug in the real library."""
 CORE_LABS = "00_ or 01_ or 05_ or 09_ or 12_ or 14_ or 15_ or 16_ or 33_"
 EXTRA_LABS = f"{SLOWEST_LAB} or (no_label and not ({CORE_LABS}))"
-"""`.ci/run` runs every other lab, but checks the limits of the views only in the core course."""
+"""The `-k` expression for what `.ci/run` leaves out: one lab, and the electives' view limits."""
 OLD_LABS = [
     f"make old-labs RELEASE={release} ARGS={lab}"
     for release, lab in zip(RELEASES, cycle(("09", "14", "00")))
