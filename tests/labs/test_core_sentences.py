@@ -180,7 +180,8 @@ def test_the_split_brain_replay_counts_the_damage():
 
 
 def test_the_table_and_the_chart_of_flapping_agree():
-    outcome = run_experiment("failover-flapping", engine="sim", quiet=True)
+    """With this seed, the manager also reappoints a primary, and promotions are at their fewest."""
+    outcome = run_experiment("failover-flapping", engine="sim", seed=4, quiet=True)
     assert outcome.ok
     summary = charts.roles(outcome.traces["no hold-down"]).layout.title.subtitle.text
     changes = summary.partition("; ")[2].split()[0]
