@@ -4,6 +4,7 @@ Each live view leaves a placeholder, and its run is saved as a player after the 
 and exercises are shown without answers or feedback, so that the page gives nothing away.
 """
 
+from collections.abc import Callable
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -24,20 +25,24 @@ _shown: dict[str, ClusterView] = {}
 
 def begin() -> None:
     """Replace views, questions and exercises with static versions. Runs before the first cell."""
-    replacements: list[tuple[object, str, object]] = [
+    for owner, name, replacement in replacements():
+        patch.object(owner, name, replacement).start()  # fails if the name no longer exists
+
+
+def replacements() -> list[tuple[object, str, Callable[..., object]]]:
+    """List the owner, the name and the static version of each function that `begin` replaces."""
+    return [
         (clusterlab, "check_exercise", _show_exercise),
-        (clusterlab, "check_prediction", lambda *_: None),
-        (clusterlab, "observe", lambda *_: HTML("")),
+        (clusterlab, "check_prediction", lambda *_, **__: None),
+        (clusterlab, "observe", lambda *_, **__: HTML("")),
         (clusterlab, "run_answer", lambda *_, **__: HTML("")),
         (clusterlab, "predict", _show_question),
         (clusterlab.interview, "studio", lambda: HTML("")),
         (ClusterView, "_ipython_display_", _show_placeholder),
         (GameView, "_ipython_display_", _show_puzzle),
         # Don't advance time in the background, so that a run is only as long as the cells make it.
-        (Simulation, "play", lambda *_: None),
+        (Simulation, "play", lambda *_, **__: None),
     ]
-    for owner, name, replacement in replacements:
-        patch.object(owner, name, replacement).start()  # fails if the name no longer exists
 
 
 def end(folder: str) -> None:
@@ -63,7 +68,7 @@ def _show_exercise(name: str, answer: Any = None) -> Any:
     return check(name, None) if answer is None else HTML("")
 
 
-def _show_question(name: str, *_: object) -> Any:
+def _show_question(name: str, *_: object, **__: object) -> Any:
     question = find_question(name)
     options = "".join(f"<li>{escape(option)}</li>" for option in question.options)
     heading = f"<b>Make a prediction: {escape(question.question)}</b>"

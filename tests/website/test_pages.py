@@ -2,6 +2,7 @@
 
 import re
 from importlib import import_module
+from inspect import signature
 from pathlib import Path
 
 import nbformat
@@ -12,7 +13,7 @@ from clusterlab._authoring.release import as_text, release
 from clusterlab._entrances import LEARN, TEACH
 from clusterlab.core.naming.old_imports import exported_names
 from tests.website import old_links
-from website import lab_pages, manual, redirects, reference, sidebar
+from website import kernel, lab_pages, manual, redirects, reference, sidebar
 from website.docstrings import to_rst
 from website.links import relink
 from website.mentions import BUTTONS
@@ -51,6 +52,15 @@ def sources(tmp_path_factory):
 @pytest.fixture(scope="module")
 def places(sources):
     return old_links.places(sources) | old_links.recorded_lecture_places()
+
+
+def test_a_recording_accepts_every_argument_that_a_lab_can_pass():
+    for owner, name, replacement in kernel.replacements():
+        names = [*signature(getattr(owner, name)).parameters]
+        if "self" in names:
+            signature(replacement).bind(owner, **dict.fromkeys(names[1:]))
+        else:
+            signature(replacement).bind(**dict.fromkeys(names))
 
 
 @pytest.mark.long
