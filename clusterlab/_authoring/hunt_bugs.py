@@ -15,7 +15,8 @@ import signal
 import sys
 from collections import Counter
 from collections.abc import Hashable, Iterator
-from typing import Any, NamedTuple
+from types import FrameType
+from typing import NamedTuple
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.model.model import ModelFactory
@@ -66,7 +67,11 @@ class _CpuLimitError(BaseException):
     """A mutant has used up its CPU time."""
 
 
-def _stop(*_: Any) -> None:
+def _stop(_: int, frame: FrameType | None) -> None:
+    if frame and frame.f_globals.get("__name__") in sys.stdlib_module_names:
+        # This may be a weak reference's callback, where Python would ignore the exception.
+        signal.setitimer(signal.ITIMER_PROF, 0.001)
+        return
     raise _CpuLimitError
 
 

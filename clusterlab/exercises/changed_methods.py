@@ -25,7 +25,7 @@ from clusterlab.exercises.source.stubs import reference_class
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, after_searches
 from clusterlab.replay.explaining.disclosure import built_in_exercises, full_name
 
-NEED_THEIR_LAB = ("13/counter", "20/levels")
+NEED_THEIR_LAB = ("13/counter", "13/set", "20/levels")
 """Exercises whose answers may rely on the lab's cluster: on whole states, or on its own keys."""
 ONLY_DIFFERENCES = (UNIT_TEST_FAILED, PROMISED_COVERS_ACCEPTED.name)
 """The failures that show no damage. That invariant only says in which field a promise is stored."""

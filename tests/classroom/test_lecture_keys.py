@@ -198,6 +198,11 @@ class Slips(RuleBasedStateMachine):
     @rule(restarts=st.booleans())
     def reload(self, restarts):
         hall = self.hall
+        if restarts and hall.kind == "damage":  # the cluster is gone, so the attack starts again
+            slide, votes = self.slide, hall.votes
+            hall.restart()
+            assert (self.slide, hall.kind, hall.votes) == (slide, "attack", votes)
+            return
         before = hall.shown, hall.votes
         if restarts:
             hall.restart()

@@ -241,6 +241,12 @@ def test_a_class_without_a_target_is_checked_as_an_answer(capsys):
     assert (code, "19/alarm" in output) == (1, True)
 
 
+@pytest.mark.extra
+def test_a_set_that_needs_whole_states_is_checked_as_an_answer(capsys):
+    code, output = check(capsys, "clusterlab.course.lab_13_convergence.answers:WithVersionVector")
+    assert (code, "13/set" in output) == (0, True)
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "name", sorted({listed["name"] for listed in built_in_exercises()} - {*NEED_THEIR_LAB})
