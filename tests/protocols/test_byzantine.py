@@ -26,7 +26,13 @@ from clusterlab.protocols.byzantine import (
     with_twins,
 )
 from clusterlab.protocols.byzantine.attacks import BLUE, RED, with_lying_general
-from clusterlab.protocols.byzantine.messages import Certificate, Checkpoint, StateTransfer, digest
+from clusterlab.protocols.byzantine.messages import (
+    Certificate,
+    Checkpoint,
+    StateTransfer,
+    Status,
+    digest,
+)
 from clusterlab.protocols.byzantine.signatures import mark_forgeries
 from clusterlab.replay.replay import replay
 from clusterlab.views.arrangements import arrange
@@ -257,3 +263,11 @@ def test_twins_take_the_place_of_their_node_in_the_layout():
 def test_invalid_twins_are_refused(name, sides):
     with pytest.raises(ScenarioError):
         with_twins(Raft.group(3), name, sides)
+
+
+def test_an_idle_replica_asks_for_a_view_change_that_it_missed():
+    wants_view_1 = Status(1, False, 0, 0, frozenset())
+    _, (request,) = after(("n1", wants_view_1), name="n2")
+    _, repeated = after(("n3", ViewChange(1)), ("n4", ViewChange(1)), ("n2", request), name="n1")
+    assert repeated == {ViewChange(1)}
+    assert after(("n1", ViewChange(1)), ("n1", wants_view_1), name="n2")[1] == set()

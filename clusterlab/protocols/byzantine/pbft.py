@@ -471,13 +471,19 @@ class PBFT(Node):
 
     def on_status_due(self, t: StatusDue) -> None:
         """If any work is unfinished, tell the other replicas how far this one has come."""
-        executed, committed = len(self.executed), frozenset(self.committed)
-        is_behind = not 0 <= executed - self.stable < self.checkpoint_every
-        if self.waiting or not self.is_active or is_behind or self.accepted.keys() - committed:
-            status = Status(self.view, self.is_active, self.stable, executed, committed)
-            self.broadcast(status, self.peers)
+        if not self._is_idle():
+            self.broadcast(self._progress(), self.peers)
         assert self.status_ms is not None
         self.set_timer(StatusDue(), self.status_ms)
+
+    def _is_idle(self) -> bool:
+        is_behind = not 0 <= len(self.executed) - self.stable < self.checkpoint_every
+        is_busy = self.waiting or self.accepted.keys() - frozenset(self.committed)
+        return self.is_active and not is_behind and not is_busy
+
+    def _progress(self) -> Status:
+        executed, committed = len(self.executed), frozenset(self.committed)
+        return Status(self.view, self.is_active, self.stable, executed, committed)
 
     def on_status(self, src: NodeId, m: Status) -> None:
         """Send another replica the messages from this one that it seems to lack."""
@@ -493,6 +499,11 @@ class PBFT(Node):
                 self.send(src, self.view_changes[self.id])
             if self.is_active and self.new_view and self.id == self.primary(self.view):
                 self.send(src, self.new_view)
+        elif self._is_idle() and self._has_missed_view_change(src, m):
+            self.send(src, self._progress())  # an idle replica wouldn't otherwise ask for it
+
+    def _has_missed_view_change(self, src: NodeId, m: Status) -> bool:
+        return not m.is_active and m.view > self.view_changes.get(src, ViewChange(0)).view
 
     def resend(self, dst: NodeId, m: PrePrepare) -> None:
         """Repeat this replica's votes for one request."""
