@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from clusterlab.views.page import page as page_of
 from clusterlab.views.page import replay_message
+from clusterlab.views.records import records_json
 from tests.views.conftest import sample_run
 
 pytestmark = pytest.mark.browser
@@ -154,6 +155,24 @@ def test_a_restarting_node_is_marked_as_starting(notebook):
         screen.wait(200)
         expect(screen.node("n4")).to_have_attribute("data-health", health)
         expect(screen.page.locator(".cl-tags").get_by_text(word)).to_be_visible()
+
+
+def test_a_node_that_was_starting_at_a_checkpoint_is_later_drawn_as_crashed(notebook):
+    screen, run = notebook(), sample_run()
+    message = {"type": "records", "records": "[]", "clients": [], "now_ms": 60, "starting": ["n4"]}
+    screen.send_to_page(message)
+    screen.wait(200)
+    known = len(run.events)
+    for at_ms in range(61, 1161):  # the view keeps a checkpoint every 1,000 records
+        run.at(at_ms).set_state("n1", "follower", at_ms)
+    screen.send_to_page({**message, "records": records_json(run.events[known:]), "now_ms": 1161})
+    screen.wait(3000)
+    expect(screen.node("n4")).to_have_attribute("data-health", "starting")
+    screen.send_to_page({**message, "now_ms": 1161, "starting": []})
+    screen.wait(1000)
+    screen.js("view.goToTime(1100)")
+    screen.wait(200)
+    expect(screen.node("n4")).to_have_attribute("data-health", "dead")
 
 
 def test_the_side_panel_works_by_keyboard(notebook):

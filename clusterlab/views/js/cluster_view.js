@@ -323,13 +323,13 @@ class ClusterView {
   }
 
   // Mark the crashed nodes whose new processes are starting. The trace doesn't record this, so only the present shows it.
+  // Every node is checked, because a checkpoint of the model keeps the marks that were set when it was taken.
   markStarting() {
-    for (const [name, until] of this.starting) {
-      const node = this.model.nodes.get(name);
-      const isOver = this.clock.shown >= until || (until < Infinity && !node?.dead);
-      const starting = this.clock.following && !isOver && node?.dead;
-      if (isOver) this.starting.delete(name);
-      if (!node || Boolean(node.starting) === Boolean(starting)) continue;
+    for (const [name, node] of this.model.nodes) {
+      const until = this.starting.get(name);
+      if (this.clock.shown >= until || (until < Infinity && !node.dead)) this.starting.delete(name);
+      const starting = this.clock.following && this.starting.has(name) && node.dead;
+      if (Boolean(node.starting) === Boolean(starting)) continue;
       node.starting = starting;
       this.model.version++;
     }
