@@ -20,7 +20,9 @@ from clusterlab.protocols.failover.manager import (
     HoldDownOver,
     StandbySilent,
 )
+from clusterlab.protocols.failover.raft_managers import ElectedManager, LeaseRunsOut
 from clusterlab.protocols.log_shipping import LogGap, Replicate, ReplicateAck, ReplicateDue
+from clusterlab.protocols.raft.messages import ElectionTimeout
 from clusterlab.protocols.records import Record
 from clusterlab.protocols.replicated_log import (
     AskEnd,
@@ -33,6 +35,7 @@ from clusterlab.protocols.replicated_log import (
     LeaderSilent,
     Led,
     LogEnd,
+    OrderDue,
     Replica,
 )
 from clusterlab.protocols.replication import (
@@ -45,7 +48,7 @@ from clusterlab.protocols.replication import (
 )
 from clusterlab.protocols.replication.reads import After, Stamped
 from clusterlab.protocols.replication.store import CopyOut, WarmedUp
-from tests.protocols.bench import Bench
+from tests.protocols.bench import Bench, acknowledge, elect
 
 SIZES = (3, 5)
 
@@ -156,6 +159,23 @@ def test_late_replies_fail_the_health_check_and_a_hold_down_prevents_failover() 
     bench = manager(2, hold_down_ms=1000).fire(LeaderSilent())
     assert bench.sent(Close) == []
     assert bench.fire(HoldDownOver()).fire(LeaderSilent()).sent(Close)
+
+
+def test_a_manager_does_not_renew_a_lease_while_it_waits_for_it_to_expire() -> None:
+    bench = Bench(ElectedManager("n1", members=names(3), stores=("a", "b"), lease_ms=300))
+    acknowledge(elect(bench.fire(ElectionTimeout()), "n2"), "n2")
+
+    def announced() -> list[tuple[str, Lead]]:
+        return bench.fire(OrderDue()).sent(Lead)
+
+    bench.fire(LeaderSilent())
+    assert announced() == [("b", Lead(1, "a"))]
+    bench.receive("a", Led(1))
+    assert ("a", Lead(1, "a")) in announced(), "a late reply ends the suspicion"
+    bench.fire(LeaderSilent()).fire(LeaseRunsOut()).receive("a", Led(1))
+    assert announced() == [("b", Lead(1, "a"))], "the failover is proposed, and may commit"
+    acknowledge(bench, "n2")
+    assert announced() == [("a", Lead(2, "b")), ("b", Lead(2, "b"))]
 
 
 def test_a_switchover_waits_until_the_target_has_the_whole_log() -> None:

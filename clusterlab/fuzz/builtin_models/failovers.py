@@ -293,10 +293,10 @@ def shared_disk_model(node: type[Any], _: None) -> Model:
 
 @target("failover-elected", LeasedStore)
 def elected_failover_model(node: type[Any], size: int) -> Model:
-    """At most one primary. Assumes no pauses and synchronized clocks."""
+    """At most one primary. Assumes no pauses, no held messages and synchronized clocks."""
     return _key_value_model(
         partial(behind_managers, node, size, lease_ms=node.lease_ms),
         properties=(ONE_PRIMARY_STORE, ANSWERED),
         spec=None,
-        faults=Faults(clock_ratio=1.0, without=(Pause,)),
+        faults=Faults(clock_ratio=1.0, without=(Pause, MessageFault)),
     )

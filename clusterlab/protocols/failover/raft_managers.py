@@ -8,12 +8,15 @@ the new primary lacked. Service was degraded for a day.
 The majority decides which server *should* be primary, but it can't inform a server that is
 unreachable. The old primary has to stop on its own. A `Leased` primary serves requests only while
 it holds a lease from a manager. The cost is a slower failover, because the managers must wait for
-the lease to expire before they promote another server. A deposed manager must also stop renewing
-the lease. With CheckQuorum, a partitioned Raft leader steps down within two election timeouts.
+the lease to expire before they promote another server. They must not renew it while they wait: the
+primary may still hear them, although its replies are lost. A deposed manager must also stop
+renewing the lease. With CheckQuorum, a partitioned Raft leader steps down within two election
+timeouts.
 
 A lease is safe only if clock drift is bounded and no process pauses between checking the lease and
-writing. See `protocols.lease` for that problem, and `power_fencing` for fencing that doesn't use
-clocks.
+writing. This one also assumes that a renewal is never badly delayed, because the primary counts it
+from its arrival. See `protocols.lease` for a lease that counts from the holder's request, and
+`power_fencing` for fencing that doesn't use clocks.
 """
 
 from typing import Any
@@ -56,6 +59,7 @@ class ElectedManager(CheckQuorum):
     lease_ms: int | None = None
 
     decisions: int = volatile(0)  # failovers that this manager has proposed
+    revoked_epoch: int = volatile(0)  # the lease of this epoch's primary is no longer renewed
 
     _ranges = ("election_timeout_ms",)
 
@@ -71,6 +75,7 @@ class ElectedManager(CheckQuorum):
     def clear_leader_state(self) -> None:
         """Stop monitoring the primary."""
         super().clear_leader_state()
+        self.revoked_epoch = 0
         for timer in (OrderDue(), LeaderSilent(), LeaseRunsOut()):
             self.cancel_timer(timer)
 
@@ -80,8 +85,10 @@ class ElectedManager(CheckQuorum):
 
     def on_order_due(self, t: OrderDue) -> None:
         """Announce the primary, once this leader has committed an entry in its own term."""
+        epoch, primary = self.current_primary()
         if self.commit_index and self.term_at(self.commit_index) == self.current_term:
-            self.broadcast(Lead(*self.current_primary()), self.stores)
+            left_out = primary if epoch == self.revoked_epoch else None
+            self.broadcast(Lead(epoch, primary), [s for s in self.stores if s != left_out])
         self.set_timer(OrderDue(), self.announce_ms)
 
     def on_led(self, src: NodeId, m: Led) -> None:
@@ -89,16 +96,19 @@ class ElectedManager(CheckQuorum):
         if self.role == LEADER and (m.epoch, src) == self.current_primary():
             self.set_timer(LeaderSilent(), self.failure_timeout_ms)
             self.cancel_timer(LeaseRunsOut())
+            if self.commit_index == self.last_log_index:  # a proposed failover can't be withdrawn
+                self.revoked_epoch = 0
 
     def on_leader_silent(self, t: LeaderSilent) -> None:
         """Replace the unresponsive primary.
 
-        If it has a lease, wait for the lease to expire first.
+        If it has a lease, stop renewing the lease, and wait for it to expire first.
         """
         self.note("suspects", self.current_primary()[1])
         if self.lease_ms is None:
             self.fail_over()
         else:
+            self.revoked_epoch = self.current_primary()[0]
             # The previous Raft leader may have kept renewing the lease until it stepped down.
             self.set_timer(LeaseRunsOut(), self.lease_ms + 2 * self.election_timeout_ms[1])
 
