@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from clusterlab import Get, Invoke, Put, Returned, explore
+from clusterlab.core.effects import CancelTimer
 from clusterlab.core.node import restart
 from clusterlab.experiments.failover.models import (
     pair_and_client,
@@ -20,10 +21,15 @@ from clusterlab.protocols.failover.manager import (
     HoldDownOver,
     StandbySilent,
 )
-from clusterlab.protocols.failover.raft_managers import ElectedManager, LeaseRunsOut
+from clusterlab.protocols.failover.raft_managers import (
+    ElectedManager,
+    Leased,
+    LeaseRunsOut,
+    behind_managers,
+)
 from clusterlab.protocols.log_shipping import LogGap, Replicate, ReplicateAck, ReplicateDue
 from clusterlab.protocols.raft.messages import ElectionTimeout
-from clusterlab.protocols.records import Record
+from clusterlab.protocols.records import PRIMARY, Record
 from clusterlab.protocols.replicated_log import (
     AskEnd,
     Close,
@@ -48,6 +54,7 @@ from clusterlab.protocols.replication import (
 )
 from clusterlab.protocols.replication.reads import After, Stamped
 from clusterlab.protocols.replication.store import CopyOut, WarmedUp
+from clusterlab.sim import Simulation
 from tests.protocols.bench import Bench, acknowledge, elect
 
 SIZES = (3, 5)
@@ -164,18 +171,22 @@ def test_late_replies_fail_the_health_check_and_a_hold_down_prevents_failover() 
 def test_a_manager_does_not_renew_a_lease_while_it_waits_for_it_to_expire() -> None:
     bench = Bench(ElectedManager("n1", members=names(3), stores=("a", "b"), lease_ms=300))
     acknowledge(elect(bench.fire(ElectionTimeout()), "n2"), "n2")
+    assert CancelTimer(OrderDue()) in bench.fire(LeaderSilent()).effects
+    assert "OrderDue" in bench.fire(LeaseRunsOut()).set_timers()
+    assert bench.fire(OrderDue()).sent(Lead) == [], "the failover isn't committed yet"
+    assert acknowledge(bench, "n2").fire(OrderDue()).only_value(Lead) == Lead(2, "b")
 
-    def announced() -> list[tuple[str, Lead]]:
-        return bench.fire(OrderDue()).sent(Lead)
 
-    bench.fire(LeaderSilent())
-    assert announced() == [("b", Lead(1, "a"))]
-    bench.receive("a", Led(1))
-    assert ("a", Lead(1, "a")) in announced(), "a late reply ends the suspicion"
-    bench.fire(LeaderSilent()).fire(LeaseRunsOut()).receive("a", Led(1))
-    assert announced() == [("b", Lead(1, "a"))], "the failover is proposed, and may commit"
-    acknowledge(bench, "n2")
-    assert announced() == [("a", Lead(2, "b")), ("b", Lead(2, "b"))]
+def test_there_is_one_leased_primary_if_only_its_replies_are_lost() -> None:
+    with Simulation(behind_managers(Leased, lease_ms=300), seed=1) as cluster:
+        cluster.run(1_000)
+        for manager in ("m1", "m2", "m3"):
+            cluster.link("n1", manager, block=True)
+        primaries = set()
+        for _ in range(150):
+            cluster.run(20)
+            primaries.add(tuple(n for n in ("n1", "n2") if cluster.state(n)["role"] == PRIMARY))
+    assert primaries == {("n1",), (), ("n2",)}
 
 
 def test_a_switchover_waits_until_the_target_has_the_whole_log() -> None:

@@ -59,7 +59,6 @@ class ElectedManager(CheckQuorum):
     lease_ms: int | None = None
 
     decisions: int = volatile(0)  # failovers that this manager has proposed
-    revoked_epoch: int = volatile(0)  # the lease of this epoch's primary is no longer renewed
 
     _ranges = ("election_timeout_ms",)
 
@@ -75,7 +74,6 @@ class ElectedManager(CheckQuorum):
     def clear_leader_state(self) -> None:
         """Stop monitoring the primary."""
         super().clear_leader_state()
-        self.revoked_epoch = 0
         for timer in (OrderDue(), LeaderSilent(), LeaseRunsOut()):
             self.cancel_timer(timer)
 
@@ -85,19 +83,17 @@ class ElectedManager(CheckQuorum):
 
     def on_order_due(self, t: OrderDue) -> None:
         """Announce the primary, once this leader has committed an entry in its own term."""
-        epoch, primary = self.current_primary()
-        if self.commit_index and self.term_at(self.commit_index) == self.current_term:
-            left_out = primary if epoch == self.revoked_epoch else None
-            self.broadcast(Lead(epoch, primary), [s for s in self.stores if s != left_out])
+        is_current = self.commit_index and self.term_at(self.commit_index) == self.current_term
+        # Until a proposed failover commits, an announcement would renew the old primary's lease.
+        must_wait = self.lease_ms is not None and self.commit_index < self.last_log_index
+        if is_current and not must_wait:
+            self.broadcast(Lead(*self.current_primary()), self.stores)
         self.set_timer(OrderDue(), self.announce_ms)
 
     def on_led(self, src: NodeId, m: Led) -> None:
         """Reset the failure timer, because the primary has replied."""
         if self.role == LEADER and (m.epoch, src) == self.current_primary():
             self.set_timer(LeaderSilent(), self.failure_timeout_ms)
-            self.cancel_timer(LeaseRunsOut())
-            if self.commit_index == self.last_log_index:  # a proposed failover can't be withdrawn
-                self.revoked_epoch = 0
 
     def on_leader_silent(self, t: LeaderSilent) -> None:
         """Replace the unresponsive primary.
@@ -108,13 +104,14 @@ class ElectedManager(CheckQuorum):
         if self.lease_ms is None:
             self.fail_over()
         else:
-            self.revoked_epoch = self.current_primary()[0]
+            self.cancel_timer(OrderDue())
             # The previous Raft leader may have kept renewing the lease until it stepped down.
             self.set_timer(LeaseRunsOut(), self.lease_ms + 2 * self.election_timeout_ms[1])
 
     def on_lease_runs_out(self, t: LeaseRunsOut) -> None:
         """Replace the old primary, which must have stopped serving by now."""
         self.fail_over()
+        self.set_timer(OrderDue(), self.announce_ms)
 
     def fail_over(self) -> None:
         """Propose the next primary through Raft.
