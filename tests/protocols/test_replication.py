@@ -177,7 +177,7 @@ def test_a_manager_does_not_renew_a_lease_while_it_waits_for_it_to_expire() -> N
     assert acknowledge(bench, "n2").fire(OrderDue()).only_value(Lead) == Lead(2, "b")
 
 
-def test_there_is_one_leased_primary_if_only_its_replies_are_lost() -> None:
+def test_a_leased_primary_whose_replies_are_lost_stops_before_it_is_replaced() -> None:
     with Simulation(behind_managers(Leased, lease_ms=300), seed=1) as cluster:
         cluster.run(1_000)
         for manager in ("m1", "m2", "m3"):
