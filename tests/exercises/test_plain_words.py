@@ -37,6 +37,13 @@ def test_every_known_mistake_gets_one_plain_sentence():
         assert len(text.split()) <= WORDS_MAX, text
 
 
+def test_the_verbs_of_a_failed_comparison_are_words_and_not_names_from_the_code():
+    sources = [path.read_text("utf-8") for folder in FOLDERS for path in folder.glob("*.py")]
+    verbs = re.findall(r'same_result\(\s*"(.*?)",\s*"(.*?)"', "".join(sources))
+    assert ("show", "it shows") in verbs
+    assert [pair for pair in verbs if "_" in "".join(pair)] == []
+
+
 def test_no_feedback_cites_a_section_of_an_unnamed_paper():
     patterns = (
         "exercises.py",

@@ -133,9 +133,7 @@ def _model_check(right: ExpectedValue, *calls: tuple[NodeId, Message]) -> Exerci
     )
 
 
-SAME_VALUE = same_result(
-    "refresh_value", "it shows", lambda replica, _: _format_value(replica.shown)
-)
+SAME_VALUE = same_result("show", "it shows", lambda replica, _: _format_value(replica.shown))
 EVENT_LABELS = {Merge: "{m}", Request: "{m.operation}"}
 
 

@@ -9,29 +9,44 @@ from clusterlab.core.values import equal
 
 
 def describe_reactions(
-    before: Mapping[NodeId, Node], after: Mapping[NodeId, Node], events: Sequence[AnyEvent]
+    before: Mapping[NodeId, Node],
+    after: Mapping[NodeId, Node],
+    events: Sequence[AnyEvent],
+    changed_at: Mapping[tuple[NodeId, str], int],
 ) -> list[str]:
-    """Return a sentence for each thing that happened. Nodes that did the same share a sentence."""
+    """Return a sentence for each thing that happened. Nodes that did the same share a sentence.
+
+    `changed_at` has the number of the event that last changed each field of each node. It puts the
+    sentences in order, so that a cause comes before its effect.
+    """
     actors: dict[str, list[NodeId]] = {}
+    first: dict[str, int] = {}
     for name, old in before.items():
-        remarks = (_remark(event) for event in events if event.node == name)
-        for phrase in dict.fromkeys([*_changes(old, after[name]), *filter(None, remarks)]):
+        # A field that didn't change may speak for others that did.
+        latest = max((seq for (node, _), seq in changed_at.items() if node == name), default=0)
+        phrases = {
+            phrase: changed_at.get((name, field), latest)
+            for field, phrase in _changes(old, after[name])
+        }
+        phrases |= {said: e.seq for e in events if e.node == name and (said := _remark(e))}
+        for phrase, seq in phrases.items():
             actors.setdefault(phrase, []).append(name)
+            first[phrase] = min(seq, first.get(phrase, seq))
     return [
         f"{'Each of ' if len(names) > 1 else ''}{join_with_and(names)} {phrase}."
-        for phrase, names in actors.items()
+        for phrase, names in sorted(actors.items(), key=lambda item: first[item[0]])
     ]
 
 
-def _changes(before: Node, after: Node) -> Iterator[str]:
-    """Yield a verb phrase for each changed field that the protocol considers worth mentioning."""
+def _changes(before: Node, after: Node) -> Iterator[tuple[str, str]]:
+    """Yield each changed field that the protocol considers worth mentioning, with a verb phrase."""
     old, new = before.state(), after.state()
-    for name in old:
+    for name in sorted(old, key=lambda field: field != "role"):  # a new role explains the rest
         phrase = after.describe_change(name, before)
         if phrase is None and not equal(old[name], new[name]):
             phrase = f"changes {name}"
         if phrase:
-            yield phrase
+            yield name, phrase
 
 
 def _remark(event: AnyEvent) -> str:

@@ -18,6 +18,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
 from clusterlab.core.result import Violation
+from clusterlab.core.values import equal
 from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook.playing import message_forms
@@ -62,6 +63,8 @@ class _TurnSimulation(MonitoredSimulation):
     violation: Violation | None = None
 
     def __init__(self, nodes: list[Node], seed: int) -> None:
+        self.changed_at: dict[tuple[NodeId, str], int] = {}
+        """For each node and field, the number of the event that last changed it in this move."""
         clients = [node for node in nodes if node.status().get("role") == "client"]
         servers = [node for node in nodes if node not in clients]
         super().__init__(
@@ -96,6 +99,7 @@ class _TurnSimulation(MonitoredSimulation):
         self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
     ) -> None:
         """Take a step. The game goes on after a violation, and after a lie has crashed a node."""
+        old, seq = host.node.copy().state(), len(self.trace) - 1
         try:
             super()._run_step(host, src, m, cause)
         except ViolationError as broken:
@@ -103,6 +107,9 @@ class _TurnSimulation(MonitoredSimulation):
         except NodeError:
             if m is None:
                 raise
+        for field, value in host.node.state().items():
+            if not equal(old.get(field), value):
+                self.changed_at[host.node.id, field] = seq
 
 
 class _DeadlineSimulation(_TurnSimulation):
@@ -351,6 +358,7 @@ class TraitorGame(Game[Lie | Wait]):
     def _make(self, move: Lie | Wait) -> None:
         sim, start = self._sim, len(self.trace)
         self._since_ms = sim.now_ms
+        sim.changed_at.clear()
         before = {name: sim.node(name).copy() for name in self._honest()}
         if isinstance(move, Lie):
             message = mark_forgeries(move.message, self.traitors, self._genuine_signatures())
@@ -367,7 +375,8 @@ class TraitorGame(Game[Lie | Wait]):
             sim.settle(sim.now_ms + self._wait_ms)
             action = f"You waited for {self._wait_ms:,g} ms."
         after = {name: sim.node(name) for name in before}
-        reactions = describe_reactions(before, after, self.trace.events[start:])[:REACTIONS_MAX]
+        reactions = describe_reactions(before, after, self.trace.events[start:], sim.changed_at)
+        reactions = reactions[:REACTIONS_MAX]
         self._narration = [action, *map(truncate, reactions or ["Nothing visible happens."])]
         self.outcome = " ".join(self._narration)
         self.moves = [*self.moves, move]

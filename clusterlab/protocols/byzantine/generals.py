@@ -201,7 +201,18 @@ class OralGeneral(General):
             return ""
         new = sorted(self.heard.keys() - before.heard.keys())
         votes = [f"counts “{self.heard[path]}” from {path[-1]}" for path in new]
-        return " and ".join(filter(None, (*votes, super().describe_change(name, before))))
+        decides = super().describe_change(name, before)
+        if decides and self._is_decided_by_tie():
+            rule = "obey the commander" if self.on_tie == "obey" else "retreat"
+            decides += f", because the rule for a tie is to {rule}"
+        return " and ".join(filter(None, (*votes, decides)))
+
+    def _is_decided_by_tie(self) -> bool:
+        plans = list(self.heard.values())
+        if self.traitors != 1 or self.id == self.commander:
+            return False  # with more traitors, the votes are themselves majorities
+        by_rule = self.heard.get((self.commander,)) if self.on_tie == "obey" else RETREAT
+        return plans.count(ATTACK) == plans.count(RETREAT) and self.decision == by_rule
 
 
 class SignedGeneral(General):

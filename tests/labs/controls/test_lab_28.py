@@ -7,7 +7,8 @@ import pytest
 
 from clusterlab import ScenarioError
 from clusterlab.course import traitor_puzzles as puzzles
-from clusterlab.protocols.byzantine import PBFT, Order, Signed, SignedGeneral
+from clusterlab.notebook.playing.traitor_game import be_the_traitor
+from clusterlab.protocols.byzantine import PBFT, OralGeneral, Order, Signed, SignedGeneral
 from clusterlab.replay.explaining.explainer import Disclosure, Explainer, StepHistory
 from clusterlab.views.feeds.lab_game_feed import position_message
 from tests.labs.controls.lab_runs import run_cells
@@ -26,6 +27,27 @@ def test_the_next_raft_leader_does_not_notice_the_lie():
     assert game.state("n2")["role"] == "leader"
     assert game.state("n2")["commit_index"] == game.state("n3")["commit_index"] == 3
     assert game.state("n2")["machine"] != game.state("n3")["machine"]
+
+
+def test_an_election_is_narrated_in_the_order_of_its_events():
+    game = played("puzzles.raft()")
+    game.wait()
+    assert game.position()["reactions"][:4] == [
+        "n2 votes for itself in term 3.",
+        "Each of n3, n4 and n5 votes for n2 in term 3.",
+        "n2 leads in term 3.",
+        "Each of n2 and n3 appends entry 3 of term 3 (a no-op).",
+    ]
+
+
+@pytest.mark.parametrize("to_bob", ["attack", "retreat"])
+@pytest.mark.parametrize(("on_tie", "rule"), [("obey", "obey the commander"), ("retreat",) * 2])
+def test_a_general_mentions_the_rule_for_a_tie_only_in_a_tie(on_tie, rule, to_bob):
+    game = be_the_traitor(OralGeneral.group(3, on_tie=on_tie), "commander")
+    game.send("ada", Order("attack"))
+    game.send("bob", Order(to_bob))
+    reasons = [text.partition(", because ")[2] for text in game.position()["reactions"]]
+    assert set(reasons) == {"" if to_bob == "attack" else f"the rule for a tie is to {rule}."}
 
 
 @pytest.mark.extra
