@@ -5,7 +5,7 @@ The built-in targets of `clusterlab check` are defined in the `builtin_models` p
 
 import importlib
 import sys
-from pathlib import Path
+from pathlib import Path, PurePath
 from pkgutil import iter_modules
 
 from clusterlab.check.model.model import Model
@@ -92,6 +92,11 @@ def _find(
             f"{class_name} doesn't inherit from any protocol listed in `clusterlab check --help`. "
             "If it implements one of them, name it with --like NAME. Otherwise, define MODEL = "
             f"Model(nodes, properties=...) in the same module and check {module}:MODEL."
+        )
+    if name.endswith(".py"):
+        raise ScenarioError(
+            f"{name} is a file. In that file's folder, name the module and the class to check, as "
+            f"in {PurePath(name).stem}:MyClass."
         )
     check_name(name, TARGETS, "protocol to check")
     return models_for(TARGETS[name], loaded, size, variants=variants)

@@ -89,6 +89,7 @@ def test_json_output_contains_only_the_report(capsys):
         (["paxos", "--workers", "0"], "at least 1 worker"),
         (["paxos", "--nodes", "0"], "needs at least 1 server"),
         (["no_such_module:Raft"], "Cannot import no_such_module"),
+        (["work/my_set.py"], "as in my_set:MyClass"),
         (["clusterlab.protocols.raft:Rafft"], "no Node class in clusterlab.protocols.raft 'Rafft'"),
         (["clusterlab.core.errors:Raft"], "clusterlab.core.errors has no Node class"),
         (["clusterlab.protocols.client:Client"], "with --like NAME"),
