@@ -28,7 +28,7 @@ def describe_reactions(
             phrase: changed_at.get((name, field), latest)
             for field, phrase in _changes(old, after[name])
         }
-        phrases |= {said: e.seq for e in events if e.node == name and (said := _remark(e))}
+        phrases |= {remark: e.seq for e in events if e.node == name and (remark := _remark(e))}
         for phrase, seq in phrases.items():
             actors.setdefault(phrase, []).append(name)
             first[phrase] = min(seq, first.get(phrase, seq))
