@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
+from unittest import mock
 
 from clusterlab import Client, Network, counting_writes
 from clusterlab.core.node import Node, NodeId
@@ -29,6 +30,8 @@ MANY_CLIENTS = 64
 WARM_UP_MS = 500
 ROUND_TRIPS_MAX = 10
 CATCH_UP_LIMIT_MS = 10_000
+TRACE_LIMIT = 10_000_000
+"""A fast machine reaches the usual limit within one round, and would then record less."""
 COMPACT = {"batch_delay_ms": 0, "snapshot_entries": 2000}
 """Requests that arrive together share a round, and logs are compacted, as those of the peer."""
 
@@ -109,7 +112,10 @@ def add_writers(
 
 def ours(case: Case, seconds: float) -> CommitStats:
     """Measure the writes of our cluster, by the history in its trace."""
-    with live(Snapshots.group(case.nodes, **COMPACT), record=case.record) as cluster:
+    with (
+        mock.patch("clusterlab.live.cluster.TRACE_LIMIT", TRACE_LIMIT),
+        live(Snapshots.group(case.nodes, **COMPACT), record=case.record) as cluster,
+    ):
         add_writers(cluster, case.callers)
         cluster.run(WARM_UP_MS)
         pids = {os.getpid(), *map(cluster.pid, cluster.servers + cluster.clients)}
