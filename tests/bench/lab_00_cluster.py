@@ -44,7 +44,9 @@ class Lab:
     def wait_for_figures(self) -> int:
         """Wait until the view has the figures of all events so far, and return their number."""
         count = len(self.cluster.trace)
-        while self.view.feed.drawings.reached < count:
+        fields = vars(self.view)
+        feed = fields.get("feed") or fields["_feed"]  # the release's name for it
+        while feed.drawings.reached < count:
             time.sleep(0.1)
         return count
 
