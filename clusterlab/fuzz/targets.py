@@ -5,7 +5,7 @@ The built-in targets of `clusterlab check` are defined in the `builtin_models` p
 
 import importlib
 import sys
-from pathlib import Path, PurePath
+from pathlib import Path
 from pkgutil import iter_modules
 
 from clusterlab.check.model.model import Model
@@ -96,7 +96,7 @@ def _find(
     if name.endswith(".py"):
         raise ScenarioError(
             f"{name} is a file. In that file's folder, name the module and the class to check, as "
-            f"in {PurePath(name).stem}:MyClass."
+            f"in {Path(name).stem}:MyClass."
         )
     check_name(name, TARGETS, "protocol to check")
     return models_for(TARGETS[name], loaded, size, variants=variants)

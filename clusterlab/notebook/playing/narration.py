@@ -22,7 +22,7 @@ def describe_reactions(
     actors: dict[str, list[NodeId]] = {}
     first: dict[str, int] = {}
     for name, old in before.items():
-        # A field that didn't change may speak for others that did.
+        # An unchanged field's phrase describes other fields, so it takes the node's last change.
         latest = max((seq for (node, _), seq in changed_at.items() if node == name), default=0)
         phrases = {
             phrase: changed_at.get((name, field), latest)
@@ -41,7 +41,7 @@ def describe_reactions(
 def _changes(before: Node, after: Node) -> Iterator[tuple[str, str]]:
     """Yield each changed field that the protocol considers worth mentioning, with a verb phrase."""
     old, new = before.state(), after.state()
-    for name in sorted(old, key=lambda field: field != "role"):  # a new role explains the rest
+    for name in sorted(old, key=lambda field: field != "role"):  # mention a new role first
         phrase = after.describe_change(name, before)
         if phrase is None and not equal(old[name], new[name]):
             phrase = f"changes {name}"
