@@ -256,6 +256,6 @@ def _vote(vote):
     return poll.name or [poll.question, *poll.options, poll.answer]
 
 
-def votes(path):
-    """The rows of a file of votes."""
+def rows(path):
+    """The rows of a file of votes or grades."""
     return list(csv.DictReader(path.read_text("utf-8-sig").splitlines()))

@@ -9,11 +9,13 @@ from contextlib import closing
 
 import pytest
 
+from clusterlab.classroom.sharing.lecture_file import built_in
 from clusterlab.classroom.sharing.room import Room
 from clusterlab.workspace import progress
 from tests.browser import browser
 from tests.classroom.pages import Tab
 from tests.game.player import local_game, new_player
+from tests.own_course import forgetting_courses
 from tests.releases import readings
 from tests.releases.test_kept import kept
 from website.game import build_page
@@ -173,8 +175,8 @@ def test_the_same_votes_are_saved_in_the_same_columns(path, tmp_path):
         room.ask('Was the word "term" clear?', ["Yes", "No"])
         vote(0, 1)
         room.close_vote()
-        saved = readings.votes(room.save(tmp_path / "votes.csv"))
-    for then, now in zip(readings.votes(path), saved, strict=True):
+        saved = readings.rows(room.save(tmp_path / "votes.csv"))
+    for then, now in zip(readings.rows(path), saved, strict=True):
         assert [*now.items()][: len(then)] == [*then.items()]  # new columns go at the end
 
 
@@ -182,6 +184,25 @@ def test_the_same_votes_are_saved_in_the_same_columns(path, tmp_path):
 def test_an_interrupted_lecture_resumes_with_its_votes(path):
     (notebook,) = path.parent.glob("*.ipynb")
     assert readings.resumed_lecture(notebook, path) == read(path.with_name("resumed.json"))
+
+
+@kept("lecture/raft-*.json")
+def test_a_built_in_lecture_resumes_with_its_votes(path):
+    resumed = readings.resumed_lecture(built_in()["raft"], path)
+    assert resumed == read(path.with_name("resumed.json"))
+
+
+@pytest.mark.long
+@kept("homework/gradebook.csv")
+def test_an_assignment_gives_the_same_grades(path, command, tmp_path, monkeypatch):
+    def points(gradebook):
+        return [(row["learner"], row["points"]) for row in readings.rows(gradebook)]
+
+    monkeypatch.chdir(shutil.copytree(path.parent, tmp_path / "homework"))
+    files = ("--assignment", "course/homework-1.toml", "--csv", "again.csv")
+    with forgetting_courses():
+        command("grade", "submissions", "--workers", "1", *files)
+    assert points(tmp_path / "homework" / "again.csv") == points(path)
 
 
 @pytest.mark.long

@@ -7,13 +7,14 @@ import gzip
 import json
 import runpy
 import sys
+from collections import Counter
 from importlib import import_module
 from itertools import chain
 from pathlib import Path
 
 import pytest
 
-from clusterlab import History, KeyValue, Trace, check_linearizability
+from clusterlab import History, KeyValue, Raft, Trace, check_linearizability
 from clusterlab.fuzz import play_scenario, run_seed
 from clusterlab.replay.replay import replay
 from tests.core.test_trace_events import type_errors
@@ -74,6 +75,15 @@ def test_a_compressed_trace_keeps_every_event(path):
     trace = Trace.load(path)
     assert [*map(json.loads, trace.lines())][1:] == events
     assert type_errors(trace) == []
+
+
+@kept("traces/*.jsonl")
+def test_a_trace_of_either_engine_has_the_same_history_and_replays(path):
+    trace = Trace.load(path)
+    found = {"events": Counter(e.kind for e in trace), **readings.history(History.of(trace))}
+    assert found == json.loads(path.with_name("results.json").read_text("utf-8"))[path.name]
+    replayed = replay(trace, Raft.group(1))
+    assert replayed.ok, replayed.explain()
 
 
 @kept("design/results.json")

@@ -1,0 +1,1 @@
+"""Lab 50: nodes agree on the highest number."""
