@@ -157,7 +157,8 @@ def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
         f"{pluralize(minutes, 'minute')}.\n"
         f"Open the exams in {folder / STUDENTS} in a browser, and print them.\n"
         f"Keep {folder / TEACHERS} secret. It has the answer keys, the seed and the quizzes for "
-        "Moodle and Canvas.\n"
+        "Moodle and Canvas. Moodle imports no settings, so set the quiz's review options to show "
+        "nothing until the quiz has closed.\n"
         "To replace problems, set points or add your own questions, edit a copy of "
         f"{folder / EXAM_FILE}, and pass it to --from."
     )

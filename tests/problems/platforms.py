@@ -84,9 +84,10 @@ def read_canvas(content):
     """Return the assessment, and the fields of each question group."""
     with ZipFile(BytesIO(content)) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
-    resource = fromstring(files.pop("imsmanifest.xml")).find("{*}resources/{*}resource")
+    resources = fromstring(files.pop("imsmanifest.xml")).find("{*}resources")
+    resource = resources[0]
     assert resource.get("type") == "imsqti_xmlv1p2"
-    assert {file.get("href") for file in resource} == set(files)
+    assert {file.get("href") for file in resources.findall("*/{*}file")} == set(files)
     root = fromstring(files[resource.get("href")])
     for node in root.iter():
         node.tag = node.tag.removeprefix("{http://www.imsglobal.org/xsd/ims_qtiasiv1p2}")
@@ -97,6 +98,16 @@ def read_canvas(content):
         assert group.findtext("selection_ordering/selection/selection_number") == "1"
         groups.append([qti_field(item, files) for item in group.findall("item")])
     return root.find("assessment"), groups
+
+
+def canvas_settings(content):
+    """Return the quiz's settings, which Canvas finds by the resource's type and the file's path."""
+    wanted = f"{read_canvas(content)[0].get('ident')}/assessment_meta.xml"
+    with ZipFile(BytesIO(content)) as archive:
+        resources = fromstring(archive.read("imsmanifest.xml")).find("{*}resources")
+        (own,) = (r for r in resources if r.get("type").endswith("learning-application-resource"))
+        assert wanted in [file.get("href") for file in own]
+        return {node.tag.partition("}")[2]: node.text for node in fromstring(archive.read(wanted))}
 
 
 def qti_field(item, files):

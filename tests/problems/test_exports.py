@@ -20,7 +20,7 @@ from clusterlab.problems.figures import Table
 from clusterlab.problems.kinds import KINDS
 from clusterlab.problems.problem import Misconception, Part, Problem, choice, integers, selection
 from tests.effort import sample
-from tests.problems.platforms import read_canvas, read_moodle
+from tests.problems.platforms import canvas_settings, read_canvas, read_moodle
 
 AWKWARD = '= <b>"a"</b> & &amp; {1:SA:=x} ~ # 5% \\'
 
@@ -158,6 +158,15 @@ def test_alt_text_says_which_column_a_cell_is_in():
     table = Table(("step", "T1", "T2"), (("1", "", "read x"), ("2", "commit", "")))
     for _, _, field in exported_parts(exam_of(Problem("", table, (integers("", 1),), ("",)))):
         assert 'alt="step: 1, T2: read x; step: 2, T1: commit"' in field.html
+
+
+def test_a_canvas_quiz_hides_its_solutions_and_has_the_time_limit():
+    package = canvas_zip(make_exam("seed", ["quorums"], minutes=15, variants=1))
+    settings = canvas_settings(package)
+    assert (settings["hide_results"], settings["show_correct_answers"]) == ("always", "false")
+    assert (settings["time_limit"], settings["allowed_attempts"]) == ("15", "1")
+    points = sum(group[0].points for group in read_canvas(package)[1])
+    assert settings["points_possible"] == str(points)
 
 
 def test_a_canvas_item_repeats_the_decision_that_it_builds_on():

@@ -40,6 +40,7 @@ def canvas_zip(exam: Exam) -> bytes:
     name = f"clusterlab_{exam.code(0)}"
     root = Element("questestinterop", xmlns="http://www.imsglobal.org/xsd/ims_qtiasiv1p2")
     assessment = add(root, "assessment", ident=name, title=printable(exam.plan.title))
+    _add_metadata(assessment, {"qmd_timelimit": str(exam.plan.minutes), "cc_maxattempts": "1"})
     groups = add(assessment, "section", ident="root_section")
     figures: dict[str, bytes] = {}
     if exam.plan.instructions:
@@ -50,8 +51,32 @@ def canvas_zip(exam: Exam) -> bytes:
             figures |= _add_pool(groups, name, number, entry)
         else:
             _add_essay(groups, f"{name}_{number}", f"{number} {printable(entry.title)}", entry)
-    manifest = _manifest(name, list(figures))
-    return _zip({"imsmanifest.xml": xml_file(manifest), _QUIZ: xml_file(root), **figures})
+    # Canvas ignores the settings unless their folder has the assessment's identifier as its name.
+    settings = f"{name}/assessment_meta.xml"
+    documents = {
+        "imsmanifest.xml": _manifest(name, settings, list(figures)),
+        _QUIZ: root,
+        settings: _settings(name, exam),
+    }
+    return _zip({path: xml_file(document) for path, document in documents.items()} | figures)
+
+
+def _settings(name: str, exam: Exam) -> Element:
+    """Return the quiz's settings. Without them, Canvas shows the solutions after each attempt."""
+    quiz = Element("quiz", xmlns="http://canvas.instructure.com/xsd/cccv1p0", identifier=name)
+    points = (sum(e.shares[:-1]) if isinstance(e, Pool) else e.points for e in exam.items)
+    for setting, value in {
+        "title": printable(exam.plan.title),
+        "hide_results": "always",
+        "quiz_type": "assignment",
+        "points_possible": str(sum(points)),
+        "show_correct_answers": "false",
+        "time_limit": str(exam.plan.minutes),
+        "allowed_attempts": "1",
+        "available": "false",
+    }.items():
+        add(quiz, setting, value)
+    return quiz
 
 
 def _add_pool(groups: Element, name: str, number: int, pool: Pool) -> dict[str, bytes]:
@@ -76,12 +101,17 @@ def _add_item(
     parent: Element, ident: str, title: str, kind: str, points: int, **more: str
 ) -> Element:
     item = add(parent, "item", ident=ident, title=title)
-    metadata = add(item, "itemmetadata/qtimetadata")
-    for label, entry in {"question_type": kind, "points_possible": str(points), **more}.items():
+    fields = {"question_type": kind, "points_possible": str(points), **more}
+    _add_metadata(add(item, "itemmetadata"), fields)
+    return item
+
+
+def _add_metadata(parent: Element, fields: dict[str, str]) -> None:
+    metadata = add(parent, "qtimetadata")
+    for label, entry in fields.items():
         field = add(metadata, "qtimetadatafield")
         add(field, "fieldlabel", label)
         add(field, "fieldentry", entry)
-    return item
 
 
 def _add_rules(item: Element) -> Element:
@@ -189,7 +219,7 @@ def _add_correct_answers(condition: Element, part: Part) -> None:
                 add(condition, "varequal", typed, respident=_RESPONSE, case="No")
 
 
-def _manifest(name: str, figures: list[str]) -> Element:
+def _manifest(name: str, settings: str, figures: list[str]) -> Element:
     namespace = "http://www.imsglobal.org/xsd/imscp_v1p1"
     manifest = Element("manifest", xmlns=namespace, identifier=f"{name}_manifest")
     add(manifest, "organizations")
@@ -197,6 +227,10 @@ def _manifest(name: str, figures: list[str]) -> Element:
     quiz = add(resources, "resource", identifier=name, type="imsqti_xmlv1p2", href=_QUIZ)
     for path in (_QUIZ, *figures):
         add(quiz, "file", href=path)
+    add(quiz, "dependency", identifierref=f"{name}_settings")
+    kind = "associatedcontent/imscc_xmlv1p1/learning-application-resource"
+    resource = add(resources, "resource", identifier=f"{name}_settings", type=kind, href=settings)
+    add(resource, "file", href=settings)
     return manifest
 
 
