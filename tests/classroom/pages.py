@@ -37,9 +37,9 @@ class Tab:
 class ScreenTab(Tab):
     """The projector's page, or the teacher's private one."""
 
-    def __init__(self, room: Room, *, is_private: bool = False) -> None:
+    def __init__(self, room: Room, *, is_private: bool = False, may_control: bool = True) -> None:
         self.room, self.received = room, []
-        admit_screen(room, self.receive, Screen(may_control=True, is_private=is_private))
+        admit_screen(room, self.receive, Screen(may_control, is_private))
 
     def send(self, do: str, **content: Any) -> None:
         handle_request(self.room, self.receive, {"do": do, **content})

@@ -13,7 +13,9 @@ from playwright.sync_api import Page, expect
 
 from clusterlab import (
     Cluster,
+    Model,
     Raft,
+    always,
     be_the_network,
     observe,
     predict,
@@ -27,6 +29,7 @@ from clusterlab.classroom.sharing.panel import PlayerMenu, panel, vote_chart
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.course import traitor_puzzles as puzzles
+from clusterlab.fuzz import fuzz_model
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.byzantine import Report
 from clusterlab.workspace import progress
@@ -303,6 +306,54 @@ def test_replays_and_puzzles_are_shared_without_their_hidden_details(room, clust
         assert has_logs(tab.watch()) == (shown not in hiding)
     with pytest.raises(ScenarioError, match="Can't share a str"):
         room.show("raft")
+
+
+def latest_event(tab):
+    """The number of the last event that a page can get, from a new view or the state panel."""
+    past = tab.watch()
+    tab.send("values", view="v", **{"from": 0, "until": 10**9})
+    changes = [*past["drawings"]["changes"], *tab.last("values")["changes"]]
+    seqs = [entry["seq"] for entry in (*json.loads(past["records"]), *past["chapters"])]
+    return max([*seqs, *(change[0] for change in changes)], default=-1)
+
+
+@pytest.mark.parametrize("is_projector", [False, True])
+def test_during_a_poll_guests_get_a_replay_only_up_to_the_teacher(room, cluster, is_projector):
+    cluster.kill(cluster.run_until_leader())
+    cluster.run_until_leader()
+    cluster.stop()
+    (crash,) = cluster.trace.of("kill")
+    room.show(show(cluster.trace, chapters=[("kill", "A crash."), ("leader", "SPOILER")]))
+    guest = ScreenTab(room, may_control=False) if is_projector else Tab(room, "a")
+    teacher, end = ScreenTab(room), latest_event(guest)
+    guest.received.clear()
+    room.ask(*COLORS)
+    assert guest.all("again")  # which discards the whole replay
+    assert (latest_event(guest), latest_event(teacher)) == (-1, end)
+    for position in ({"chapter": 0}, {"at_ms": crash.at_ms, "seq": crash.seq}):
+        teacher.send("position", position=position)
+        assert latest_event(guest) == crash.seq < end
+        assert guest.last("position")["position"] == position
+    guest.send("position", position={"chapter": 1})
+    teacher.send("position", position={"at_ms": crash.at_ms, "rate": 1})
+    room.discuss()
+    assert latest_event(guest) == crash.seq
+    assert "SPOILER" not in str(guest.received)
+    room.close_vote()
+    assert latest_event(guest) == end
+
+
+def test_a_counterexample_that_is_shown_during_a_poll_keeps_its_verdict_secret(room):
+    nobody_leads = always("NoLeader", lambda state: state["n1"].role != "leader")
+    view = show(fuzz_model(Model(Raft.group(1), properties=nobody_leads), seeds=[0]))
+    tab = Tab(room, "a")
+    room.ask(*COLORS)
+    room.show(view)
+    view.position = {"chapter": 0}
+    assert len(tab.watch()["chapters"]) == 1
+    assert "NoLeader" not in str(tab.received)
+    room.close_vote()
+    assert tab.watch()["finding"]["property"] == "NoLeader"
 
 
 def test_late_guests_share_one_history_and_miss_no_event(room, cluster):

@@ -32,7 +32,8 @@ def handle_request(room: Room, page: Page, content: Mapping[str, Any]) -> None:
     """Handle a page's request. Without the teacher's link, a page can only watch."""
     stage = stage_of(room)
     scene, screen = stage.scene, stage.screens.open.get(page)
-    if (scene and scene.serve(page, content)) or not (screen and screen.may_control):
+    is_teacher = screen is not None and screen.may_control
+    if (scene and scene.serve(page, content, is_teacher=is_teacher)) or not is_teacher:
         return
     action, was_blank = content.get("do"), stage.screens.is_blank
     if action == "blank" or (was_blank and action in STEP_COMMANDS):

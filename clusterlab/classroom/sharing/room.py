@@ -149,6 +149,7 @@ class Room:
     def ask(self, question: str, options: Sequence[str] = ()) -> None:
         """Start a poll, and pause the cluster until the vote is closed.
 
+        Until then, guests get a replay only up to your position, or its start if you have none.
         If another poll is still open, it is closed first. If you ask the same question twice in a
         row, such as before and after a run, the results show both votes.
 
@@ -376,6 +377,7 @@ class Stage:
             if position is not None:
                 scene.move_to(position)
         with self.changing():
+            self._withhold_during_poll(scene)  # before any page can ask for it
             self.scene = scene
             self._room.choose_player(None)
         self.broadcast({"type": "again"})
@@ -428,11 +430,16 @@ class Stage:
             guests = self._room.present if affected is None else affected
             before = [self.state_for(guest) for guest in guests]
             yield
+            self._withhold_during_poll(self.scene)
             for guest, old in zip(guests, before, strict=True):
                 if (new := self.state_for(guest)) != old:
                     _send(guest, new)
             self._update_screens()
         self._room.on_change()
+
+    def _withhold_during_poll(self, scene: Scene | None) -> None:
+        if scene is not None:
+            scene.withhold_rest(self.poll is not None and self.poll.open)
 
     def _update_screens(self) -> None:
         poll = self.poll

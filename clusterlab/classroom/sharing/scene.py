@@ -9,6 +9,7 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeAlias
 
+from clusterlab.classroom.sharing.excerpt import Excerpt, captions_of, extent_at
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
@@ -35,6 +36,8 @@ PAST_LIMIT = 2_000
 """The number of recent events in a history. It is low because hundreds of pages may ask at once."""
 BACKLOG_MAX = 20
 """After this many batches, the next page that joins gets a new history."""
+_START = {"at_ms": 0, "seq": -1}
+"""The position before a replay's first event."""
 
 
 def encode(content: Mapping[str, Any]) -> str:
@@ -50,6 +53,16 @@ class _ReplayFeed:
         self._past = replay_message(
             view.shown_trace, HISTORY_LIMIT, view.finding, layout, chapters=view.chapters
         )
+        self._trace, self._layout = view.shown_trace, layout
+
+    def excerpt_at(self, position: object, current: Excerpt | None) -> Excerpt | None:
+        """Return the replay up to a position, or None if that is all of it."""
+        captions = captions_of(self._past)
+        extent = extent_at(position, self._trace, captions)
+        if extent == (len(self._trace), len(captions)):
+            return None
+        is_same = current is not None and current.extent == extent
+        return current if is_same else Excerpt(self._trace, captions, extent, self._layout)
 
     def handle_message(self, content: Mapping[str, Any]) -> None:
         is_ready = content["do"] == "ready"
@@ -75,7 +88,13 @@ class Scene:
         self._backlog: list[str] = []
         self._asker: Page | None = None
         self._histories = 0
-        self._position = ""
+        self._position: Any = None
+        self._guests: set[Page] = set()
+        """The viewers that were opened with the guests' link."""
+        self._is_withheld = False
+        self._excerpt: Excerpt | None = None
+        """What guests get instead of a replay whose rest is withheld."""
+        self._guests_position: object = None
         self._halted_speed: float | None = None
         self._owns_playback = False
         self.is_paused = False
@@ -142,16 +161,48 @@ class Scene:
             return
         with self._lock:
             self._backlog = []
+            if self._excerpt is not None:
+                self._excerpt.encoded = ""
             for page in self._viewers:
                 page(encode({"type": "again"}))
 
     def move_to(self, position: object, sender: Page | None = None) -> None:
         """Make the pages show this moment (see js/position.js), or the present if it is None."""
-        text = encode({"type": "position", "position": position})
+        text = _position_message(position)
         with self._lock:
-            self._position = text if position else ""
-            for page in self._viewers.keys() - {sender}:
+            self._position = position
+            pages = self._viewers.keys() - {sender}
+            if self._is_withheld and _is_playing(position):
+                pages -= self._guests  # they catch up at the next stop, with one new excerpt
+            else:
+                self._guests_position = position
+                pages -= self._renew_excerpt()
+            for page in pages:
                 page(text)
+
+    def withhold_rest(self, is_withheld: bool) -> None:
+        """Stop a replay and give guests only what the teacher has shown of it, or undo that."""
+        if is_withheld == self._is_withheld or not isinstance(self.feed, _ReplayFeed):
+            return
+        self._is_withheld, position = is_withheld, self._position
+        if not is_withheld:
+            self.move_to(None if position is _START else position)
+        elif _is_playing(position):
+            self.move_to({"at_ms": position.get("at_ms")})
+        else:
+            self.move_to(position or _START)
+
+    def _renew_excerpt(self) -> set[Page]:
+        """Cut the replay at the guests' position. Return the pages that have to load it again."""
+        old, new = self._excerpt, None
+        if self._is_withheld and isinstance(self.feed, _ReplayFeed):
+            new = self.feed.excerpt_at(self._guests_position, old)
+        self._excerpt = new
+        outdated = set() if new is old else self._viewers.keys() & self._guests
+        for page in outdated:
+            del self._viewers[page]
+            page(encode({"type": "again"}))
+        return outdated
 
     def pause(self) -> None:
         """Halt a simulation. Real processes keep running, but the pages stay at this moment."""
@@ -184,28 +235,35 @@ class Scene:
 
     # --- the pages that watch ---
 
-    def serve(self, page: Page, content: Mapping[str, Any]) -> bool:
+    def serve(self, page: Page, content: Mapping[str, Any], *, is_teacher: bool = False) -> bool:
         """Answer a request that any page may make, and return whether it was one.
 
         Only one thread at a time may call this.
         """
+        excerpt = None if is_teacher else self._excerpt
         match content:
+            case {"do": "ready", "view": str(view)} if excerpt:
+                self._admit_to(excerpt, page, view)
             case {"do": "ready", "view": str(view)}:
-                self._admit(page, view)
+                self._admit(page, view, is_teacher=is_teacher)
             case {"do": "bye"}:
                 with self._lock:
                     self._viewers.pop(page, None)
+                    self._guests.discard(page)
                 if not self._viewers and isinstance(self.feed, Feed):
                     self.feed.leave(str(self._histories))
                     self._backlog = []
             case {"do": "values", "view": str(), "from": int(), "until": int()}:
-                self._asker = page
-                self.feed.handle_message(content)
+                if excerpt:
+                    page(encode(excerpt.values.answer(content)))
+                else:
+                    self._asker = page
+                    self.feed.handle_message(content)
             case _:
                 return False
         return True
 
-    def _admit(self, page: Page, view: str) -> None:
+    def _admit(self, page: Page, view: str, *, is_teacher: bool) -> None:
         is_new = self._viewers.get(page) != view
         if is_new and not self._backlog:
             self._histories += 1
@@ -214,21 +272,40 @@ class Scene:
         elif isinstance(self.feed, Feed):
             self.feed.open(str(self._histories))  # a keepalive
         with self._lock:
-            if is_new and self._backlog:  # otherwise, a new page repeats its request
-                self._viewers[page] = view
-                history, *batches = self._backlog
-                for text in filter(None, (_addressed(history, view), *batches, self._position)):
-                    page(text)
+            # Otherwise, a new page repeats its request.
+            if is_new and self._backlog and (is_teacher or self._excerpt is None):
+                self._start_viewer(page, view, self._backlog, is_teacher=is_teacher)
+
+    def _admit_to(self, excerpt: Excerpt, page: Page, view: str) -> None:
+        history = excerpt.encoded = excerpt.encoded or encode(self._for_pages(excerpt.history()))
+        with self._lock:
+            if self._viewers.get(page) != view and excerpt is self._excerpt:
+                self._start_viewer(page, view, [history], is_teacher=False)
+
+    def _start_viewer(self, page: Page, view: str, texts: list[str], *, is_teacher: bool) -> None:
+        """Send a new view its history, the later batches and the position. Hold the lock."""
+        self._viewers[page] = view
+        if not is_teacher:
+            self._guests.add(page)
+        history, *batches = texts
+        for text in (_addressed(history, view), *batches):
+            page(text)
+        if position := self._position if is_teacher else self._guests_position:
+            page(_position_message(position))
+
+    def _for_pages(self, content: dict[str, Any]) -> dict[str, Any]:
+        """Return a message without the hidden details."""
+        hidden = self._hidden
+        if self._leader is not None:
+            theirs = self._leader.hidden
+            hidden = Hidden(hidden.words | theirs.words, theirs.revealed)
+        return {**hidden.message(content), "interval_ms": FRAME_S * 1000}
 
     def _publish(self, content: dict[str, Any]) -> None:
         if content["type"] == "values" and self._asker is not None:
             self._asker(encode(content))
             return
-        hidden = self._hidden
-        if self._leader is not None:
-            theirs = self._leader.hidden
-            hidden = Hidden(hidden.words | theirs.words, theirs.revealed)
-        content = {**hidden.message(content), "interval_ms": FRAME_S * 1000}
+        content = self._for_pages(content)
         is_for_all = content.pop("to", None) is None
         text = encode(content)
         with self._lock:
@@ -239,6 +316,14 @@ class Scene:
                 self._backlog = [*self._backlog, text] if is_recent else []
             for page in self._viewers if is_for_all else ():
                 page(text)
+
+
+def _position_message(position: object) -> str:
+    return encode({"type": "position", "position": position})
+
+
+def _is_playing(position: object) -> bool:
+    return isinstance(position, dict) and "rate" in position
 
 
 def _addressed(history: str, view: str | None) -> str:
