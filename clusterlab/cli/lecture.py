@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--resume",
         action=argparse.BooleanOptionalAction,
         help="continue where the lecture stopped, with its votes and links (default: ask, if that "
-        "was within three hours; without a terminal, continue unless the notebook has changed)",
+        "was within three hours; without a terminal, continue unless you have edited the notebook)",
     )
     add_address_arguments(parser)
 
@@ -141,7 +141,7 @@ def _give(options: argparse.Namespace) -> None:
             screens.warnings += lecture.try_attacks()
         for warning in screens.warnings:
             say(warning)
-        if bookmark.is_edited or not resumes:
+        if not resumes:
             bookmark.keep_votes()
         earlier = bookmark.resume(lecture) if resumes else codes.Access(codes.short_code())
         cleanup.callback(open_room(address, room, earlier).close)

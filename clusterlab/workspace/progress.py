@@ -117,6 +117,12 @@ def progress_path() -> Path:
     return (existing_workspace() or _home()) / FILE
 
 
+def progress_folders() -> list[Path]:
+    """The folder of the progress file, followed by the one that was used before `my-labs`."""
+    fallback = [] if os.environ.get(VARIABLE) else [_home()]
+    return list(dict.fromkeys([progress_path().parent, *fallback]))
+
+
 def _home() -> Path:
     """The fallback folder. Its records are still read after a `my-labs` folder has been created."""
     return Path.home() / ".clusterlab"

@@ -336,10 +336,17 @@ def test_a_restart_stores_no_name_and_survives_an_edit(hall):
     assert (hall.kind, hall.desk.state["tally"]["counts"]) == ("vote", [0, 1])
     hall.restart(slides()[:CRASH])
     assert hall.projector.state["slide"]["heading"] == "Title"
-    hall.bookmark.keep_votes()
     (kept,) = hall.bookmark.path.parent.glob("*.csv")
     assert str(kept) in hall.messages[0]
     assert "Renamed" in kept.read_text("utf-8-sig")
+
+
+def test_votes_stay_off_a_question_that_is_now_asked_twice(hall):
+    hall.press("jump", slide=OPINION)
+    hall.phones["a"].send("vote", option=1)
+    hall.restart([slides()[OPINION], *slides()])
+    assert hall.votes == []
+    assert "earlier votes" in hall.messages[0]
 
 
 def test_the_same_command_resumes_with_the_same_links(tmp_path, command, monkeypatch):
@@ -365,6 +372,9 @@ def test_a_damaged_bookmark_starts_the_lecture_over(hall, damage):
     hall.bookmark.path.write_text(damage, "utf-8")
     hall.start(slides())
     assert "starts over" in hall.messages[0]
+    hall.bookmark.save(hall.lecture)
+    (kept,) = hall.bookmark.path.parent.glob("*.damaged")
+    assert kept.read_text("utf-8") == damage
 
 
 def test_a_bookmark_that_cannot_be_written_is_reported_once(hall):

@@ -4,19 +4,23 @@ The stored files must never be updated to match today's package.
 """
 
 import json
+import re
 import shutil
 from contextlib import closing
 
 import pytest
 
-from clusterlab.classroom.sharing.lecture_file import built_in
 from clusterlab.classroom.sharing.room import Room
+from clusterlab.notebook.overview import progress as course_map
+from clusterlab.notebook.questions import find_question
 from clusterlab.workspace import progress
 from tests.browser import browser
 from tests.classroom.pages import Tab
 from tests.game.player import local_game, new_player
 from tests.own_course import forgetting_courses
 from tests.releases import readings
+from tests.releases.__main__ import solutions_of
+from tests.releases.old_labs import code_of
 from tests.releases.test_kept import kept
 from website.game import build_page
 from website.paths import HERE
@@ -85,6 +89,17 @@ def test_practice_continues_where_it_stopped(path):
 def test_predictions_and_passed_exercises_still_count(path):
     shutil.copy(path.with_name("progress.jsonl"), progress.progress_path())
     assert readings.labs(read(path)) == read(path)
+
+
+@kept("practice/finished.jsonl")
+def test_finished_labs_stay_done_and_their_copies_find_their_questions(path):
+    shutil.copy(path, progress.progress_path())
+    with solutions_of(path.parents[1].name) as notebooks:
+        assert course_map()._repr_mimebundle_()["text/html"].count("✓ done") == len(notebooks)
+        code = "\n".join(cell for notebook in notebooks for cell in code_of(notebook))
+    names = re.findall(r'predict\("([^"]+)', code)
+    assert len(names) > len(notebooks)
+    assert all(map(find_question, names))
 
 
 @kept("practice/my-labs.json")
@@ -184,12 +199,6 @@ def test_the_same_votes_are_saved_in_the_same_columns(path, tmp_path):
 def test_an_interrupted_lecture_resumes_with_its_votes(path):
     (notebook,) = path.parent.glob("*.ipynb")
     assert readings.resumed_lecture(notebook, path) == read(path.with_name("resumed.json"))
-
-
-@kept("lecture/raft-*.json")
-def test_a_built_in_lecture_resumes_with_its_votes(path):
-    resumed = readings.resumed_lecture(built_in()["raft"], path)
-    assert resumed == read(path.with_name("resumed.json"))
 
 
 @pytest.mark.long

@@ -1,26 +1,26 @@
 """Keeps a lecture's place, votes and links in a file, from which the same command resumes it.
 
 The file has no names. A slide is found again by its question or else its heading, so the notebook
-may be corrected before the restart.
+may be corrected or updated before the restart. Votes that no longer fit go to a spreadsheet.
 """
 
 import json
 import time
 from collections import Counter
 from collections.abc import Callable
-from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
+from clusterlab.classroom.sharing import bookmark_files as files
 from clusterlab.classroom.sharing.codes import Access
 from clusterlab.classroom.sharing.lecture import Lecture
+from clusterlab.classroom.sharing.lecture_file import built_in
 from clusterlab.classroom.sharing.polls import Poll, votes_csv
 from clusterlab.classroom.sharing.room import Guest, stage_of
 from clusterlab.classroom.sharing.steps import Place, Route
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import explain_write_errors, file_name, read_text, save_text
-from clusterlab.workspace.progress import progress_path
+from clusterlab.core.files.text import explain_write_errors, save_text
 
 RECENT_S = 3 * 3600
 """For how long the command offers to resume a lecture."""
@@ -32,23 +32,42 @@ class Bookmark:
     """The saved state of the lecture in a notebook. `say` prints a message for the lecturer."""
 
     def __init__(self, notebook: Path, say: Callable[[str], None]) -> None:
-        name = f"{file_name(notebook.stem)}-{sha256(bytes(notebook)).hexdigest()[:8]}.json"
-        self.path = progress_path().absolute().parent / ".lectures" / name
-        self._digest, self._say = sha256(notebook.read_bytes()).hexdigest(), say
-        self._saved: dict[str, Any] = {}
-        self._saved_s, self._has_failed = 0.0, False
+        self.path, self._say = files.path_for(notebook), say
+        self._digest = files.digest_of(notebook)
+        original = built_in().get(notebook.stem)
+        self._is_original = original is not None and files.digest_of(original) == self._digest
+        self._has_failed = self._has_kept_votes = False
         self._is_frozen = False
         """Whether the file has the only copy of earlier votes, and must not be replaced."""
+        found: list[files.Saved] = []
         try:
-            text = read_text(self.path)
-            saved, checksum = json.loads(text)
-            if checksum != _checksum(saved):
-                raise ValueError("it is damaged")  # noqa: TRY301 - like any other unreadable file
-            self._saved, self._saved_s = saved, self.path.stat().st_mtime
+            found = [files.read(self.path)]
         except (FileNotFoundError, NotADirectoryError):
-            pass
-        except (OSError, ValueError, TypeError) as error:
+            found = files.saved_elsewhere(notebook)
+        except (OSError, ValueError) as error:
             say(f"Can't resume from {self.path} ({error}), so the lecture starts over.")
+            self._set_aside()
+        self._saved, self._saved_s = found[0] if found else ({}, 0.0)
+        for older in found[1:]:
+            self._export_votes(older)
+
+    def _set_aside(self) -> None:
+        """Rename an unreadable file, because its votes may still be recovered by hand."""
+        try:
+            kept = self.path.rename(self._dated(time.time(), "damaged"))
+            self._say(f"The file is now {kept}.")
+        except OSError:
+            self._say("The file stays as it is, so press Save votes before you end the lecture.")
+            self._is_frozen = True
+
+    def _dated(self, at_s: float, suffix: str) -> Path:
+        when = time.strftime("%Y-%m-%d-%H%M%S", time.localtime(at_s))
+        return self.path.with_name(f"{self.path.stem}-{when}.{suffix}")
+
+    def _make_folder(self) -> None:
+        with explain_write_errors("the lecture's place and votes", self.path):
+            self.path.parent.parent.mkdir(parents=True, exist_ok=True)
+            self.path.parent.mkdir(0o700, exist_ok=True)  # the file has the private link
 
     @property
     def summary(self) -> str:
@@ -63,15 +82,20 @@ class Bookmark:
 
     @property
     def is_edited(self) -> bool:
-        """Whether the notebook has changed since the lecture stopped."""
-        return self._saved.get("digest") != self._digest
+        """Whether the lecturer has changed the notebook since. An update doesn't count."""
+        return self._saved.get("digest") != self._digest and not self._is_original
 
     def keep_votes(self) -> None:
         """Copy the saved votes to a spreadsheet, because the next save may replace them."""
-        if votes := self._saved.get("votes"):
-            when = time.strftime("%Y-%m-%d-%H%M%S", time.localtime(self._saved_s))
-            path = self.path.with_name(f"{self.path.stem}-{when}.csv")
+        if not self._has_kept_votes:
+            self._has_kept_votes = True
+            self._export_votes(files.Saved(self._saved, self._saved_s))
+
+    def _export_votes(self, saved: files.Saved) -> None:
+        if votes := saved.state.get("votes"):
+            path = self._dated(saved.at_s, "csv")
             try:
+                self._make_folder()
                 save_text("the earlier votes", path, [votes], encoding="utf-8-sig")
                 self._say(f"The earlier votes are in {path}, without names.")
             except ScenarioError as error:
@@ -82,9 +106,15 @@ class Bookmark:
         """Return a new lecture to the saved state, and return the links that it had."""
         saved, route, room = self._saved, lecture.route, lecture.room
         numbers = {key: number for number, key in enumerate(_keys(route))}
+        # If a question is now asked more or less often, it is unclear which votes belong where.
+        then, now = (Counter(map(_name_in, keys)) for keys in (saved["keys"], numbers))
+        asked = [key for key in saved["questions"] if then[_name_in(key)] == now[_name_in(key)]]
+        # A question from a lab can change in an update even if the notebook doesn't.
+        if saved["digest"] != self._digest or len(asked) < len(saved["questions"]):
+            self.keep_votes()
         stage_of(room).set_poll(None)
         room.guests.update({key: Guest(number) for key, number in saved["guests"].items()})
-        for key in (key for key in saved["questions"] if key in numbers):
+        for key in asked:
             part = route.parts[numbers[key]]
             part.latest_round, rounds = saved["questions"][key]
             for name, ballots in rounds.items():
@@ -117,11 +147,8 @@ class Bookmark:
             return
         self._saved = state
         try:
-            with explain_write_errors("the lecture's place and votes", self.path):
-                self.path.parent.parent.mkdir(parents=True, exist_ok=True)
-                self.path.parent.mkdir(0o700, exist_ok=True)  # the file has the private link
-            text = json.dumps([state, _checksum(state)])
-            save_text("the lecture's place and votes", self.path, [text])
+            self._make_folder()
+            save_text("the lecture's place and votes", self.path, [files.encode(state)])
         except ScenarioError as error:
             if not self._has_failed:
                 self._say(f"{error} Until then, press Save votes before you end the lecture.")
@@ -136,6 +163,7 @@ class Bookmark:
             if any(poll.choices for poll in part.rounds.values())
         }
         return {
+            "lecture": self.path.stem,
             "digest": self._digest,
             "summary": f"slide {route.place.slide + 1} with {pluralize(count, 'vote')}",
             "access": stage_of(room).screens.access,
@@ -158,6 +186,10 @@ def _keys(route: Route) -> list[str]:
     return keys
 
 
+def _name_in(key: str) -> str:
+    return key.rpartition(" ")[0]
+
+
 def _pairs(poll: Poll) -> list[list[tuple[int, int]]]:
     """Return a poll's votes in a form that JSON keeps, whose keys can't be numbers."""
     return [list(c.items()) for c in (poll.before_answer, poll.choices) if c is not None]
@@ -166,7 +198,3 @@ def _pairs(poll: Poll) -> list[list[tuple[int, int]]]:
 def _mark(route: Route, place: Place) -> tuple[str, bool]:
     """Describe a step well enough to notice that an edit has moved it."""
     return route.step_at(place).kind, route.is_past_vote(place)
-
-
-def _checksum(state: object) -> str:
-    return sha256(json.dumps(state).encode()).hexdigest()
