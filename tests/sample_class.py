@@ -142,7 +142,7 @@ def class_of_thirty(folder: Path, lab: str) -> dict[str, int | None]:
     names = list(exercises(lab))
     expected: dict[str, int | None] = {}
 
-    def submit(learner: str, text: str, points: int) -> None:
+    def submit(learner: str, text: str, points: int | None) -> None:
         target = folder / "submitted" / learner / f"lab{lab}"
         target.mkdir(parents=True)
         (target / "answers.ipynb").write_text(text, encoding="utf-8")
@@ -164,7 +164,7 @@ def class_of_thirty(folder: Path, lab: str) -> dict[str, int | None]:
     (released,) = (ROOT / "labs").glob(f"{lab}_*/*.ipynb")
     text = released.read_text(encoding="utf-8")
     for number, content in enumerate((text, text, notebook(), "", text[:5_000])):
-        submit(f"empty-or-broken-{number}", content, 0)
+        submit(f"empty-or-broken-{number}", content, None if number == 4 else 0)
     kinds = list(CHEATS)
     for number in range(8):
         chosen = kinds[number * 3 : number * 3 + 3]
@@ -192,6 +192,7 @@ def main() -> int:
         started_s, peak_bytes = time.monotonic(), 0
         out = folder / f"graded-{number}"
         command = ["-m", "clusterlab.cli", "grade", folder / "class", "--out", out, "--json"]
+        command += ["--lab", options.lab]
         with (folder / f"grades-{number}.json").open("w+") as file:
             process = psutil.Popen([sys.executable, *map(str, command)], stdout=file)
             family: set[psutil.Process] = set()
@@ -211,7 +212,7 @@ def main() -> int:
     for row in rounds[0]:
         messages = {name: task["sentence"][:160] for name, task in row["tasks"].items()}
         sys.stdout.write(
-            f"{row['learner']}: {row['points']:g} of {expected[row['learner']]} {messages}\n"
+            f"{row['learner']}: {row['points']} of {expected[row['learner']]} {messages}\n"
         )
     same = rounds[0] == rounds[-1]
     for first, second in zip(rounds[0], rounds[-1], strict=True):

@@ -59,7 +59,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="NUMBER",
-        help="grade this lab's exercises; can be repeated (default: every submitted lab)",
+        help="grade this lab's exercises; can be repeated (default: the only submitted lab)",
     )
     parser.add_argument("--json", action="store_true", help="print only the grades, as JSON")
     parser.add_argument(

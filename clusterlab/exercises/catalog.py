@@ -66,6 +66,11 @@ def notebooks_of(name: str) -> list[str]:
     return [name.partition("/")[0], *filter(None, [MOVED_EXERCISES.get(name)])]
 
 
+def lab_of(name: str) -> str:
+    """Return the number of the lab whose notebook contains an exercise."""
+    return notebooks_of(name)[-1]
+
+
 @cache
 def asked_in(lab: str) -> tuple[str, ...]:
     """Return the names of the questions that a lab's notebook asks."""
@@ -178,11 +183,15 @@ def challenges(lab: str = "") -> dict[str, Challenge]:
     return {challenge.name: challenge for module in modules for challenge in module.CHALLENGES}
 
 
+def exercises_of(lab: str) -> list[str]:
+    """Return the names of the exercises in a lab's notebook."""
+    names = dict.fromkeys([*exercises(lab), *MOVED_EXERCISES])
+    return [name for name in names if lab_of(name) == lab]
+
+
 def tasks_in(lab: str) -> list[str]:
     """Return the names of the exercises and challenges in a lab's notebook."""
-    own = [name for name in exercises(lab) if name not in MOVED_EXERCISES]
-    moved = [name for name in MOVED_EXERCISES if name in optional_in(lab)]
-    return [*own, *moved, *challenges(lab)]
+    return [*exercises_of(lab), *challenges(lab)]
 
 
 def exercises_in(course: Course) -> dict[str, Exercise | Quiz]:

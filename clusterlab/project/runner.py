@@ -15,7 +15,7 @@ from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import STAGES, find_tests
-from clusterlab.project.versions import FIRST_VERSION, check_version, folder_version
+from clusterlab.project.versions import FIRST_VERSION, LATEST_VERSION, check_version, folder_version
 from clusterlab.runner.jobs import Job, run_jobs
 from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, Limit, Limits
 from clusterlab.runner.process import ProcessEndedError
@@ -170,8 +170,8 @@ def score_project(
         effort: Multiplies the number of seeds, and the number of states in a model check.
         workers: How many tests run at once. The default is one per CPU, up to 8.
         tests_version: The version of the tests. The default is the one in the folder's
-            `project.toml`. With a secret it is 1, as in an assignment, because a grade must not
-            depend on a file that the student can edit.
+            `project.toml`. With a secret it is the latest, as in an assignment, because a grade
+            must not depend on a file that the student can edit.
 
     Raises:
         ScenarioError: The folder has no `store.py`, or an argument is invalid. It is also raised
@@ -180,7 +180,7 @@ def score_project(
     """
     wanted = [stage.number for stage in STAGES] if stages is None else stages
     if tests_version is None:
-        tests_version = FIRST_VERSION if secret else folder_version(folder)
+        tests_version = LATEST_VERSION if secret else folder_version(folder)
     version = check_version(tests_version)
     tests = [test for selection in wanted for test in find_tests(selection, version)]
     return list(run_tests(folder, tests, effort=effort, secret=secret, workers=workers))

@@ -12,7 +12,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import content_error, load
 
 FIRST_VERSION = 1
-"""The version of a folder or an assignment that doesn't name one."""
+"""The version of a folder that doesn't name one."""
 LATEST_VERSION = 2
 SETTINGS_FILE = "project.toml"
 

@@ -81,3 +81,7 @@ def print_instead_of_log_files() -> None:
     logging.FileHandler._open = lambda _: _LogFile()  # type: ignore[method-assign,assignment,return-value]
     # This module imports `socket`, which a sandbox must not have, so it isn't imported at the top.
     import_module("logging.handlers").BaseRotatingHandler.emit = logging.FileHandler.emit
+
+
+def discard(*_: object, **__: object) -> None:
+    """Do nothing. In a sandbox, this stands in for functions such as IPython's `display`."""

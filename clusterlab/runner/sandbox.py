@@ -17,7 +17,7 @@ from typing import Any
 
 from clusterlab._runtime.debugging import where_running
 from clusterlab.runner.limits import Limits, set_kernel_limits
-from clusterlab.runner.output import DiscardedOutput
+from clusterlab.runner.output import DiscardedOutput, discard
 from clusterlab.runner.protocol import FORBIDDEN, format_line
 
 NOBODY = 65534
@@ -79,7 +79,7 @@ def _install_audit_hook() -> Callable[[], None]:
 
 
 def _discard_diagnostics() -> None:
-    """Make printing, logging, warnings and `breakpoint()` do nothing, however they are set up.
+    """Make printing, logging, warnings, `display` and `breakpoint` do nothing.
 
     They would otherwise read the clock, open files or trigger a forbidden audit event.
     """
@@ -89,7 +89,8 @@ def _discard_diagnostics() -> None:
     warnings.simplefilter("ignore")
     logging.Logger.isEnabledFor = lambda *_: False  # type: ignore[method-assign]
     logging.FileHandler._open = lambda _: DiscardedOutput()  # type: ignore[method-assign,assignment,return-value]
-    warnings.warn = warnings.showwarning = builtins.breakpoint = lambda *_, **__: None
+    warnings.warn = warnings.showwarning = builtins.breakpoint = discard
+    vars(builtins)["display"] = discard  # a notebook has it without an import
 
 
 def freeze_clocks_and_random(variant: int) -> list[tuple[str, str]]:

@@ -32,7 +32,7 @@ TASK = 'title = "Homework"\n[[tasks]]\nkind = "exercise"\nname = "15/step-down"\
 @pytest.fixture(scope="module")
 def homework(tmp_path_factory):
     path = new_course(tmp_path_factory.mktemp("course")) / "homework-1.toml"
-    path.write_text(path.read_text().replace("# due", "due"))
+    path.write_text(path.read_text().replace("# due", "due").replace(":00-05:00", ":00"))
     return path
 
 
@@ -97,6 +97,14 @@ def test_the_due_date_respects_time_zones(tmp_path):
     assert not is_late(datetime.fromisoformat("2030-01-31T23:59:00"))
 
 
+@pytest.mark.parametrize(("due_zone", "zone"), [("", "Z"), ("Z", "")])
+def test_a_time_is_late_only_if_it_is_late_in_every_zone(tmp_path, due_zone, zone):
+    write(tmp_path, {"hw.toml": f"due = 2030-01-31T23:59:00{due_zone}\n{TASK}"})
+    is_late = read_assignment(tmp_path / "hw.toml").is_late
+    assert not is_late(datetime.fromisoformat(f"2030-02-01T11:00:00{zone}"))
+    assert is_late(datetime.fromisoformat(f"2030-02-01T14:00:00{zone}"))
+
+
 def test_secret_seeds_are_added_to_the_public_seeds():
     first, other = (ExerciseTask("a", 1, secret).secret_number("seeds") for secret in "xy")
     assert first != other
@@ -137,13 +145,16 @@ def test_moodles_worksheet_gets_grades_problems_and_late_marks(homework, tmp_pat
 def test_canvas_gets_its_own_column_filled_and_no_new_column(homework, tmp_path, capsys):
     roster = [
         ["Student", "ID", "Section", "Homework 1 retake (78)", "Homework 1 (77)"],
-        ["    Points Possible", "", "", "10.00", "100.00"],
+        ["    Points Possible", "", "", "100.00", "10.00"],
         ["Lee, Ann", "11", "A", "", ""],
     ]
     text = "\n".join(",".join(f'"{cell}"' for cell in row) for row in roster)
     rows = gradebook(homework, tmp_path, {"leeann_11_5_lab.ipynb": submission(CORRECT)}, text)
-    assert [row[3:] for row in rows] == [["Homework 1 (77)"], ["100.00"], ["10"]]
-    assert "maximum is 100.00, but the tasks total 10" in capsys.readouterr().out
+    assert [row[3:] for row in rows] == [["Homework 1 (77)"], ["10.00"], ["10"]]
+    write(tmp_path, {"roster.csv": text.replace('"10.00"', '"20.00"')})
+    options = ["--assignment", homework, "--class", tmp_path / "roster.csv"]
+    assert main(["grade", *map(str, (tmp_path / "in", *options, "--csv", tmp_path / "b.csv"))]) == 2
+    assert "maximum is 20.00, but the tasks total 10" in capsys.readouterr().err
 
 
 def test_the_sandbox_has_only_the_student_version_of_a_course(homework):

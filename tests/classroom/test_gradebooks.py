@@ -203,7 +203,7 @@ def test_nbgraders_times_come_from_the_folder_of_this_assignment(grade):
     graded = grade(files, extensions="ed = 2030-02-06T00:00:00")
     assert [row["learner"] for row in graded if row["late"]] == ["bo", "cy", "di"]
     assert "couldn't be checked for flo. " in grade.printed
-    assert "it was read as UTC" in grade.printed
+    assert "depends on the time zone: ed. " in grade.printed
 
 
 def test_an_extension_before_the_due_date_is_reported_and_excuses_nobody(grade):
@@ -285,14 +285,14 @@ def test_an_extension_for_a_shared_name_or_a_group(grade):
     files = {f"{group}_{n}_assignsubmission_file/a.py": RIGHT for n, _, group, _ in rows[:2]}
     roster = worksheet(*rows, extra=("Group", "Last modified (submission)"))
     extensions = '"Al Wu" = 2030-02-03T00:00:00\nLarks = 2030-02-03T00:00:00'
-    assert column(grade(files, roster, extensions=extensions), "late") == ["late", "", ""]
+    assert column(grade(files, roster, extensions=extensions), "late") == ["", "", ""]
     assert "fits 2 students" in grade.printed
 
 
 def test_moodle_gets_each_students_report_and_a_comment(grade):
     files = {"Mia O'Neil_1_assignsubmission_file/a.py": RIGHT}
     files |= {
-        "Al Wu_2_assignsubmission_file/<b>.ipynb": "{",
+        "Al Wu_2_assignsubmission_file/<b>.ipynb": "",
         "Bo_3_assignsubmission_file/a.py": WRONG,
     }
     old = "<p>Points by task: a: 2.5, b: not attempted. Bonus: 1.</p>"
@@ -302,7 +302,7 @@ def test_moodle_gets_each_students_report_and_a_comment(grade):
     assert (mia, bo) == (f"<p>Points by task: {TASK}: 5. Bonus: 1.</p>", "See me.")
     assert al == f"Points by task: {TASK}: not attempted."
     reports = feedback_files()
-    assert "&lt;b&gt;.ipynb is not a valid notebook" in reports["2"]
+    assert "&lt;b&gt;.ipynb is empty" in reports["2"]
     assert ["5 of 5 points" in reports[number] for number in "123"] == [True, False, False]
     assert "Mia" not in reports["2"] + reports["3"]
 

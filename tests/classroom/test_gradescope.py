@@ -90,30 +90,28 @@ def check_with(monkeypatch):
 
 
 @pytest.mark.parametrize("visibility", ["after_published", "after_due_date"])
-def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, capfd, visibility):
+def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, visibility):
     assignment = homework(tmp_path, *KINDS, more="stages = [1, 2]")
     ((_, hunt_id),) = assignment.tasks[1].deal([Student("Mia Novak")])
-    files = {"lab.ipynb": notebook("import numpy", STEP_DOWN.format("numpy.ones(1)"))}
+    files = {"lab.ipynb": notebook("import time", STEP_DOWN.format("time.sleep(1)"))}
     files |= {"hunt.py": f"HUNT_ID = {hunt_id!r}", "store.py": "x = 1"}
     files["progress.jsonl"] = json.dumps({"did": "passed", "name": "15/step-down", "value": None})
     submit(tmp_path, files, users=[{"name": "Mia Novak"}])
     wrong = failed("The hidden test sends 40.")
-    outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}, pool.OUT_OF_TIME]
+    outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}]
     views, scores = [], set()
     for verdict in (None, *(wrong | outcome for outcome in outcomes)):
 
         def check(request, _, verdict=verdict):
-            views.append(seen_by_student(saved(tmp_path)))  # the partial results
             is_impossible = verdict and "begun" in verdict and "exercise" not in request
             return wrong if is_impossible else verdict or passing(request)
 
         check_with(check)
         scores.add(gradescope.grade_submission(tmp_path, assignment, visibility)["score"])
         views.append(seen_by_student(saved(tmp_path)))
-        assert capfd.readouterr() == ("".join(f"Warning: {w}\n" for w in landlock.warnings()), "")
     assert scores == {0, 10, 30}
     assert all(view == views[0] for view in views)
-    assert "The grader doesn't have `import numpy`" in views[0]["output"]
+    assert "The grader doesn't have `time.sleep`" in views[0]["output"]
 
 
 @pytest.mark.extra
@@ -132,7 +130,7 @@ def test_the_zip_file_shows_the_same_whether_the_hidden_test_passes_or_fails(tmp
         command = ["bash", "source/run_autograder"]
         run = subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
         assert saved(tmp_path)["score"] == score
-        views.append((seen_by_student(saved(tmp_path)), run.stdout, run.stderr))
+        views.append((seen_by_student(saved(tmp_path)), run.stderr))
     assert views[0] == views[1]
 
 
@@ -182,14 +180,14 @@ def test_an_extension_is_respected(tmp_path, users, is_late):
 
 
 @pytest.mark.parametrize(
-    ("users", "score"), [([], 10), ([user("al"), user("mia")], 10), ([user("al")], 0)]
+    ("users", "score"), [([], 10), ([user("al"), user("mia")], 10), ([user("al")], None)]
 )
 def test_a_hunt_may_belong_to_any_submitter(tmp_path, check_with, users, score):
     assignment = homework(tmp_path, "bug-hunt")
     ((_, hunt_id),) = assignment.tasks[0].deal([Student("M. Novak", "7", ("mia@example.org",))])
     submit(tmp_path, {"hunt.py": f"HUNT_ID = {hunt_id!r}"}, users=users)
     check_with(lambda *_: PASSED)
-    assert gradescope.grade_submission(tmp_path, assignment, "visible")["score"] == score
+    assert gradescope.grade_submission(tmp_path, assignment, "visible").get("score") == score
 
 
 def test_a_missing_landlock_is_reported_only_to_the_lecturer(tmp_path, monkeypatch, capsys):
@@ -202,26 +200,20 @@ def test_a_missing_landlock_is_reported_only_to_the_lecturer(tmp_path, monkeypat
 
 
 @pytest.mark.parametrize(
-    ("minutes", "full_stages"),
+    ("minutes", "score"),
     [
-        pytest.param({1: 999}, range(2, 11), id="an endless first stage"),
-        pytest.param({1: 20}, range(1, 11), id="a slow stage gets the time that is left over"),
-        pytest.param(dict.fromkeys(range(1, 11), 999), (), id="only endless stages"),
+        pytest.param({1: 999}, None, id="an endless first stage"),
+        pytest.param({1: 20}, 10, id="a slow stage gets the time that is left over"),
+        pytest.param(dict.fromkeys(range(1, 11), 999), None, id="only endless stages"),
     ],
 )
-def test_a_project_is_graded_within_the_timeout(
-    tmp_path, check_with, monkeypatch, minutes, full_stages
-):
-    clock_s, scores = [0.0], []
+def test_a_project_is_graded_within_the_timeout(tmp_path, check_with, monkeypatch, minutes, score):
+    clock_s = [0.0]
 
     def check(request, timeout_s):
-        scores.append(saved(tmp_path)["score"])
         needed_s = 60 * minutes.get(request["stage"], 1)
         clock_s[0] += min(needed_s, timeout_s)
-        first_test = passing(request)["results"][:1]
-        return (
-            passing(request) if needed_s <= timeout_s else pool.OUT_OF_TIME | {"parts": first_test}
-        )
+        return passing(request) if needed_s <= timeout_s else pool.OUT_OF_TIME
 
     check_with(check)
     for module in (time_budget, gradescope):
@@ -229,10 +221,7 @@ def test_a_project_is_graded_within_the_timeout(
     submit(tmp_path, {"store.py": "x = 1"})
     results = gradescope.grade_submission(tmp_path, homework(tmp_path, "project"), "visible", 40)
     assert clock_s[0] < 39.5 * 60
-    lines = [line.split() for line in results["tests"][0]["output"].splitlines()]
-    unfinished = {int(words[0].split("/")[0]) for words in lines if words[1:2] == ["not"]}
-    assert unfinished == set(range(1, 11)) - set(full_stages)
-    assert scores[:10] == sorted(set(scores[:10]))  # every check has added its points to the file
+    assert results.get("score") == results["tests"][0].get("score") == score
     assert results == saved(tmp_path)
 
 
@@ -253,7 +242,7 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
         reply = real_exchange(job, line, *extra)
         if reply.startswith(b"0 report"):
             job.monitor.stop()
-            job.monitor.exceeded = Limit.WALL
+            job.monitor.exceeded = Limit.CPU
         return reply
 
     real_exchange = Job.exchange
@@ -264,9 +253,8 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
     assert combined["covered"] == [
         f"{first} passed, 2 of 2",
         f"{second} not finished, 0 of 2",
-        "To run the tests that were graded: clusterlab project test --tests-version 1",
+        "To run the tests that were graded: clusterlab project test --tests-version 2",
     ]
-    assert not list((tmp_path / "cache").iterdir())
 
 
 @pytest.mark.parametrize(

@@ -5,15 +5,12 @@ import csv
 import json
 import re
 from pathlib import Path
-from types import SimpleNamespace
 
 import psutil
 import pytest
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading.checkers.mixed_clusters import mixed_class
-from clusterlab.classroom.grading.command import choose_tasks
-from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.classroom.grading.tasks.settings import Settings
@@ -53,7 +50,7 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
         (folder / name / "lab.ipynb").write_text(text, encoding="utf-8")
     sheet = tmp_path / "grades.csv"
     before = {*psutil.Process().children(recursive=True)}  # such as a Ray that is still warm
-    assert main(["grade", str(folder), "--out", str(out), "--csv", str(sheet), "--json"]) == 0
+    assert main(["grade", str(folder), "--out", str(out), "--csv", str(sheet), "--json"]) == 3
     found = {row["learner"]: row for row in json.loads(capsys.readouterr().out)}
     assert {name for name, row in found.items() if row["points"]} == {"=1+1"}
     assert found.keys() == submitted.keys()
@@ -99,18 +96,8 @@ def test_odd_files_of_one_student_do_not_stop_the_reports(tmp_path, capsys):
     assert f"The progress file says that {TASK} was passed" in capsys.readouterr().out
 
 
-def work(*names):
-    return StudentWork("", late=False, answers={name: [] for name in names})
-
-
-def test_every_submitted_lab_counts_unless_labs_are_chosen():
-    works = [work("15/step-down"), work("15/step-down"), work("14/acceptor")]
-    assert choose_tasks(works, [], {}) == {"14/acceptor": 1, "15/step-down": 1}
-    assert choose_tasks(works, ["14"], {}).keys() == exercises("14").keys()
-
-
 @pytest.mark.extra
-def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_path, capsys):
+def test_a_lab_that_does_not_count_causes_a_warning(tmp_path, capsys):
     def grade(*options):
         out = ["--out", str(tmp_path / "graded"), "--json"]
         assert main(["grade", str(tmp_path / "class"), *out, *options]) == 0
@@ -122,12 +109,9 @@ def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_p
     (tmp_path / "class").mkdir()
     for student, text in (("ann", correct), ("ben", unfinished), ("cem", unfinished)):
         (tmp_path / "class" / f"{student}.ipynb").write_text(text, encoding="utf-8")
-    points, notes = grade()
-    assert points == {"ann": 1, "ben": 0, "cem": 0}
-    assert "submitted them: 01. To leave them out, add --lab 15." in notes
     points, notes = grade("--lab", "15")
     assert points == {"ann": 0, "ben": 0, "cem": 0}
-    assert "submitted by some students but not graded: 01." in notes
+    assert "submitted by some students but not graded: 07." in notes
     assert "optional in their labs" not in notes
     assert "count toward the maximum: 14/slots. To leave them out" in grade("--lab", "14")[1]
 
@@ -238,9 +222,3 @@ def test_a_sample_answer_keeps_the_other_answer_that_it_calls():
     (answer,) = (cls for cls in answers("14/slots")[0] if cls.__name__ == "NotesNoOps")
     code, _ = answer_cells("14/slots", answer)
     assert re.findall(r"(?m)^class (\w+)", code) == ["SlotsSolution", "NotesNoOps"]
-
-
-def test_a_class_with_older_copies_is_not_graded_on_a_later_exercise():
-    old, new = (SimpleNamespace(answers={name: []}) for name in ("24/controller", "24/late-delete"))
-    assert [*choose_tasks([old], ["24"], {})] == ["24/controller"]
-    assert {*choose_tasks([old, new], ["24"], {})} == {"24/controller", "24/late-delete"}

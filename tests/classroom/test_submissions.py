@@ -131,7 +131,7 @@ def test_all_files_of_a_canvas_submission_count(read):
 def test_a_later_attempt_replaces_an_earlier_one(earlier, later, read):
     (work,) = read({earlier: "A", later: "B"}).works
     assert (work.learner, marks(work)) == ("kim", "B")
-    assert work.skipped == (f"{earlier} (replaced by a later attempt)",)
+    assert work.skipped == (f"{earlier} (replaced by a later attempt, {later})",)
 
 
 def test_a_student_s_file_names_cannot_assign_work_to_another(read):

@@ -74,11 +74,11 @@ def test_test_names_are_unique_across_versions():
     assert len(names) == len(set(names))
 
 
-def test_an_assignment_keeps_version_1_until_it_names_another():
+def test_an_assignment_gets_the_latest_version_unless_it_names_another():
     with forgetting_courses():
         *_, task = read_assignment(RELEASE / "course" / "homework-2.toml").tasks
-    assert task.version == 1
-    for options, number in (({}, 1), ({"tests_version": 2}, 2)):
+    assert task.version == LATEST_VERSION
+    for options, number in (({}, LATEST_VERSION), ({"tests_version": 1}, 1)):
         stages = ProjectTask("store", 10, "", options).stages()
         assert [test for _, tests in stages for test in tests] == version(number)
 
@@ -120,5 +120,5 @@ def test_a_new_folder_and_the_reference_solution_get_the_latest_version(tmp_path
 def test_a_students_file_does_not_choose_the_version_of_a_secret_grade(reference, monkeypatch):
     monkeypatch.setattr("clusterlab.project.runner.run_tests", lambda _, tests, **__: tests)
     assert score_project(reference) == version(LATEST_VERSION)
-    assert score_project(reference, secret="fall") == version(1)
-    assert score_project(reference, secret="fall", tests_version=2) == version(2)
+    assert score_project(RELEASE / "project", secret="fall") == version(LATEST_VERSION)
+    assert score_project(reference, secret="fall", tests_version=1) == version(1)

@@ -4,7 +4,6 @@ import argparse
 import json
 import math
 import sys
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, redirect_stdout, suppress
 from pathlib import Path
@@ -24,6 +23,7 @@ from clusterlab.classroom.grading.submissions.archives import VERDICTS
 from clusterlab.classroom.grading.submissions.deadlines import mark_late
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.reading import ClassWork, read_class
+from clusterlab.classroom.grading.tasks import labs
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.classroom.grading.tasks.settings import Settings
@@ -32,47 +32,17 @@ from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, save_text
-from clusterlab.exercises.catalog import exercises, find_exercise, optional_in
+from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.runner import landlock
-from clusterlab.workspace.progress import SUCCESSORS
 
 NODES = 5
 """The size of each cluster that `--together` builds."""
 SKIPPED_SHOWN = 20
 """The maximum number of skipped files to print. The report lists all skipped files."""
 _QUIZ_OPTIONS = ("quiz", "quiz_points", "practice")
-
-
-def _lab_of(exercise: str) -> str:
-    return exercise.partition("/")[0]
-
-
-def choose_tasks(
-    works: Sequence[StudentWork], labs: Sequence[str], points: Mapping[str, float]
-) -> dict[str, float]:
-    """The exercises that count toward the grade, each with its points.
-
-    If `labs` is given, the exercises in those labs count. Otherwise, the exercises in `points` and
-    in the submissions count.
-
-    Raises:
-        ScenarioError: If one of the labs has no exercises.
-    """
-    chosen = set()
-    for lab in labs:
-        number = lab.partition("_")[0].zfill(2)
-        names = {name for name in exercises() if _lab_of(name) == number}
-        if not names:
-            known = ", ".join(sorted({_lab_of(name) for name in exercises()}))
-            raise ScenarioError(f"there are no exercises in lab {lab}: --lab takes one of {known}.")
-        chosen |= names
-    submitted = {name for work in works for name in work.answers} | set(points)
-    # A class with older copies of a lab doesn't have the exercises that the lab has gained.
-    chosen = chosen - (SUCCESSORS.keys() - submitted) if labs else submitted
-    return {name: points.get(name, 1.0) for name in exercises() if name in chosen}
 
 
 def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Roster | None]:
@@ -103,15 +73,13 @@ def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Ro
         tasks = assignment.tasks
     else:
         class_ = read_class(options.folder, roster, groups=groups)
-        chosen = choose_tasks(class_.works, options.labs, points)
+        chosen = {} if options.together else labs.choose_tasks(class_.works, options.labs, points)
         tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
-        class_.warnings.extend(_other_labs(class_.works, chosen))
-        class_.warnings.extend(_optional_exercises(chosen.keys() - points.keys()))
-        if not options.labs:
-            class_.warnings.extend(_minority_labs(class_.works, points))
-    if roster is not None:
+        class_.warnings.extend(labs.other_labs(class_.works, chosen))
+        class_.warnings.extend(labs.optional_exercises(chosen.keys() - points.keys()))
+    if roster is not None and options.csv is not None:
         maximum = sum(task.points for task in tasks) + (options.quiz_points or 0)
-        class_.warnings.extend(roster.check_maximum(maximum))
+        roster.check_maximum(maximum)
     class_.warnings.extend(landlock.warnings())
     return class_, tasks, roster
 
@@ -123,38 +91,6 @@ def _check_gradebook_path(roster: Roster | None, target: Path | None) -> None:
         raise ScenarioError(
             "the file for Canvas leaves out the other assignments, so it would replace your "
             "export. Give --csv another name."
-        )
-
-
-def _other_labs(works: Sequence[StudentWork], tasks: Iterable[str]) -> Iterable[str]:
-    submitted = {_lab_of(name) for work in works for name in work.answers}
-    if others := sorted(submitted - set(map(_lab_of, tasks))):
-        yield (
-            f"These labs were submitted by some students but not graded: {', '.join(others)}. "
-            "Use --lab to choose the labs that count."
-        )
-
-
-def _optional_exercises(tasks: Iterable[str]) -> Iterable[str]:
-    if names := sorted(name for name in tasks if name in optional_in(_lab_of(name))):
-        yield (
-            "These exercises are optional in their labs, but count toward the maximum: "
-            f"{', '.join(names)}. To leave them out, list the other exercises in an assignment "
-            "file, and pass it with --assignment instead of --lab."
-        )
-
-
-def _minority_labs(works: Sequence[StudentWork], points: Iterable[str]) -> Iterable[str]:
-    """Warn if a few uploads of another lab have raised everyone's maximum."""
-    submitted = [set(map(_lab_of, work.answers)) for work in works if work.answers]
-    counts = Counter(lab for labs in submitted for lab in labs)
-    assigned = {lab for lab, count in counts.items() if 2 * count > len(submitted)}
-    assigned |= set(map(_lab_of, points))
-    if assigned and (others := sorted(counts.keys() - assigned)):
-        options = " ".join(f"--lab {lab}" for lab in sorted(assigned))
-        yield (
-            "These labs count toward everyone's maximum, although at most half of the students "
-            f"submitted them: {', '.join(others)}. To leave them out, add {options}."
         )
 
 
@@ -217,8 +153,8 @@ def run(options: argparse.Namespace) -> int:
     )
     if failures:
         console.print(
-            f"The grader failed for {failures} of {len(grades)} students, so their totals are "
-            "blank. Fix the problem listed above, and run the same command to grade them."
+            f"The totals of {failures} of {len(grades)} students are blank, for the reasons listed "
+            "above. Fix the problems and run the same command, or grade those tasks yourself."
         )
         return 3
     return (

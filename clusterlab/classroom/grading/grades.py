@@ -43,6 +43,10 @@ class StudentWork(NamedTuple):
     """The name and the number that Moodle gave this submission. They may be those of a group."""
     misplaced: Mapping[str, str] = {}
     """For each exercise whose answer is in a Markdown or raw cell, a message that says so."""
+    answers_by_file: Mapping[str, Mapping[str, Sequence[Attempt]]] = {}
+    """The answers in each file, by its path in the download."""
+    has_unread_files: bool = False
+    """Whether a file that may have answers is damaged or exceeds a limit."""
 
     @property
     def student(self) -> Student:
@@ -56,18 +60,20 @@ class Grade(NamedTuple):
 
     work: StudentWork
     tasks: dict[str, Feedback]
-    """The feedback for each exercise that was attempted."""
+    """The feedback for each exercise that was attempted. It reveals no hidden test."""
     points: dict[str, float]
     """The points earned for each exercise that counts toward the grade."""
     points_max: float
     """The maximum possible score."""
     ungraded: tuple[str, ...] = ()
-    """The tasks for which the grader itself failed. `work.problems` has the reasons."""
+    """The tasks whose points are in doubt, and so are left blank. `work.problems` says why."""
+    details: Mapping[str, Feedback] = {}
+    """The teacher's feedback for the tasks that have hidden tests or secret seeds."""
 
     @property
     def has_total(self) -> bool:
         """Whether every task was graded. If not, no report may show a total."""
-        return not self.work.is_ambiguous and not self.ungraded
+        return bool(self.points) and not self.work.is_ambiguous and not self.ungraded
 
     @property
     def total(self) -> float:

@@ -1,6 +1,6 @@
 """Decides which answers to check next, and turns their verdicts into grades."""
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import NamedTuple
@@ -10,7 +10,9 @@ from rich.progress import Progress
 from clusterlab.classroom.grading.checkers.pool import Request, Verdict, cache_key, check_all
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.reports import class_summary
-from clusterlab.classroom.grading.tasks.task import Candidate, Task
+from clusterlab.classroom.grading.submissions.archives import printable
+from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
+from clusterlab.core.display.words import join_with_and
 from clusterlab.exercises.courses import added
 from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.feedback import Feedback
@@ -104,8 +106,89 @@ def next_to_check(
         if task.HAS_PARTS:
             found += [entry for entry in answers if entry.key not in known]
         elif not any(known[key]["passed"] for _, key in answers if key in known):
-            found += [entry for entry in answers if entry.key not in known][:1]
+            unchecked = [entry for entry in answers if entry.key not in known]
+            entry = unchecked[0] if unchecked else _public_check(task, answers, known)
+            found += [] if entry is None or entry.key in known else [entry]
     return found
+
+
+def _attempted(answers: list[KeyedCandidate], known: Mapping[str, Verdict]) -> list[KeyedCandidate]:
+    return [each for each in answers if each.key in known and known[each.key].get("begun", True)]
+
+
+def _best(
+    task: Task, attempted: list[KeyedCandidate], known: Mapping[str, Verdict]
+) -> KeyedCandidate:
+    """The answer that counts. Of equally good ones, this is the latest."""
+    return max(
+        attempted, key=lambda each: (known[each.key]["passed"], task.earned(known[each.key]))
+    )
+
+
+def _public_check(
+    task: Task, answers: list[KeyedCandidate], known: Mapping[str, Verdict]
+) -> KeyedCandidate | None:
+    """If the answer that counts may have failed a hidden test, its check without those tests."""
+    attempted = _attempted(answers, known)
+    if not attempted:
+        return None
+    candidate, key = _best(task, attempted, known)
+    if candidate.public_request is None or candidate.error or known[key]["passed"]:
+        return None
+    request = candidate.public_request | {"courses": candidate.request["courses"]}
+    return KeyedCandidate(Candidate(request), f"{key}-public")
+
+
+def _for_student(verdict: Verdict, public: Verdict | None) -> Verdict:
+    """Replace a verdict with one that tells nothing about the hidden tests but pass or fail."""
+    if verdict["passed"]:
+        return {"passed": True, "sentence": "", "covered": []}
+    if public is None or "unfinished" in public:
+        public = failed("Your answer didn't pass all tests. Run check_exercise for feedback.")
+    elif public["passed"]:
+        public = failed("Your answer passes the public tests, but fails a hidden test.")
+    return public | {"mistake": verdict.get("mistake", "")}
+
+
+class _Outcome(NamedTuple):
+    """The result of one task."""
+
+    verdict: Verdict
+    for_student: Verdict
+    candidate: Candidate
+
+
+def _outcome(
+    task: Task, answers: list[KeyedCandidate], known: Mapping[str, Verdict]
+) -> _Outcome | None:
+    """Return the result of a task, or None if it wasn't attempted."""
+    attempted = _attempted(answers, known)
+    if not attempted:
+        return None
+    verdicts = [known[key] for _, key in attempted]
+    failure = next((verdict for verdict in verdicts if "ungraded" in verdict), None)
+    if failure and (task.HAS_PARTS or not any(verdict["passed"] for verdict in verdicts)):
+        return _Outcome(failure, failure, attempted[0].candidate)
+    if task.HAS_PARTS:
+        verdict = task.combine(verdicts)
+        return _Outcome(verdict, verdict.get("public", verdict), attempted[0].candidate)
+    best, key = _best(task, attempted, known)
+    verdict = for_student = known[key]
+    if best.public_request is not None and not best.error:
+        check = _public_check(task, answers, known)
+        for_student = _for_student(verdict, known.get(check.key) if check else None)
+    return _Outcome(verdict, for_student, best)
+
+
+def _remarks(task: Task, work: StudentWork, outcome: _Outcome) -> Iterator[str]:
+    """Yield what else may have affected a task's points, in words that the student may read."""
+    verdict, for_student, answer = outcome
+    if answer.file and (others := [path for path in task.files(work) if path != answer.file]):
+        yield printable(f"{answer.file} was graded, and not {join_with_and(others)}.")
+    if answer.unavailable and not verdict["passed"]:
+        yield describe_lacking(answer.unavailable)
+    if "unfinished" in verdict and not verdict["passed"]:
+        yield for_student["sentence"]
 
 
 def grade_of(
@@ -116,6 +199,7 @@ def grade_of(
 ) -> Grade:
     """A student's grade, given the verdicts that are known."""
     feedback: dict[str, Feedback] = {}
+    details: dict[str, Feedback] = {}
     points = {task.name: 0.0 for task in tasks}
     problems = [*work.problems, *(text for task in tasks for text in task.problems(work))]
     if work.answers and not any(entries) and not work.answers.keys() & points.keys():
@@ -123,29 +207,18 @@ def grade_of(
     ungraded = []
     passed_in_notebook = class_summary.passed_exercises(work.progress)
     for task, answers in zip(tasks, entries, strict=True):
-        name = task.name
-        attempted = [(candidate, known[key]) for candidate, key in answers if key in known]
-        attempted = [
-            (candidate, verdict) for candidate, verdict in attempted if verdict.get("begun", True)
-        ]
-        failure = next((verdict for _, verdict in attempted if "ungraded" in verdict), None)
-        if failure and (task.HAS_PARTS or not any(verdict["passed"] for _, verdict in attempted)):
+        name, outcome = task.name, _outcome(task, answers, known)
+        verdict = outcome.verdict if outcome else failed("")
+        doubt = verdict["sentence"] if "ungraded" in verdict else task.doubt(work)
+        if doubt and not verdict["passed"]:
             ungraded.append(name)
-            problems.append(f"{name} is not graded. {failure['sentence']}")
+            problems.append(f"{name} is not graded. {doubt}")
             continue
-        if attempted and task.HAS_PARTS:
-            attempted = [(attempted[0][0], task.combine([verdict for _, verdict in attempted]))]
-        if attempted:
-            best, verdict = max(
-                attempted, key=lambda pair: (pair[1]["passed"], task.earned(pair[1]))
-            )
-            if best.unavailable and not verdict["passed"]:
-                missing = ", ".join(f"`{part}`" for part in best.unavailable)
-                sentence = f"{verdict['sentence']} The grader doesn't have {missing}."
-                verdict = {**verdict, "sentence": sentence}
-            feedback[name], points[name] = task.feedback(verdict), task.earned(verdict)
-            if not feedback[name] and (best.unavailable or "unfinished" in verdict):
-                problems.append(f"{name}: {feedback[name].sentence}")
+        if outcome:
+            feedback[name], points[name] = task.feedback(outcome.for_student), task.earned(verdict)
+            if outcome.for_student is not verdict:
+                details[name] = task.feedback(verdict)
+            problems += (f"{name}: {text}" for text in _remarks(task, work, outcome))
         elif name in work.misplaced:
             feedback[name] = Feedback(name, False, "The answer isn't in a code cell.")
         if name in passed_in_notebook and not feedback.get(name) and not work.is_ambiguous:
@@ -153,6 +226,5 @@ def grade_of(
                 f"The progress file says that {name} was passed, but no submitted answer passes."
             )
     maximum = sum(task.points for task in tasks)
-    return Grade(
-        work._replace(problems=tuple(problems)), feedback, points, maximum, tuple(ungraded)
-    )
+    work = work._replace(problems=tuple(problems))
+    return Grade(work, feedback, points, maximum, tuple(ungraded), details)

@@ -4,12 +4,12 @@ Each check gets an equal share of the time that is left. Once all checks have ha
 that were stopped are repeated, if the others left enough time to give them a larger share.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
 from time import monotonic
 
-from clusterlab.classroom.grading.checkers.pool import OUT_OF_TIME, Verdict, check_all
+from clusterlab.classroom.grading.checkers.pool import OUT_OF_TIME, check_all
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.scoring import (
     KeyedCandidate,
@@ -20,13 +20,9 @@ from clusterlab.classroom.grading.scoring import (
 from clusterlab.classroom.grading.tasks.task import Task
 from clusterlab.exercises.evaluation import failed
 
-_NOT_CHECKED = failed("The grader stopped before it had checked this.") | {"unfinished": True}
 
-
-def grade_until(
-    deadline_s: float, work: StudentWork, tasks: Sequence[Task], cache: Path
-) -> Iterator[Grade]:
-    """Yield the grade so far, before the first check and after each one.
+def grade_until(deadline_s: float, work: StudentWork, tasks: Sequence[Task], cache: Path) -> Grade:
+    """Return the grade. A task whose check runs out of time is left ungraded.
 
     `deadline_s` is a value of `time.monotonic()`.
     """
@@ -39,11 +35,7 @@ def grade_until(
     }
     allowed_s: dict[str, float] = {}
 
-    def current() -> Grade:
-        pending = {entry.key: _NOT_CHECKED for entry in next_to_check(tasks, entries, known)}
-        return grade_of(work, tasks, entries, known | pending)
-
-    def take_turns(batch: list[KeyedCandidate]) -> Iterator[Grade]:
+    def take_turns(batch: list[KeyedCandidate]) -> None:
         for done, (candidate, key) in enumerate(batch):
             share_s = (deadline_s - monotonic()) / (len(batch) - done)
             if share_s <= allowed_s.get(key, 0):
@@ -51,17 +43,14 @@ def grade_until(
                 continue
             allowed_s[key] = share_s
             with closing(check_all({key: candidate.request}, cache, 1, share_s)) as results:
-                _, verdict = next(results)
-            known[key] = max(verdict, known.get(key, verdict), key=_progress)
-            yield current()
+                _, known[key] = next(results)
 
-    yield current()
-    while batch := next_to_check(tasks, entries, known):
-        yield from take_turns(batch)
+    def take_all_turns() -> None:
+        while batch := next_to_check(tasks, entries, known):
+            take_turns(batch)
+
+    take_all_turns()
     others = {key: verdict for key, verdict in known.items() if "out_of_time" not in verdict}
-    yield from take_turns(next_to_check(tasks, entries, others))
-    yield current()
-
-
-def _progress(verdict: Verdict) -> tuple[bool, int]:
-    return "unfinished" not in verdict, len(verdict.get("parts", ()))
+    take_turns(next_to_check(tasks, entries, others))
+    take_all_turns()
+    return grade_of(work, tasks, entries, known)

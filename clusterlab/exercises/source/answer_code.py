@@ -22,10 +22,12 @@ from inspect import CO_OPTIMIZED
 from typing import Any, NamedTuple
 
 from clusterlab.exercises.source.answer_imports import (
+    DISCARD,
     Binding,
     Import,
     imports_in,
     is_blocked,
+    is_foreign,
     resolve,
 )
 
@@ -42,6 +44,7 @@ _READ_BY_DATACLASSES = frozenset(("ClassVar", "InitVar", "KW_ONLY", "typing", "d
 _TIMING_MAGIC = re.compile(
     r"^([ \t]*(?:\w+ *= *)?)%(?:time|timeit|prun) +(?:-[nr] ?\d+ +|--?[a-z-]+ +)*", re.MULTILINE
 )
+_RUN_MAGIC = re.compile(r"^%run +(?:-i +)?(?:\./)?(\w+)(?:\.py)? *$", re.MULTILINE)
 _CHECK_IN_TEXT = re.compile(rf"\b{CHECK}\(\s*[\"']([^\"'\n]+)")
 _COMMENTED_CHECK = re.compile(rf"^#+ *((?:\w+\.)?{CHECK}\(.*)$", re.MULTILINE)
 
@@ -70,6 +73,8 @@ class Attempt(NamedTuple):
     """The names that the answer uses but that no cell defines."""
     error: str = ""
     """Why the answer couldn't be read, or "" if there was no problem."""
+    lacking: tuple[str, ...] = ()
+    """What the answer may rightly need but the grader can't provide, such as `import numpy`."""
 
 
 class TooMuchCodeError(Exception):
@@ -99,20 +104,24 @@ class _Check(NamedTuple):
 
 
 def find_attempts(
-    cells: Iterable[tuple[str, str]], shapes: Shapes | None = None
+    cells: Iterable[tuple[str, str]],
+    shapes: Shapes | None = None,
+    modules: Mapping[str, str] | None = None,
 ) -> dict[str, list[Attempt]]:
     """Return the distinct answers to each exercise, most recently checked first.
 
     Args:
         cells: The name and the source of each code cell.
         shapes: Used to recognize a class that was never passed to `check_exercise`.
+        modules: The source of the student's own modules, by name. An answer includes the
+            statements that it needs from them, so they have the same restrictions as the cells.
 
     Raises:
         TooMuchCodeError: The code exceeds `CODE_MAX` or `ANALYSIS_CPU_S`.
     """
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        notebook = _Notebook(cells)
+        notebook = _Notebook(cells, modules or {})
         checks = [*notebook.checks, *notebook.unchecked_classes(shapes or {})][::-1]
         # Cells can be run in any order, so the definitions at the end of the notebook count too.
         end = len(notebook.statements)
@@ -125,7 +134,7 @@ def find_attempts(
 class _Notebook:
     """The statements of a notebook, and the dependencies between them."""
 
-    def __init__(self, cells: Iterable[tuple[str, str]]) -> None:
+    def __init__(self, cells: Iterable[tuple[str, str]], modules: Mapping[str, str]) -> None:
         self.statements: list[_Statement] = []
         self.checks: list[_Check] = []
         self._lines: dict[str, list[str]] = {}
@@ -133,12 +142,26 @@ class _Notebook:
         self._deadline = time.process_time() + ANALYSIS_CPU_S
         self._check_names = {CHECK}
         self._imported: set[str] = set()
-        size = 0
+        self._modules = {name: text for name, text in modules.items() if is_foreign(name)}
+        self._module_names: dict[str, set[str]] = {}
+        """The names that each module defines, once it has been imported."""
+        self._module_cells: set[str] = set()
+        self._size = 0
+        cells = list(cells)
+        self._words = {
+            word
+            for text in (*(source for _, source in cells), *self._modules.values())
+            for word in re.findall(r"\. *(\w+)", text[:CODE_MAX])
+        }
+        """Every name that follows a dot, and so may be the member of a module."""
         for name, source in cells:
-            size += len(source)
-            if size > CODE_MAX:
-                raise TooMuchCodeError(f"has more than {CODE_MAX:,} characters of code")
-            self._add_cell(name, source.replace("\r\n", "\n").replace("\r", "\n"))
+            self._add_cell(name, self._counted(source))
+
+    def _counted(self, source: str) -> str:
+        self._size += len(source)
+        if self._size > CODE_MAX:
+            raise TooMuchCodeError(f"has more than {CODE_MAX:,} characters of code")
+        return source.replace("\r\n", "\n").replace("\r", "\n")
 
     def _check_deadline(self) -> None:
         if time.process_time() > self._deadline:
@@ -166,17 +189,63 @@ class _Notebook:
             with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
                 self._add_checks(ast.parse(comment), len(self.statements))
 
+    def _own_module(self, imported: Import) -> str:
+        """The name of the student's module that an import refers to, or ""."""
+        names = (f"{imported.module}.{imported.name}", imported.module)
+        return next((name for name in names if name in self._modules), "")
+
+    def _add_module(self, module: str) -> None:
+        """Add a module's statements as if they were a cell, unless that was done before."""
+        if module in self._module_names:
+            return
+        self._module_names[module] = set()
+        cell, start = f"{module.replace('.', '/')}.py", len(self.statements)
+        text = self._counted(self._modules[module])
+        self._lines[cell] = text.split("\n")
+        self._module_cells.add(cell)
+        with suppress(SyntaxError, ValueError):
+            for tree in ast.parse(text).body:
+                self._check_deadline()
+                if not (isinstance(tree, ast.If) and "__name__" in ast.unparse(tree.test)):
+                    self._add_statement(cell, tree)
+        added = self.statements[start:]
+        self._module_names[module] = {name for statement in added for name in statement.binds}
+
+    def _add_own_import(self, imported: Import) -> None:
+        """Add a module of the student's, and a statement that binds the imported name."""
+        module = self._own_module(imported)
+        self._add_module(module)
+        if not imported.name or module != imported.module:
+            members = sorted(self._module_names[module] & self._words)
+            fields = ", ".join(f"{name}={name}" for name in members)
+            line = f"{imported.alias} = _Namespace({fields})"
+            self._add_statement(
+                "", ast.parse("from types import SimpleNamespace as _Namespace").body[0]
+            )
+        elif imported.alias != imported.name:
+            line = f"{imported.alias} = {imported.name}"
+        else:
+            return
+        cell = f"<import {len(self.statements)}>"
+        self._lines[cell] = [line]
+        self._add_statement(cell, ast.parse(line).body[0])
+
     def _add_statement(self, cell: str, tree: ast.stmt) -> None:
+        own = [*filter(self._own_module, _imports_within([tree]))] if self._modules else []
+        for imported in own:
+            self._add_own_import(imported)
         if isinstance(tree, ast.Import | ast.ImportFrom):
             added = []
-            for imported in imports_in(tree):
+            for imported in (each for each in imports_in(tree) if each not in own):
                 names = frozenset((imported.alias,))
                 added.append(_Statement(cell, tree, names, names, imported=imported))
                 self._imported.add(imported.alias)
                 if imported.name == CHECK:
                     self._check_names.add(imported.alias)
         else:
-            added = [_analyze(cell, tree, self._imported)]
+            statement = _analyze(cell, tree, self._imported)
+            needs = statement.needs_now | {imported.alias for imported in own}
+            added = [statement._replace(needs_now=needs)]
             self._imported -= added[0].replaces
         for statement in added:
             for name in statement.binds:
@@ -245,9 +314,9 @@ class _Notebook:
                 continue
             seen.add(entry)
             found = self._definitions(name, position if reader is None else reader)
-            if not found and not hasattr(builtins, name):
+            if not found and (name == "display" or not hasattr(builtins, name)):
                 found = [index for index in self._definitions(name, end) if index != reader]
-                if not found and not name.startswith("__"):
+                if not found and not name.startswith("__") and name != "display":
                     undefined.add(name)
             may_call = reader is not None and not hasattr(self.statements[reader].tree, "name")
             if reader is not None:
@@ -280,12 +349,20 @@ class _Notebook:
             stars = (self.statements[index].imported for index in self._binders["*"])
             imports += filter(None, stars)
         nodes = [node for statement in (*code, answer) for node in ast.walk(statement.tree)]
-        for node in nodes:
-            if isinstance(node, ast.Import | ast.ImportFrom):
-                imports += imports_in(node)
+        nested = [*_imports_within(statement.tree for statement in code)]
+        imports += (imported for imported in nested if not self._own_module(imported))
         uses = set(_dotted_names(nodes))
         resolved = [resolve(imported, uses) for imported in imports]
         bindings = dict.fromkeys(binding for found, _ in resolved for binding in found)
+        # The sandbox skips a nested import whose name is bound. The module's statements rebind it.
+        bindings |= {(*DISCARD, each.alias): None for each in nested if self._own_module(each)}
+        lacking = [
+            name
+            for imported, (_, missing) in zip(imports, resolved, strict=True)
+            if is_foreign(imported.module)
+            for name in missing
+        ]
+        lacking += (f"a separate {name} for each file" for name in self._clashes(needed))
         unavailable = dict.fromkeys(name for _, missing in resolved for name in missing)
         used = {
             name for part in (*code, answer) for name in part.needs_now | part.needs_when_called
@@ -294,7 +371,26 @@ class _Notebook:
             n for n in sorted(used) if is_blocked(n) and not self._binders[n]
         )
         source = Source(tuple(bindings), sources, ANSWER)
-        return Attempt(check.exercise, source, tuple(unavailable), tuple(sorted(undefined)))
+        return Attempt(
+            check.exercise,
+            source,
+            tuple(unavailable),
+            tuple(sorted(undefined)),
+            lacking=tuple(dict.fromkeys(lacking)),
+        )
+
+    def _clashes(self, needed: list[_Statement]) -> list[str]:
+        """The needed names that several files define. In the sandbox, all files share them."""
+
+        def file_of(statement: _Statement) -> str:
+            return statement.cell if statement.cell in self._module_cells else ""
+
+        def is_shared(name: str) -> bool:
+            binders = [self.statements[index] for index in self._binders[name]]
+            is_defined = any(each.imported is None for each in binders)
+            return is_defined and len({file_of(b) for b in binders if name in b.replaces}) > 1
+
+        return sorted(filter(is_shared, {name for each in needed for name in each.binds}))
 
     def _sources(self, statements: list[_Statement]) -> list[tuple[str, str]]:
         """Return these statements' source, padded to keep the original line numbers."""
@@ -312,6 +408,12 @@ class _Notebook:
                 text[-1] += f"; {lines.pop(0)}"
             text += [""] * (first - 1 - len(text)) + lines
         return [(cell, "\n".join(text)) for cell, text in pieces]
+
+
+def _imports_within(trees: Iterable[ast.AST]) -> Iterator[Import]:
+    for node in (node for tree in trees for node in ast.walk(tree)):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            yield from imports_in(node)
 
 
 def _in_order(runs_after: dict[int, set[int]]) -> list[int]:
@@ -340,7 +442,7 @@ def parse_cell(source: str) -> tuple[str, ast.Module]:
     if source.lstrip().startswith("%%"):
         before, _, rest = source.partition("%%")
         source = before + "\n" + rest.partition("\n")[2]
-    source = _TIMING_MAGIC.sub(r"\1", source)
+    source = _RUN_MAGIC.sub(r"from \1 import *", _TIMING_MAGIC.sub(r"\1", source))
     if len(source) > ANSWER_MAX // 5:  # IPython tokenizes the whole cell again for each magic
         text = re.sub(r"(?m)^([ \t]*)[%!].*", r"\1pass", source)
     else:

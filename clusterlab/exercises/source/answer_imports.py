@@ -35,6 +35,7 @@ _BLOCKED = re.compile(
     r"|inspect\.(stack|getsource\w*|getframeinfo)"
 )
 """The functions that the sandbox blocks in these modules, mostly because they access files."""
+_DISPLAYS = re.compile(r"IPython\.(core\.)?display(_functions)?\.\w+|rich\.print")
 _NEVER_IMPORTED = frozenset(("course", "cli", "classroom", "_authoring", "__main__"))
 
 Binding = tuple[str, str, str]
@@ -43,6 +44,9 @@ Binding = tuple[str, str, str]
 The name is "" if the module itself is imported. The alias is the name that the answer uses. It can
 be dotted, as in `cl.Raft`, and it is empty if the module only has to be loaded.
 """
+
+DISCARD = ("clusterlab.runner.output", "discard")
+"""The module and the name of the function that stands in for those that only display something."""
 
 
 class Import(NamedTuple):
@@ -83,8 +87,12 @@ def resolve(imported: Import, uses: Iterable[tuple[str, ...]]) -> tuple[list[Bin
         imported: The import.
         uses: The dotted names in the answer, such as `("cl", "Raft", "group")`.
     """
+    prefix = (imported.module, imported.name) if imported.name else (imported.module,)
+    if imported.module.partition(".")[0] in ("IPython", "rich"):
+        paths = [path for path in uses if path[0] == imported.alias] or [(imported.alias,)]
+        if all(is_display(".".join((*prefix, *path[1:]))) for path in paths):
+            return [(*DISCARD, ".".join(path)) for path in sorted(paths)], []
     if imported.module in STANDARD_MODULES:
-        prefix = (imported.module, imported.name) if imported.name else (imported.module,)
         paths = [prefix, *((*prefix, *path[1:]) for path in uses if path[0] == imported.alias)]
         return [imported], sorted(filter(is_blocked, {".".join(path[:2]) for path in paths}))
     module = _load(imported.module)
@@ -104,6 +112,17 @@ def resolve(imported: Import, uses: Iterable[tuple[str, ...]]) -> tuple[list[Bin
         else:
             bindings.append((*home, "" if is_whole else dotted))
     return bindings, unavailable
+
+
+def is_display(name: str) -> bool:
+    """Whether a function only displays something, so that the sandbox can ignore its calls."""
+    return bool(_DISPLAYS.fullmatch(name))
+
+
+def is_foreign(module: str) -> bool:
+    """Whether a module is neither clusterlab's, nor a course's, nor a basic standard module."""
+    root = module.partition(".")[0]
+    return root != "clusterlab" and not is_course_module(root) and module not in STANDARD_MODULES
 
 
 def is_blocked(name: str) -> bool:

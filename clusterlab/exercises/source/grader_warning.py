@@ -61,6 +61,6 @@ def warning_for(exercise: str, history: Sequence[str], variables: Container[str]
     names = ", ".join(f"`{name}`" for name in missing)
     return (
         f"{_PREFIX} this answer depends on {names}, which the grader doesn't have, so it may get "
-        "no points. Use only code from this notebook's cells, clusterlab's nodes and messages, and "
-        "basic standard modules such as `math` and `collections`."
+        "no points. Use only code from this notebook's cells, Python files that you submit with "
+        "it, clusterlab's nodes and messages, and basic standard modules such as `math`."
     )

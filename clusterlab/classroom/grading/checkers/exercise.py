@@ -24,6 +24,7 @@ from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, Progres
 from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.source.answer_code import Source
 from clusterlab.exercises.source.stubs import replace_with_stubs
+from clusterlab.exercises.student_checks import without_reference
 from clusterlab.runner.timeouts import stop_watchdog
 
 
@@ -119,6 +120,8 @@ def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> dic
         exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
     except ClusterlabError as error:  # a problem with the teacher's files
         raise SandboxFailed(str(error)) from error
+    if request.get("is_public"):
+        exercise = without_reference(exercise)
     if isinstance(exercise, Quiz):
         return _check_quiz(exercise, Source(*request["source"]))
     if "together" in request:

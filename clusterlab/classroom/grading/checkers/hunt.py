@@ -7,7 +7,7 @@ the guarantee and the models are all regenerated, so editing them in the file ha
 import ast
 import re
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -23,6 +23,7 @@ from clusterlab.core.node import Node
 from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.source.answer_code import (
     ANSWER_MAX,
+    Attempt,
     Source,
     TooMuchCodeError,
     find_attempts,
@@ -61,14 +62,21 @@ class _WrongAnswerError(Exception):
             }
 
 
-def request_for(hunt: Hunt, text: str) -> Request:
-    """The request that grades a student's file."""
-    return {"checker": f"{__name__}:{check_hunt.__name__}", "hunt": list(hunt), "text": text}
+def request_for(hunt: Hunt, text: str, modules: Mapping[str, str] | None = None) -> Request:
+    """The request that grades a student's file, which may import the student's `modules`."""
+    checker = f"{__name__}:{check_hunt.__name__}"
+    return {"checker": checker, "hunt": list(hunt), "text": text, "modules": modules}
+
+
+def attempt_in(text: str, expression: str, modules: Mapping[str, str] | None) -> Attempt:
+    """The statements of a student's file that an expression depends on."""
+    cells = [("your file", text), ("the grader", f"check_exercise('hunt', {expression})")]
+    return find_attempts(cells, modules=modules)["hunt"][0]
 
 
 def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None) -> Verdict:
     """Grade a file. Each part that is correct earns a third of the points."""
-    checker = _HuntChecker(Hunt(*request["hunt"]), request["text"])
+    checker = _HuntChecker(Hunt(*request["hunt"]), request["text"], request["modules"])
     parts = {"Scenario": checker.scenario, "Invariant": checker.invariant, "Fix": checker.fix}
     passed, lines, details = [], [], dict[str, Any]()
     shown: list[str] = []
@@ -95,8 +103,8 @@ def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None
 class _HuntChecker:
     """Each public method checks one part, and returns what it checked or raises an error."""
 
-    def __init__(self, hunt: Hunt, text: str) -> None:
-        self._text = text
+    def __init__(self, hunt: Hunt, text: str, modules: Mapping[str, str] | None = None) -> None:
+        self._text, self._modules = text, modules
         self._buggy, self._correct = (
             HuntProtocol(hunt.tree()),
             HuntProtocol(hunt.tree(is_correct=True)),
@@ -221,8 +229,7 @@ class _HuntChecker:
     def _source(self, expression: str) -> Source:
         """The statements of the file that an expression depends on."""
         self._statements()
-        cells = [("your file", self._text), ("the grader", f"check_exercise('hunt', {expression})")]
-        attempt = find_attempts(cells)["hunt"][0]
+        attempt = attempt_in(self._text, expression, self._modules)
         if attempt.error:
             raise _WrongAnswerError(attempt.error)
         return attempt.source

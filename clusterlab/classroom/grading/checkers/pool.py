@@ -32,9 +32,11 @@ Verdict: TypeAlias = dict[str, Any]
 
 The key "ungraded" holds the reason if the grader itself failed. The task then gets no score.
 """
-OUT_OF_TIME: Verdict = failed(
-    "Checking this took more than its share of the time limit. Look for code that is very slow."
-) | {"unfinished": True, "out_of_time": True}
+OUT_OF_TIME: Verdict = failed("Checking this took more than its share of the time limit.") | {
+    "unfinished": True,
+    "out_of_time": True,
+    "ungraded": "out of time",
+}
 
 
 def cache_key(request: Request) -> str:
@@ -106,10 +108,7 @@ def _over_limit(job: Job, timeout_s: float) -> Verdict | None:
         return None
     if wall_s == timeout_s:
         return OUT_OF_TIME
-    reason = f"no result after {wall_s // 60} minutes"
-    if not job.monitor.children:  # it never got as far as starting a sandbox
-        return _ungraded(SandboxFailed(reason))
-    return failed(f"The grader couldn't check this answer: {reason}.") | {"unfinished": True}
+    return _ungraded(SandboxFailed(f"no result after {wall_s // 60} minutes"))
 
 
 def _ungraded(failure: SandboxFailed) -> Verdict:

@@ -6,11 +6,18 @@ code runs in this process, so the verdict travels over a pipe that such code can
 """
 
 import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from pkgutil import resolve_name
+from tempfile import TemporaryDirectory
+from typing import Any
 
 from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed, ScenarioError
-from clusterlab.exercises.courses import use_course
+from clusterlab.core.files.text import read_text
+from clusterlab.exercises.courses import MANIFEST, find_course, use_course
 from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.source.markers import student_modules
 from clusterlab.runner.connection import Connection
 
 DEFAULT_CHECKER = "clusterlab.classroom.grading.checkers.exercise:check_answer"
@@ -20,20 +27,46 @@ def main() -> None:
     """Send the verdict. If the grader itself fails, exit with the reason instead."""
     connection = Connection()
     request = connection.request
-    try:
-        for location, _ in request.get("courses", ()):
-            use_course(location)
-    except ClusterlabError as error:
-        sys.exit(str(error))
+    with ExitStack() as stack:
+        try:
+            for location, _ in request.get("courses", ()):
+                if request.get("is_public"):
+                    use_course(stack.enter_context(_student_version(location)))
+                else:
+                    use_course(location)
+        except ClusterlabError as error:
+            sys.exit(str(error))
+        verdict = _check(connection)
+    connection.finish(verdict)
+
+
+@contextmanager
+def _student_version(location: str) -> Iterator[Path]:
+    """Write a course's code as students get it to a temporary folder, and yield its location."""
+    course = find_course(location)
+    assert course is not None
+    files = student_modules(course)
+    for path in course.files():
+        if path.name == "rules.toml":
+            files[path.relative_to(course.code.parent).as_posix()] = read_text(path)
+    files[MANIFEST] = f'package = "{course.package}"\n'
+    with TemporaryDirectory(prefix="clusterlab-course-") as folder:
+        for name, text in files.items():
+            Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
+            Path(folder, name).write_text(text, encoding="utf-8")
+        yield Path(folder, course.code.name if course.is_single_file else "")
+
+
+def _check(connection: Connection) -> Any:
+    request = connection.request
     checker = resolve_name(request.get("checker", DEFAULT_CHECKER))
     connection.announce_ready()
     try:
-        verdict = checker(request, connection.report)
+        return checker(request, connection.report)
     except SandboxFailed as error:
         sys.exit(error.reason)
     except (NodeError, ScenarioError) as error:
-        verdict = failed(str(error))
-    connection.finish(verdict)
+        return failed(str(error))
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@ The formats follow https://gradescope-autograders.readthedocs.io/en/latest/specs
 contains this installation of clusterlab, so Gradescope and `clusterlab grade` run the same code.
 
 `_results` alone decides what a student sees and when. The only text that is visible at once is the
-receipt, which is written before any of the student's code runs.
+receipt, which is composed before any of the student's code runs.
 """
 
 import json
@@ -115,8 +115,8 @@ def write_autograder(
     ]
     if assignment.due is not None and assignment.due.tzinfo is None:
         advice.append(
-            "Warning: `due` has no offset from UTC, and Gradescope's clock may be in another time "
-            f"zone than yours. Add the offset, as in {assignment.due.isoformat()}-05:00."
+            "Warning: `due` has no offset from UTC, so work is marked late only once it is late in "
+            f"every time zone. Add the offset, as in {assignment.due.isoformat()}-05:00."
         )
     return [*advice, *(f"Warning: {warning}" for warning in early_extensions(assignment))]
 
@@ -131,10 +131,7 @@ def _files_in(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
 def grade_submission(
     folder: Path, assignment: Assignment, visibility: str, minutes: float = MAX_MINUTES
 ) -> dict[str, Any]:
-    """Grade the submission in Gradescope's folder, and return the content of `results.json`.
-
-    The file is written before the first check, and again after each one.
-    """
+    """Grade the submission in Gradescope's folder, and return the content of `results.json`."""
     deadline_s = monotonic() + 60 * minutes - MARGIN_S
     work = _read_submission(folder, assignment)
     receipt = _receipt(work, assignment.tasks)
@@ -148,11 +145,16 @@ def grade_submission(
         cache.mkdir(parents=True, exist_ok=True)
     # The container reports the host's CPU count, but gets only a share of one or two CPUs, so the
     # checks run one at a time.
-    for grade in grade_until(deadline_s, work, assignment.tasks, cache):
-        results = _results(receipt, grade, assignment.tasks, visibility)
-        save_text("the results", cache.with_name("results.json"), [json.dumps(results, indent=2)])
-    if grade.ungraded:
-        sys.stdout.writelines(f"{problem}\n" for problem in grade.work.problems)
+    # Students notice a missing score at once, so it must not depend on whether an answer passes.
+    doubts = {task.name: doubt for task in assignment.tasks if (doubt := task.doubt(work))}
+    grade = grade_until(deadline_s, work, assignment.tasks, cache)
+    grade = grade._replace(ungraded=(*grade.ungraded, *doubts))
+    results = _results(receipt, grade, assignment.tasks, visibility)
+    save_text("the results", cache.with_name("results.json"), [json.dumps(results, indent=2)])
+    # Only the teacher sees the standard output.
+    reasons = [f"{name} is not graded. {doubt}" for name, doubt in doubts.items()]
+    reasons = [*dict.fromkeys([*grade.work.problems, *reasons])] if grade.ungraded else []
+    sys.stdout.writelines(f"{text}\n" for text in (*reasons, *grade.details.values()))
     return results
 
 
@@ -201,6 +203,9 @@ def _receipt(work: StudentWork, tasks: Sequence[Task]) -> str:
     lines += work.problems
     for task in tasks:
         lines += task.problems(work)
+        if doubt := task.doubt(work):
+            lines.append(f"{task.name} is not graded. {doubt}")
+            continue
         for latest in task.candidates(work)[:1]:
             if latest.error:
                 lines.append(f"{task.name}: {latest.error}")
@@ -218,10 +223,11 @@ def _results(receipt: str, grade: Grade, tasks: Sequence[Task], visibility: str)
     """
     tests = []
     for task in tasks:
-        feedback = str(grade.tasks.get(task.name, "Not attempted."))
+        remarks = [text for text in grade.work.problems if text.startswith(f"{task.name}: ")]
+        feedback = "\n".join([str(grade.tasks.get(task.name, "Not attempted.")), *remarks])
         outcome = {"score": grade.points[task.name], "output": feedback}
         if task.name in grade.ungraded:  # without a score, Gradescope rejects the results
-            outcome = {"output": "\n".join(grade.work.problems)}
+            outcome = {"output": "\n".join(["Not graded.", *grade.work.problems])}
         tests.append(
             {"name": task.name, "max_score": task.points, **outcome, "visibility": visibility}
         )

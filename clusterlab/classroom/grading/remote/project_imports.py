@@ -23,7 +23,7 @@ from typing import Any, NoReturn
 
 from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
-from clusterlab.exercises.source.answer_imports import STANDARD_MODULES
+from clusterlab.exercises.source.answer_imports import STANDARD_MODULES, is_display
 from clusterlab.runner.importer import MemoryImporter, register_source
 
 ROOT = "/submission"
@@ -75,8 +75,8 @@ class Unavailable(ModuleType):
         return Unavailable(f"{self.__name__}.{name}")
 
     def __call__(self, *_: Any, **__: Any) -> "Unavailable":
-        """Raise NodeError, unless the project is still being imported."""
-        if Unavailable.is_importing:
+        """Raise NodeError, unless this only displays something or the project is loading."""
+        if Unavailable.is_importing or is_display(self.__name__):
             return self
         raise NodeError(
             f"Your code calls `{self.__name__}`, which the grader doesn't have. Nodes can use only "

@@ -8,7 +8,7 @@ from pathlib import Path
 from clusterlab.classroom.grading.grades import Grade
 from clusterlab.classroom.grading.reports.tables import grade_rows
 from clusterlab.core.display.document import html_document
-from clusterlab.core.files.text import save_text
+from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.page import replay_page
@@ -21,6 +21,8 @@ table { border-collapse: collapse; } td, th { padding: 4px 10px; text-align: lef
 td.n { text-align: right; } iframe { width: 100%; height: 46em; border: 0; margin: 8px 0 24px; }
 """
 _FILE_NAME_BYTES = 120
+PRIVATE = "private"
+"""The folder of the reports that describe hidden tests."""
 
 
 def save_pages(
@@ -28,6 +30,7 @@ def save_pages(
 ) -> None:
     """Write a page for each student, and an index page.
 
+    A student whose tasks have hidden tests gets a second page, for the teacher.
     The index ends with `notes`, grouped by heading.
     """
     links, taken = [], {"index", "class", "together"}  # the pages for the whole class
@@ -38,11 +41,18 @@ def save_pages(
             name = f"{stem}-{len(taken)}" if name == stem else f"{name}-"
         taken.add(name.casefold())
         save_text("a report", folder / f"{name}.html", [student_page(grade)])
-        links.append(f"{name}.html")
+        link = f"<a href='{name}.html'>{escape(grade.work.learner)}</a>"
+        if grade.details:
+            with explain_write_errors("the reports", folder / PRIVATE, alternative="a folder"):
+                (folder / PRIVATE).mkdir(exist_ok=True)
+            page = student_page(grade._replace(tasks={**grade.tasks, **grade.details}))
+            save_text("a report", folder / PRIVATE / f"{name}.html", [page])
+            link += f" (<a href='{PRIVATE}/{name}.html'>with hidden tests</a>)"
+        links.append(link)
     header, *body = grade_rows(grades)
     titles = "".join(f"<th>{escape(cell)}</th>" for cell in header[:-1])
     lines = "".join(
-        f"<tr><td><a href='{link}'>{escape(row[0])}</a></td>"
+        f"<tr><td>{link}</td>"
         + "".join(f"<td class='n'>{escape(cell)}</td>" for cell in row[1:-1])
         + "</tr>"
         for link, row in zip(links, body, strict=True)

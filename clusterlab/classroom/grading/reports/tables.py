@@ -87,7 +87,7 @@ def replace_csv(
 
 
 def as_json(grades: Iterable[Grade]) -> list[dict[str, Any]]:
-    """The grades as JSON, without the counterexamples."""
+    """The grades as JSON for the teacher, without the counterexamples."""
     return [
         {
             "learner": grade.work.learner,
@@ -97,7 +97,7 @@ def as_json(grades: Iterable[Grade]) -> list[dict[str, Any]]:
             "problems": list(grade.work.problems),
             "skipped": list(grade.work.skipped),
             "tasks": {
-                name: _task_as_json(points, grade.tasks.get(name))
+                name: _task_as_json(points, grade.details.get(name, grade.tasks.get(name)))
                 | ({"points": None, "sentence": "Not graded."} if name in grade.ungraded else {})
                 for name, points in grade.points.items()
             },

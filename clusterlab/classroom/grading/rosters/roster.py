@@ -285,8 +285,8 @@ class Roster:
             return f"{student.name} ({student.id})"
         return " ".join(filter(None, self._rows[row]))
 
-    def check_maximum(self, points: float) -> Iterator[str]:
-        """Yield a warning if the platform's maximum grade differs from the total of the tasks."""
+    def check_maximum(self, points: float) -> None:
+        """Raise ScenarioError if the platform's maximum differs from the total of the tasks."""
         cells = []
         if self.is_moodle:
             cells = [
@@ -296,9 +296,9 @@ class Roster:
             cells = [row[self._column] for row in self._rows if "Points Possible" in row[0]]
         for cell in cells:
             if re.fullmatch(r"\d+([.,]\d+)?", cell) and float(cell.replace(",", ".")) != points:
-                yield (
-                    f"The gradebook's maximum is {cell}, but the tasks total {points:g} points. "
-                    "The points are not scaled, so change one of the two before you import."
+                raise ScenarioError(
+                    f"the gradebook's maximum is {cell}, but the tasks total {points:g} points. "
+                    "Change one of the two, or leave out --csv and enter the grades yourself."
                 )
 
     def changed_grades(self, grades: Sequence[Grade]) -> Iterator[str]:

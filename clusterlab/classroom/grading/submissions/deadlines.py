@@ -1,7 +1,7 @@
 """Decides who submitted late. A student's due date is the latest one that any source gives."""
 
 from collections.abc import Iterable, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.platforms import moodle
@@ -11,7 +11,6 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.tasks.assignment import Assignment
 
 NAMES_SHOWN = 5
-_UTC_OFFSET_MAX = timedelta(hours=14)
 _WHERE_TIMES_ARE = {
     "Moodle": (
         "Pass Moodle's grading worksheet with --class, in English and with its dates unchanged."
@@ -35,7 +34,7 @@ def mark_late(
 ) -> tuple[list[StudentWork], list[str]]:
     """Return the submissions with `late` set, and warnings about anything that is uncertain."""
     extensions, warnings = _extensions(works, assignment, roster)
-    marked, undated = [], []
+    marked, undated, unclear = [], [], []
     for work, granted in zip(works, extensions, strict=True):
         row = work.roster_row
         dates = (
@@ -52,34 +51,30 @@ def mark_late(
             if work.platform != "Canvas":
                 undated.append(work.learner)
         else:
-            late = assignment.is_late(submitted, *granted, *filter(None, [dates.due]))
+            times = (submitted, *granted, *filter(None, [dates.due]))
+            late = assignment.is_late(*times)
+            if not late and assignment.may_be_late(*times):
+                unclear.append(work.learner)
         marked.append(work._replace(late=late))
     if undated and assignment.due is not None:
         names = ", ".join(undated[:NAMES_SHOWN]) + (", ..." if len(undated) > NAMES_SHOWN else "")
         hints = (_WHERE_TIMES_ARE.get(work.platform) for work in works)
         advice = next(filter(None, hints), "The download doesn't say when they submitted.")
         warnings.append(f"The due date couldn't be checked for {names}. {advice}")
-    return marked, warnings + _time_zone_warnings(works, extensions, assignment.due)
+    if unclear and assignment.due is not None:
+        warnings.append(_time_zone_warning(unclear, assignment.due))
+    return marked, warnings
 
 
-def _time_zone_warnings(
-    works: Sequence[StudentWork], extensions: Sequence[list[datetime]], due: datetime | None
-) -> list[str]:
-    """Warn if a due date without an offset is so close to a time with one that the zone matters."""
-    if due is None or due.tzinfo is not None:
-        return []
-    for work, granted in zip(works, extensions, strict=True):
-        if work.submitted and work.submitted.tzinfo:
-            last = max(date.replace(tzinfo=None) for date in (due, *granted))
-            if abs(work.submitted.replace(tzinfo=None) - last) <= _UTC_OFFSET_MAX:
-                return [
-                    (
-                        "The due date has no time zone, so it was read as "
-                        f"{work.submitted.tzname()}, like the submission times. If you meant your "
-                        f"local time, add its offset, as in {due.isoformat()}-05:00."
-                    )
-                ]
-    return []
+def _time_zone_warning(names: Sequence[str], due: datetime) -> str:
+    advice = (
+        "The submission times have no time zone, so write the dates in the assignment file in the "
+        "platform's local time, without an offset."
+        if due.tzinfo
+        else "Give the dates in the assignment file an offset from UTC, as in "
+        f"{due.isoformat()}-05:00, if the submission times have one, and otherwise none."
+    )
+    return f"Not marked late, because it depends on the time zone: {', '.join(names)}. {advice}"
 
 
 def early_extensions(assignment: Assignment) -> list[str]:
@@ -88,7 +83,7 @@ def early_extensions(assignment: Assignment) -> list[str]:
         f"The extension for {key} ends on {end:%Y-%m-%d at %H:%M}, which is not after the due "
         "date, so it has no effect. Check its date in the assignment file."
         for key, end in assignment.extensions.items()
-        if not assignment.is_late(end)
+        if not assignment.may_be_late(end)
     ]
 
 
@@ -107,13 +102,12 @@ def _extensions(
         found = [n for n, identities in enumerate(records) if is_known_as(key, identities)]
         if len(found) > 1:
             warnings.append(
-                f"The extension for {key} fits {len(found)} students, so it wasn't applied. "
-                "Write the student's ID instead."
+                f"The extension for {key} fits {len(found)} students, so it was applied to all of "
+                "them. Write the student's ID instead."
             )
-            continue
         found = found or [n for n, work in enumerate(works) if is_same_name(key, work.group)]
         if not found and not any(is_known_as(key, [student]) for student in listed.values()):
             warnings.append(f"The extension for {key} fits no submission. Check the spelling.")
-        for n in found if assignment.is_late(due) else ():
+        for n in found if assignment.may_be_late(due) else ():
             granted[n].append(due)
     return granted, warnings

@@ -3,6 +3,7 @@
 import json
 import re
 import textwrap
+from collections.abc import Mapping
 from contextlib import suppress
 from html import unescape
 from pathlib import PurePath
@@ -30,7 +31,9 @@ class UnreadableError(Exception):
     """
 
 
-def attempts_in(name: str, text: str, shapes: Shapes | None = None) -> dict[str, list[Attempt]]:
+def attempts_in(
+    name: str, text: str, shapes: Shapes | None = None, modules: Mapping[str, str] | None = None
+) -> dict[str, list[Attempt]]:
     """The answers to each exercise in a file, latest first; see `find_attempts`.
 
     Raises:
@@ -40,11 +43,21 @@ def attempts_in(name: str, text: str, shapes: Shapes | None = None) -> dict[str,
         raise UnreadableError("is empty")
     is_notebook = PurePath(name).suffix.lower() != ".py"
     try:
-        return find_attempts(_code_cells(text) if is_notebook else [(name, text)], shapes)
+        return find_attempts(_code_cells(text) if is_notebook else [(name, text)], shapes, modules)
     except TooMuchCodeError as error:
         raise UnreadableError(str(error)) from error
     except (RecursionError, MemoryError, SyntaxError, ValueError) as error:
         raise UnreadableError(f"has code that can't be analyzed ({error})") from error
+
+
+def modules_beside(path: str, files: Mapping[str, str]) -> dict[str, str]:
+    """The source of each submitted module that the file at `path` can import, by its name."""
+    folder = path[: path.rfind("/") + 1]
+    return {
+        other[len(folder) : -len(".py")].removesuffix("/__init__").replace("/", "."): text
+        for other, text in files.items()
+        if other != path and other.startswith(folder) and other.endswith(".py")
+    }
 
 
 def _cells(text: str) -> list[_Cell]:
@@ -75,7 +88,11 @@ def _code_cells(text: str) -> list[tuple[str, str]]:
 
 
 def misplaced_answers(
-    name: str, text: str, shapes: Shapes, graded: dict[str, list[Attempt]]
+    name: str,
+    text: str,
+    shapes: Shapes,
+    graded: dict[str, list[Attempt]],
+    modules: Mapping[str, str] | None = None,
 ) -> dict[str, str]:
     """For each exercise whose answer is in a Markdown or raw cell, a message for the student.
 
@@ -100,7 +117,7 @@ def misplaced_answers(
                     examples.add(label)
     found: dict[str, list[Attempt]] = {}
     with suppress(TooMuchCodeError, RecursionError, MemoryError, SyntaxError, ValueError):
-        found = find_attempts(cells, shapes) if suspects else {}
+        found = find_attempts(cells, shapes, modules) if suspects else {}
     messages = {}
     for exercise, attempts in found.items():
         known = graded.get(exercise, [])

@@ -28,6 +28,7 @@ from clusterlab.classroom.grading.submissions.notebooks import (
     UnreadableError,
     attempts_in,
     misplaced_answers,
+    modules_beside,
 )
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
@@ -168,7 +169,7 @@ def read_work(
 
     Unless the student `is_known` from a list, files that may be from several people aren't graded.
     """
-    known, task_files = exercises(), dict[str, str]()
+    known = exercises()
     problems: list[str] = []
     skipped: list[str] = []
     progress = ""
@@ -177,22 +178,29 @@ def read_work(
     files = [file for file in files if not nbgrader.is_timestamp(file)] or files
     files = _without_starter_files(files) if needs(PROJECT_FILE) else files
     by_file: dict[SubmittedFile, dict[str, list[Attempt]]] = {}
-    for file, text in _texts(files, problems, skipped, needs):
+    texts = list(_texts(files, problems, skipped, needs))
+    by_path = {"/".join(_submitted_parts(file)): text for file, text in reversed(texts)}
+    task_files: dict[str, str] = {}
+    for file, text in (pair for pair in texts if needs(pair[0].entry.path)):
+        task_files.setdefault("/".join(_submitted_parts(file)), text)
+    has_unread_files = bool(problems)
+    problems += _same_names([file for file, _ in texts if needs(file.entry.path)])
+    for file, text in texts:
         path = file.entry.path
-        if needs(path):
-            task_files.setdefault("/".join(_submitted_parts(file)), text)
         if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
             continue
         if path.lower().endswith(".jsonl"):
             progress = f"{progress}{text}\n"[:PROGRESS_MAX]
             continue
+        modules = modules_beside("/".join(_submitted_parts(file)), by_path)
         try:
-            found = attempts_in(file.entry.parts[-1], text, shapes)
+            found = attempts_in(file.entry.parts[-1], text, shapes, modules)
         except UnreadableError as error:
+            has_unread_files |= bool(text.strip()) and not needs(path)
             problems += [] if needs(path) else [printable(f"{path} {error}.")]
             continue
         for name, message in misplaced_answers(
-            _submitted_parts(file)[-1], text, shapes, found
+            _submitted_parts(file)[-1], text, shapes, found, modules
         ).items():
             found.setdefault(name, [])
             misplaced.setdefault(name, printable(message))
@@ -230,7 +238,18 @@ def read_work(
         authors=upload.students if upload.platform == "Gradescope" else (),
         moodle_upload=upload.students[0] if is_from_moodle else None,
         misplaced={} if ambiguity else misplaced,
+        answers_by_file={file.entry.path: found for file, found in by_file.items()},
+        has_unread_files=has_unread_files,
     )
+
+
+def _same_names(files: list[SubmittedFile]) -> Iterator[str]:
+    """Say which file counts if several were uploaded under the same name."""
+    first: dict[tuple[str, ...], SubmittedFile] = {}
+    for file in files:
+        counted = first.setdefault(_submitted_parts(file), file).entry.path
+        if counted != file.entry.path:
+            yield printable(f"{counted} was graded, and not {file.entry.path}.")
 
 
 def _without_starter_files(files: list[SubmittedFile]) -> list[SubmittedFile]:
@@ -281,20 +300,20 @@ def _texts(
 
     The remaining files are listed in `problems` or `skipped`.
     """
-    latest: dict[tuple[str, ...], str] = {}
+    latest: dict[tuple[str, ...], SubmittedFile] = {}
     for file in sorted(files, key=lambda file: file.upload.time):
-        latest[_original_path(file)] = file.upload.time
+        latest[_original_path(file)] = file
     size, count, deadline = 0, 0, time.process_time() + READING_CPU_S
     # Notebooks come first, so that they are read even if other files exceed the limits.
     last_first = files[::-1]
     for file in sorted(last_first, key=lambda file: ".ipynb" not in file.entry.parts[-1].lower()):
-        entry = file.entry
+        entry, last = file.entry, latest[_original_path(file)]
         is_graded = entry.path.lower().endswith(GRADED) or needs(entry.path)
         may_be_notebook = entry.path.lower().endswith(MAYBE_NOTEBOOK)
         if entry.ignored:
             skipped.append(f"{entry.path} ({entry.ignored})")
-        elif file.upload.time and file.upload.time < latest[_original_path(file)]:
-            skipped.append(f"{entry.path} (replaced by a later attempt)")
+        elif file.upload.time and file.upload.time < last.upload.time:
+            skipped.append(f"{entry.path} (replaced by a later attempt, {last.entry.path})")
         elif entry.problem:
             problems.append(printable(f"{entry.path} {entry.problem}."))
         elif not is_graded and (not may_be_notebook or entry.size > FILE_MIB << 20):

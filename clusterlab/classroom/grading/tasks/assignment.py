@@ -16,8 +16,8 @@ points = 3
 """
 
 import math
-from collections.abc import Mapping
-from datetime import datetime
+from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
@@ -37,6 +37,7 @@ KINDS: dict[str, type[Task]] = {
 """The class for each value of a task's `kind`."""
 SECRET_MIN = 16
 _WRITE_A_DATE = "write a date and a time without quotes, such as 2027-01-15T23:59:00."
+_EXTREME_ZONES = (timezone(timedelta(hours=-12)), timezone(timedelta(hours=14)))
 _COMMON_KEYS = ("kind", "name", "points")
 
 
@@ -65,17 +66,25 @@ class Assignment(NamedTuple):
         return any(task.needs(path) for task in self.tasks)
 
     def is_late(self, submitted: datetime, *extensions: datetime) -> bool:
-        """Whether a time is after the due date, and after all of a student's extensions."""
+        """Whether a time is certainly after the due date, and after a student's extensions."""
+        return self._is_after(submitted, extensions, min)
+
+    def may_be_late(self, submitted: datetime, *extensions: datetime) -> bool:
+        """Like `is_late`, but it is enough if that is so in one possible time zone."""
+        return self._is_after(submitted, extensions, max)
+
+    def _is_after(
+        self, time: datetime, extensions: Iterable[datetime], pick: Callable[[list[bool]], bool]
+    ) -> bool:
         return self.due is not None and all(
-            _is_after(submitted, due) for due in (self.due, *extensions)
+            pick([_in_zone(time, zone) > _in_zone(due, zone) for zone in _EXTREME_ZONES])
+            for due in (self.due, *extensions)
         )
 
 
-def _is_after(time: datetime, due: datetime) -> bool:
-    """If either of the two has no time zone, both are compared as local times."""
-    if due.tzinfo is None or time.tzinfo is None:
-        return time.replace(tzinfo=None) > due.replace(tzinfo=None)
-    return time > due
+def _in_zone(time: datetime, zone: timezone) -> datetime:
+    """Times without an offset are all in the same zone, but that zone is unknown."""
+    return time.replace(tzinfo=time.tzinfo or zone)
 
 
 def read_assignment(path: Path) -> Assignment:

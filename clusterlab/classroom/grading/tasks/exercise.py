@@ -2,14 +2,17 @@
 
 import ast
 import warnings
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.tasks.settings import Settings
-from clusterlab.classroom.grading.tasks.task import Candidate, Task
-from clusterlab.exercises.catalog import find_exercise
+from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
+from clusterlab.exercises.catalog import MOVED_EXERCISES, find_exercise, lab_of, labs
+from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.source.answer_code import Attempt
+from clusterlab.workspace.progress import SUCCESSORS
 
 
 @dataclass(frozen=True)
@@ -24,14 +27,42 @@ class ExerciseTask(Task):
 
     def candidates(self, work: StudentWork) -> list[Candidate]:
         """The student's answers to this exercise."""
-        request = {"exercise": self.name, "settings": self.settings}
+        is_built_in = all(course == BUILT_IN for course, _ in labs(self.name.partition("/")[0]))
         seeds = {"first_seed": self.secret_number("seeds")} if self.secret else {}
-        return [
-            Candidate(
-                {**request, **seeds, "source": attempt.source}, attempt.error, attempt.unavailable
+        has_hidden_tests = bool(seeds or self.settings.source) or not is_built_in
+        files = self._answers_by_file(work)
+        candidates = []
+        for attempt in work.answers.get(self.name, ()):
+            request = {"exercise": self.name, "source": attempt.source}
+            candidates.append(
+                Candidate(
+                    {**request, **seeds, "settings": self.settings},
+                    attempt.error,
+                    attempt.unavailable,
+                    next((path for path, found in files.items() if attempt in found), ""),
+                    {**request, "is_public": True} if has_hidden_tests else None,
+                )
             )
-            for attempt in work.answers.get(self.name, ())
-        ]
+        return candidates
+
+    def _answers_by_file(self, work: StudentWork) -> dict[str, Sequence[Attempt]]:
+        files = work.answers_by_file.items()
+        return {path: found[self.name] for path, found in files if self.name in found}
+
+    def files(self, work: StudentWork) -> list[str]:
+        """The files that contain this exercise, whether or not they answer it."""
+        return [*self._answers_by_file(work)]
+
+    def doubt(self, work: StudentWork) -> str:
+        """Whether the answer needs a missing package, or the student's lab lacks the exercise."""
+        attempts = work.answers.get(self.name, ())
+        if lacking := dict.fromkeys(name for attempt in attempts for name in attempt.lacking):
+            return describe_lacking(lacking)
+        is_newer_than_lab = self.name in SUCCESSORS or self.name in MOVED_EXERCISES
+        has_lab = lab_of(self.name) in map(lab_of, work.answers)
+        if is_newer_than_lab and has_lab and self.name not in work.answers:
+            return "The submitted lab doesn't have this exercise, and may be an older version."
+        return super().doubt(work)
 
     def has_answer(self, work: StudentWork) -> bool:
         """Whether there is an answer other than the exercise's empty template."""

@@ -1,22 +1,25 @@
 """The kind of task that grades stages of the term project."""
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import PurePosixPath
 
 from clusterlab.classroom.grading.checkers.pool import Verdict
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.submissions.archives import printable
-from clusterlab.classroom.grading.tasks.task import Candidate, Task
+from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
 from clusterlab.core.errors import ScenarioError
+from clusterlab.exercises.evaluation import failed
 from clusterlab.project.code import FILE
 from clusterlab.project.reports import borrowed_note, replay_command
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.runner import seeds_of
 from clusterlab.project.stage import ProjectTest, Stage
 from clusterlab.project.stages import STAGES, find_stage, find_tests
-from clusterlab.project.versions import FIRST_VERSION, check_version
+from clusterlab.project.versions import LATEST_VERSION, check_version
 
 CHECKER = "clusterlab.classroom.grading.checkers.project:check_stage"
 TIME_FACTOR = 3
@@ -24,6 +27,10 @@ TIME_FACTOR = 3
 SOURCE_MAX = 2_000_000
 """The maximum total size of a project's Python files, in characters."""
 MESSAGE_MAX = 600
+_MISSING_PACKAGE = re.compile(
+    r"(?:`(?!clusterlab\b)([\w.]+)`, which the grader doesn't have"
+    r"|No module named '(?!clusterlab\b)([\w.]+)')"
+)
 
 
 @dataclass(frozen=True)
@@ -35,8 +42,8 @@ class ProjectTask(Task):
 
     @property
     def version(self) -> int:
-        """The version of the tests. It changes only if the assignment's file does."""
-        return check_version(self.options.get("tests_version", FIRST_VERSION))
+        """The version of the tests, which is the latest unless the assignment names another."""
+        return check_version(self.options.get("tests_version", LATEST_VERSION))
 
     def validate(self) -> None:
         """Raise ScenarioError if an option is wrong."""
@@ -51,10 +58,10 @@ class ProjectTask(Task):
             test, *_ = find_tests(name)
             if test.id != name:
                 raise ScenarioError(f"`test_points` needs names such as {test.id!r}, not {name!r}.")
-            if test not in find_tests(test.stage, self.version):
+            if points and test not in find_tests(test.stage, self.version):
                 raise ScenarioError(
                     f"`test_points` has {name!r}, which isn't in version {self.version} of the "
-                    "tests. Remove it, or change `tests_version`."
+                    "tests. Remove it, or add a line such as `tests_version = 1` to choose others."
                 )
             if numbers and test.stage not in numbers:
                 raise ScenarioError(f"`test_points` has {name!r}, but `stages` lacks {test.stage}.")
@@ -107,8 +114,25 @@ class ProjectTask(Task):
             problem = f"{found[0]} was graded, and not {others}." if others else ""
         return [printable(f"{self.name}: {problem}")] if problem else []
 
+    def doubt(self, work: StudentWork) -> str:
+        """Whether the project is too large to grade, or some of its files couldn't be read."""
+        if _size(_project_files(work)) > SOURCE_MAX:
+            return "The project is too large."
+        return super().doubt(work)
+
     def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
         """Add up the points of the stages, and list the result of every test."""
+        rows = (row for verdict in verdicts for row in verdict.get("results", ()))
+        for row in rows:
+            if missing := _MISSING_PACKAGE.search(row["message"]):
+                reason = describe_lacking([(missing[1] or missing[2])[:60]])
+                return failed(reason) | {"ungraded": reason}
+        combined = self._add_up(verdicts, hides_runs=False)
+        if self.secret:
+            combined["public"] = self._add_up(verdicts, hides_runs=True)
+        return combined
+
+    def _add_up(self, verdicts: Sequence[Verdict], *, hides_runs: bool) -> Verdict:
         lines: list[str] = []
         summaries = []
         earned = points_max = 0.0
@@ -122,7 +146,7 @@ class ProjectTask(Task):
             note = borrowed_note(results) if "results" in verdict else verdict["sentence"]
             summary = f"Stage {stage.number}: {got:g} of {possible:g}"
             summaries.append(f"{summary} ({note.rstrip('.')})." if note else f"{summary}.")
-            lines += map(_line, results, map(self._points, tests))
+            lines += map(partial(_line, hides_run=hides_runs), results, map(self._points, tests))
             lines += [f"{t.id} not finished, 0 of {self._points(t):g}" for t in tests[len(rows) :]]
         lines.append(
             "To run the tests that were graded: clusterlab project test --tests-version "
@@ -139,9 +163,11 @@ class ProjectTask(Task):
         return combined
 
 
-def _line(result: ProjectResult, points: float) -> str:
+def _line(result: ProjectResult, points: float, *, hides_run: bool) -> str:
     if result.ok:
         return f"{result.test} passed, {points if result.points else 0:g} of {points:g}"
+    if hides_run and result.seed is not None:
+        return f"{result.test} failed with a secret seed, 0 of {points:g}"
     message = printable(" ".join(result.message.split())[:MESSAGE_MAX])
     replay = "" if result.seed is None else f" To see the run: {replay_command(result)}"
     return f"{result.test} failed, 0 of {points:g}: {message}{replay}"

@@ -2,7 +2,7 @@
 
 import hmac
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple
 
@@ -25,6 +25,15 @@ class Candidate(NamedTuple):
     """Why the answer can't be checked. If this is set, the answer fails without a check."""
     unavailable: tuple[str, ...] = ()
     """The imports and functions that the answer needs but that the sandbox doesn't provide."""
+    file: str = ""
+    """The submitted file that has the answer."""
+    public_request: Request | None = None
+    """If `request` runs hidden tests, a request that leaves them out, for the student's report."""
+
+
+def describe_lacking(names: Iterable[str]) -> str:
+    """Return a sentence about the imports or functions that the sandbox doesn't provide."""
+    return f"The grader doesn't have {', '.join(f'`{name}`' for name in names)}."
 
 
 @dataclass(frozen=True)
@@ -63,8 +72,21 @@ class Task(ABC):
         """What is wrong with the files for this task. Students may see this before the deadline."""
         return []
 
+    def files(self, work: StudentWork) -> list[str]:
+        """The submitted files that are each a version of the answer."""
+        return [*dict.fromkeys(filter(None, (answer.file for answer in self.candidates(work))))]
+
+    def doubt(self, work: StudentWork) -> str:
+        """Why it may be wrong to give no points, or "". This runs none of the student's code."""
+        if work.has_unread_files and not self.candidates(work):
+            return "The answer may be in a file that couldn't be read."
+        return ""
+
     def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
-        """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this."""
+        """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this.
+
+        If the result reveals a secret, its key "public" holds the verdict for the student.
+        """
         raise NotImplementedError
 
     def feedback(self, verdict: Verdict) -> Feedback:

@@ -1,0 +1,229 @@
+"""In doubt, the grader refuses or leaves the grade blank. Hidden tests stay with the teacher."""
+
+import csv
+import json
+import shutil
+import zipfile
+from dataclasses import asdict
+from pathlib import Path
+
+import pytest
+
+from clusterlab.classroom.grading.platforms.gradescope import grade_submission
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
+from clusterlab.classroom.grading.submissions.notebooks import attempts_in
+from clusterlab.classroom.grading.submissions.reading import read_class
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
+from clusterlab.classroom.grading.tasks.labs import choose_tasks
+from clusterlab.classroom.grading.tasks.project import ProjectTask
+from clusterlab.cli import main
+from clusterlab.core.errors import ScenarioError
+from clusterlab.exercises.catalog import exercises_of
+from clusterlab.project import ProjectResult
+from clusterlab.workspace.my_labs import labs_in
+from tests.own_course import (
+    CORRECT,
+    EXERCISE,
+    PASSES_PUBLIC_TESTS,
+    forgetting_courses,
+    new_course,
+    submission,
+)
+from tests.sample_class import ROOT, notebook
+
+SOLUTIONS = {path.name[:2]: path for path in labs_in(ROOT / "solutions")}
+TEMPLATES = {path.name[:2]: path for path in labs_in(ROOT / "labs")}
+HIDDEN = ("wins in any order", "number=40")
+
+
+def write(folder, files):
+    for name, content in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        text = content.read_text("utf-8") if isinstance(content, Path) else content
+        (folder / name).write_text(text, encoding="utf-8")
+    return folder
+
+
+def grade(folder, files, *options, code=0):
+    """Grade these files, and return each student's row in the table."""
+    arguments = [write(folder / "in", files), "--out", folder / "out", *options]
+    assert main(["grade", *map(str, arguments)]) == code
+    rows = csv.DictReader((folder / "out/grades.csv").read_text("utf-8-sig").splitlines())
+    return {row["learner"]: row for row in rows}
+
+
+@pytest.fixture
+def homework(tmp_path):
+    with forgetting_courses():
+        yield new_course(tmp_path) / "homework-1.toml"
+
+
+def test_a_labs_exercises_are_those_that_its_solution_answers(tmp_path):
+    files = {f"student{lab}x/lab.ipynb": path for lab, path in SOLUTIONS.items()}
+    works = read_class(write(tmp_path, files)).works
+    for lab, work in zip(SOLUTIONS, works, strict=True):
+        answered = {name for name in work.answers if ExerciseTask(name, 1).has_answer(work)}
+        assert answered == work.answers.keys() == {*exercises_of(lab)}
+        if answered:
+            assert {*choose_tasks([work], [lab], {})} == {*choose_tasks([work], [], {})} == answered
+        else:
+            with pytest.raises(ScenarioError, match=f"no exercises in lab {lab}"):
+                choose_tasks([work], [lab], {})
+
+
+@pytest.mark.parametrize(
+    "lab",
+    [
+        pytest.param(lab, marks=pytest.mark.long if lab in ("07", "12") else pytest.mark.extra)
+        for lab in SOLUTIONS
+        if exercises_of(lab)
+    ],
+)
+def test_a_solution_gets_full_points_with_its_own_lab(lab, tmp_path):
+    row = grade(tmp_path, {"ann.ipynb": SOLUTIONS[lab]}, "--lab", lab)["ann"]
+    assert (row["points"], row["problems"]) == (str(len(exercises_of(lab))), "")
+
+
+def test_classmates_and_untouched_labs_do_not_change_the_maximum(tmp_path):
+    write(tmp_path, {f"ann/{lab}.ipynb": TEMPLATES[lab] for lab in ("02", "15")})
+    write(tmp_path, {"ann/12.ipynb": SOLUTIONS["12"], "ben/12.ipynb": TEMPLATES["12"]})
+    assert [*choose_tasks(read_class(tmp_path).works, [], {})] == exercises_of("12")
+    works = read_class(write(tmp_path, {"cem/15.ipynb": SOLUTIONS["15"]})).works
+    assert [*choose_tasks(works, ["12"], {})] == exercises_of("12")
+    with pytest.raises(ScenarioError, match="which of the labs 12, 15 count"):
+        choose_tasks(works, [], {})
+
+
+def test_an_older_lab_and_a_damaged_file_leave_the_grade_blank(tmp_path):
+    template = TEMPLATES["04"].read_text("utf-8")
+    cells = [cell for cell in json.loads(template)["cells"] if cell["cell_type"] == "code"]
+    older = notebook(*(code for c in cells if "04/timeout" not in (code := "".join(c["source"]))))
+    files = {"ann.ipynb": older, "ben.ipynb": template[:-99]}
+    rows = grade(tmp_path, files | {"cem.ipynb": template}, "--lab", "04", code=3)
+    assert [row["points"] for row in rows.values()] == ["", "", "0"]
+    assert "may be an older version" in rows["ann"]["problems"]
+    assert "a file that couldn't be read" in rows["ben"]["problems"]
+
+
+MODULES = {
+    "helpers": "import math\nfrom tools.more import STEP\ndef up(x): return math.ceil(x) + STEP\n"
+    "if __name__ == '__main__':\n    STEP = 100",
+    "tools.more": "STEP = 1",
+    "math": "def ceil(x): return 100",
+    "thief": "from clusterlab.course.lab_12_cap.answers import RIGHT",
+}
+
+
+def attempt(code):
+    text = notebook(code, "check_exercise('12/histories', answer)")
+    return attempts_in("x.ipynb", text, modules=MODULES)["12/histories"][0]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "from helpers import up\nanswer = up(1.5)",
+        "from helpers import up as other\nanswer = other(1.5)",
+        "import helpers as h\nfrom tools import more\nanswer = h.up(0.5) + more.STEP",
+        "%run helpers.py\nanswer = up(1.5)",
+        "def f():\n    import helpers\n    return helpers.up(1.5)\nanswer = f()",
+        "from IPython.display import HTML, display as show\nanswer = show(HTML('a')) or 3",
+        "import IPython\nanswer = display(1) or IPython.display.clear_output() or 3",
+    ],
+)
+def test_an_answer_can_display_things_and_import_submitted_files(code):
+    found = attempt(code)
+    assert found.unavailable == found.undefined == found.lacking == ()
+    with AnswerSandbox(found.source) as sandbox:
+        assert sandbox.loaded == {"value": 3}
+
+
+def test_a_submitted_file_cannot_import_a_solution_or_excuse_the_attempt():
+    found = attempt("from thief import RIGHT as answer")
+    assert (found.source.imports, found.lacking) == ((), ())
+
+
+def test_a_name_that_two_files_define_is_a_doubt():
+    assert attempt("from helpers import up\nSTEP = 5\nanswer = up(STEP)").lacking
+
+
+@pytest.mark.long
+def test_imports_and_hidden_tests_in_a_homework(homework, tmp_path):
+    uses_helper = "from helpers import larger; self.number = larger(self.number, m.number)"
+    bodies = {
+        "helper": f"display(m); {uses_helper}",
+        "package": "import numpy; self.number = int(numpy.maximum(self.number, m.number))",
+        "hidden": PASSES_PUBLIC_TESTS,
+        "prober": f"assert m.number < 10, m; {CORRECT}",
+        "public": "self.number = m.number",
+    }
+    folders = {name: f"{name}_{n}_assignsubmission_file" for n, name in enumerate(bodies)}
+    files = {f"{folders[name]}/lab.ipynb": submission(body) for name, body in bodies.items()}
+    files[f"{folders['helper']}/helpers.py"] = "def larger(a, b): return max(a, b)"
+    files[f"{folders['helper']}/lab (1).ipynb"] = submission("self.number = 0")
+    rows = grade(tmp_path, files, "--assignment", homework, code=3)
+    assert [rows[name]["points"] for name in bodies] == ["10", "", "0", "0", "0"]
+    assert "doesn't have `import numpy`" in rows["package"]["problems"]
+    assert (
+        f"/lab.ipynb was graded, and not {folders['helper']}/lab (1)" in rows["helper"]["problems"]
+    )
+    pages = {path.stem: path.read_text("utf-8") for path in (tmp_path / "out").glob("*.html")}
+    with zipfile.ZipFile(tmp_path / "out/moodle-feedback.zip") as archive:
+        returned = [archive.read(name).decode() for name in archive.namelist()]
+    assert not [word for word in HIDDEN for text in (*pages.values(), *returned) if word in text]
+    assert all("fails a hidden test" in pages[name] for name in ("hidden", "prober"))
+    assert "Counterexample" in pages["public"]
+    assert all(word in (tmp_path / "out/private/hidden.html").read_text("utf-8") for word in HIDDEN)
+
+
+@pytest.mark.long
+def test_gradescope_shows_a_hidden_test_only_to_the_teacher(homework, tmp_path, capsys):
+    write(tmp_path, {"submission/lab.ipynb": submission(PASSES_PUBLIC_TESTS)})
+    results = json.dumps(grade_submission(tmp_path, read_assignment(homework), "visible"))
+    assert "fails a hidden test" in results
+    printed = capsys.readouterr().out
+    assert all(word in printed and word not in results for word in HIDDEN)
+
+
+@pytest.mark.long
+def test_a_missing_package_cannot_probe_the_hidden_tests_on_gradescope(homework, tmp_path):
+    for body in (CORRECT, PASSES_PUBLIC_TESTS):
+        text = submission(f"{body}\n        if src == 'nobody': import numpy")
+        write(tmp_path, {"submission/lab.ipynb": text})
+        results = grade_submission(tmp_path, read_assignment(homework), "after_published")
+        assert "score" not in results.keys() | results["tests"][0].keys()
+        assert f"{EXERCISE} is not graded. The grader doesn't have" in results["output"]
+        shutil.rmtree(tmp_path / "results")
+
+
+def project_verdict(message, secret=""):
+    task = ProjectTask("store", 10, secret, {"stages": [1]})
+    ((_, tests),) = task.stages()
+    rows = [asdict(ProjectResult(test.id, False, 0, 1, message, seed=987654)) for test in tests]
+    return task.combine([{"results": rows}])
+
+
+def test_a_projects_secret_seeds_stay_with_the_teacher():
+    verdict = project_verdict("Get('k') returned 5.", secret="a secret")
+    public = str(verdict.pop("public"))
+    assert all(text in str(verdict) and text not in public for text in ("987654", "returned 5"))
+
+
+@pytest.mark.parametrize(
+    ("message", "is_blank"),
+    [
+        ("Your code calls `numpy.array`, which the grader doesn't have.", True),
+        ("ModuleNotFoundError (No module named 'sortedcontainers')", True),
+        ("Your code calls `clusterlab.fuzz`, which the grader doesn't have.", False),
+    ],
+)
+def test_a_project_that_needs_a_missing_package_is_not_graded(message, is_blank):
+    assert ("ungraded" in project_verdict(message)) is is_blank
+
+
+def test_the_report_says_which_of_two_uploads_with_one_name_counted(tmp_path):
+    write(tmp_path, {"leeann_11_5_store.py": "x = 1", "leeann_11_6_store-1.py": "x = 2"})
+    (work,) = read_class(tmp_path, needs=ProjectTask("store", 1).needs).works
+    assert work.files == {"store.py": "x = 2"}
+    assert work.problems == ("leeann_11_6_store-1.py was graded, and not leeann_11_5_store.py.",)
