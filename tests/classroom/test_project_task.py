@@ -161,7 +161,7 @@ def test_a_class_gets_points_per_test(tmp_path):
     assert main(["grade", *map(str, arguments)]) == 0
     rows = csv.DictReader((tmp_path / "o" / "grades.csv").read_text("utf-8-sig").splitlines())
     assert {row["learner"]: row["store"] for row in rows} == {"ann": "20", "ben": "10", "cy": "0"}
-    assert "project replay 2/data_survives --seed" in (tmp_path / "o" / "ben.html").read_text()
+    assert "project replay 2/data_survives --seed" in (tmp_path / "o/private/ben.html").read_text()
     assert "store.py has no class Server" in (tmp_path / "o" / "cy.html").read_text()
 
 

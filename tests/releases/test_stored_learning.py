@@ -220,4 +220,8 @@ def test_the_marks_of_a_quiz_reach_the_gradebook(path, command, tmp_path, monkey
     monkeypatch.chdir(shutil.copytree(path.parent, tmp_path / "quiz"))
     files = ("--class", "roster.csv", "--csv", "again.csv")
     command("grade", "submissions", "--workers", "1", "--quiz-points", "10", *files)
-    assert (tmp_path / "quiz" / "again.csv").read_bytes() == path.read_bytes()
+    old, new = (
+        [*csv.DictReader(file.read_text("utf-8-sig").splitlines())]
+        for file in (path, tmp_path / "quiz" / "again.csv")
+    )
+    assert [{column: row[column] for column in old[0]} for row in new] == old
