@@ -229,6 +229,23 @@ def test_heapq_changes_are_saved(size, item):
     assert repr(cluster.state("n1")) == before != repr(Heap("n1").state())
 
 
+def append_through_base_class(data):
+    dict.get(data, 0).append(1)
+
+
+@pytest.mark.parametrize("size", [SIZE, 5000])
+def test_a_change_through_the_base_class_survives_a_crash(size):
+    class Unbound(Node):
+        data: dict = durable({n: [] for n in range(size)})
+
+        def on_invoke(self, src, m):
+            append_through_base_class(self.data)
+
+    cluster = run("", "", "", nodes=[Unbound("n1")])
+    cluster.kill("n1")
+    assert cluster.state("n1")["data"][0] == [1, 1, 1]
+
+
 def test_a_huge_dict_that_was_bypassed_once_is_checked_after_every_step(monkeypatch):
     monkeypatch.setattr(tracked, "FULL_CHECK_ITEMS_MAX", 4)
     monkeypatch.setattr(tracked, "CHECK_BUDGET_PER_STEP", 4)

@@ -41,13 +41,12 @@ def durable(initial: T, *, init: Literal[False] = False) -> T:  # noqa: ARG001
     handler, before any of the handler's messages are sent.
 
     A list, dict or set of more than 32 items becomes a subclass that saves only the differences.
-    Calling the base class bypasses it: a change to an item from `dict.get(self.data, key)` may stay
-    unsaved for a long time, and `dict.update` on more than 2,048 items may be saved a few steps
-    late. The functions in `heapq` are safe. These cases copy or compare the whole value each step:
+    These cases copy or compare the whole value each step:
 
     - Building a new value, or inserting and removing near the front of a list, as `heapq` does.
     - A `Counter`, a `deque`, an `OrderedDict`, or a tuple with mutable items.
     - A container that two fields share, or a field that refers to one object twice.
+    - A class that calls a container's base class, as in `dict.get(self.data, key)`.
     - Fuzzing, model checking and replay.
 
     Args:

@@ -13,6 +13,7 @@ Two things can change an item without calling a method of its container:
   reference to it.
 - A function that treats the container as the built-in type, as those in `heapq` do. So the
   untouched items are checked too, with a comparison that runs in C (see `Tracked.is_intact`).
+  That can't see inside an item, so a class that calls `dict.get` and the like isn't tracked.
 
 A field is saved in full once it has had as many patches as it has items, which limits how many
 patches a restart has to apply. A field that refers to one mutable object twice is always saved in
@@ -25,6 +26,7 @@ from itertools import islice
 from typing import Any
 
 from clusterlab.core.errors import BadValue
+from clusterlab.core.values.bypassing import bypasses_tracking
 from clusterlab.core.values.comparing import is_unchanged, sort_key
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.saving import (
@@ -144,7 +146,11 @@ class Tracker:
     def _track_if_large(self, name: str) -> None:
         """If a field contains a large container, save its next changes as patches."""
         size = _largest_size(self.saved[name], set())
-        if size and not has_shared_parts(self.saved[name]):
+        if (
+            size
+            and not bypasses_tracking(type(self.node))
+            and not has_shared_parts(self.saved[name])
+        ):
             self.saved[name] = copy_value(self.saved[name])
             self._patches_left[name] = size
             self._avoidable_cost += size * MUTABLE_ITEM_COST
