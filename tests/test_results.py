@@ -226,9 +226,6 @@ CASES = {
 }
 ALL_CASES = [(kind, ending) for kind, endings in CASES.items() for ending in endings]
 
-TRUE_IF_OK = {"Report", "FuzzReport", "Verdict", "IsolationVerdict", "Feedback", "LabelFeedback"}
-"""The classes that have always been false unless the check passed. Maelstrom's report isn't one."""
-
 
 @cache
 def result_of(kind, ending):
@@ -239,7 +236,7 @@ def result_of(kind, ending):
 def test_a_result_is_ok_or_violated_or_inconclusive(kind, ending):
     result = result_of(kind, ending)
     assert isinstance(result, Result)
-    assert result.ok is (ending == OK)
+    assert result.ok is bool(result) is (ending == OK)
     assert result.inconclusive is (ending == INCONCLUSIVE)
     assert (result.violation is not None) is (ending == VIOLATED)
     assert ok_or_unknown(result) is {OK: True, VIOLATED: False, INCONCLUSIVE: None}[ending]
@@ -258,15 +255,8 @@ def test_a_result_is_ok_or_violated_or_inconclusive(kind, ending):
 
 
 @pytest.mark.parametrize(("kind", "ending"), ALL_CASES)
-def test_truthiness_and_the_old_names_of_ok_keep_their_values(kind, ending):
+def test_the_old_names_of_ok_keep_their_values(kind, ending):
     result = result_of(kind, ending)
-    if kind == "replay":  # a list of disagreements
-        assert bool(result) is (ending == VIOLATED)
-    elif type(result).__name__ in TRUE_IF_OK and "maelstrom" not in kind:
-        assert bool(result) is result.ok
-    else:
-        assert result
-
     old_name = {
         **dict.fromkeys(("linearizability", "isolation", "maelstrom"), "valid"),
         **dict.fromkeys(("experiment", "feedback", "project"), "passed"),

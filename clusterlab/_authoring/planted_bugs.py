@@ -122,8 +122,8 @@ def verdict(score: Score) -> str:
 def summary_of(scores: Sequence[Score], of: int) -> str:
     """Summarize all scores in one line."""
     killed = sum(score.killed for score in scores)
-    broken_s = sum(score.broken.seconds for score in scores if score.broken)
-    correct_s = sum(score.correct.seconds for score in scores if score.correct)
+    broken_s = sum(score.broken.seconds for score in scores if score.broken is not None)
+    correct_s = sum(score.correct.seconds for score in scores if score.correct is not None)
     text = f"{killed} of {of} mutants killed in {broken_s:.0f} s of CPU; "
     alarms = sum(s.correct is not None and s.correct.property is not None for s in scores)
     text += pluralize(alarms, "false alarm") if alarms else "no false alarm"
@@ -153,7 +153,7 @@ def main(arguments: Sequence[str] | None = None, known: dict[str, PlantedBug] | 
             raise ScenarioError(f"--seconds must be greater than 0, not {options.seconds:g}.")
         for score in _score_all(chosen, options.seconds, errors):
             scores.append(score)
-            if options.traces is not None and score.broken and score.broken.trace:
+            if options.traces is not None and score.broken is not None and score.broken.trace:
                 score.broken.trace.save(options.traces / f"{score.mutant.name}.jsonl")
     except KeyboardInterrupt:
         interrupted = True

@@ -22,8 +22,7 @@ class Violation(NamedTuple):
 class Result:
     """The base class for the result of a check. A subclass defines at least `ok` and `violation`.
 
-    This class doesn't define `__bool__`. Some results have always been true, like any other object,
-    and programs rely on that to tell a result from None.
+    A result is true only if it is `ok`, so use `is None` to test whether there is a result at all.
     """
 
     # A subclass may implement each member as a property or as a dataclass field. A real property
@@ -54,6 +53,9 @@ class Result:
     def inconclusive(self) -> bool:
         """Whether the check neither passed nor found a violation."""
         return not self.ok and self.violation is None
+
+    def __bool__(self) -> bool:
+        return self.ok
 
     def explain(self) -> str:
         """Describe the result for a person."""

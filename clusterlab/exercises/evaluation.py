@@ -307,12 +307,13 @@ def _run_checks(
     for result in test_results.values():
         if not result.ok:
             counterexample = _find_counterexample(exercise, answer, test_results, say, search_s)
-            return _failure_from(exercise, answer, counterexample or result)
+            shown = result if counterexample is None else counterexample
+            return _failure_from(exercise, answer, shown)
     covered = []
     if exercise.tests:
         covered.append(pluralize(len(exercise.tests), "unit test"))
     for check in exercise.checks:
-        result = test_results.get(check) or check(answer, say)
+        result = test_results[check] if check in test_results else check(answer, say)
         if not result.ok:
             return _failure_from(exercise, answer, result)
         covered.append(result.covered)
@@ -394,7 +395,8 @@ def _find_counterexample(
         if isinstance(check, ModelCheck):
             search = with_state_limit(check, STATES_AFTER_FAILURE_MAX)
         with suppress(Exception):  # out of time, or the test has already found this bug
-            result = test_results.get(check) or search(answer, say_until_deadline)
+            if (result := test_results.get(check)) is None:
+                result = search(answer, say_until_deadline)
             if not result.ok and result.trace is not None and result.broken != HANDLERS_SUCCEED:
                 return result
     return None

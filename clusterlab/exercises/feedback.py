@@ -99,9 +99,6 @@ class Feedback(Result):
             return None
         return Violation(self.property or self.exercise, self.explanation or self.sentence)
 
-    def __bool__(self) -> bool:
-        return self.ok
-
     def story(self) -> Story:
         """Return a step-by-step explanation of the counterexample."""
         return self.counterexample_story or Story((), self.sentence)

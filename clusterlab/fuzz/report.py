@@ -235,9 +235,6 @@ class FuzzReport(Result):
                 text += f"\nThe failure could not be shrunk. {error}"
         raise AssertionError(text)
 
-    def __bool__(self) -> bool:
-        return self.ok
-
     def __str__(self) -> str:
         return self.explain()
 

@@ -84,9 +84,6 @@ class Verdict(HasDiagram, Result):
         """The number of operations that were checked."""
         return (pluralize(self.checked, "operation"),)
 
-    def __bool__(self) -> bool:
-        return self.ok
-
     def __str__(self) -> str:
         return self.message
 

@@ -133,7 +133,9 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> SeedTestResult
         if not verdict.ok:
             failure = _first_sentence(LINEARIZABLE, verdict.message)
             return SeedTestResult(failure, partial(_shrink, run, LINEARIZABLE, failure))
-    return unmet or SeedTestResult(
+    if unmet is not None:
+        return unmet
+    return SeedTestResult(
         operations=len(history.ok()), measurements=run.measurements, explored=run.explored
     )
 

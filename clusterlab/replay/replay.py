@@ -93,11 +93,7 @@ class Disagreement:
 
 @dataclass
 class Replay(Result):
-    """The result of `replay`, with at most one disagreement per node, in trace order.
-
-    Use `ok` to test whether the replay matched. The result also acts as a list of disagreements, so
-    in an `if` it is false after a match.
-    """
+    """The result of `replay`, with at most one disagreement per node, in trace order."""
 
     disagreements: list[Disagreement] = field(default_factory=list)
     steps: dict[NodeId, int] = field(default_factory=dict)
@@ -132,12 +128,6 @@ class Replay(Result):
     def coverage(self) -> tuple[str, ...]:
         """The number of steps that matched on each node."""
         return tuple(f"{steps:,} steps on {node}" for node, steps in self.steps.items())
-
-    def __iter__(self) -> Iterator[Disagreement]:
-        return iter(self.disagreements)
-
-    def __len__(self) -> int:
-        return len(self.disagreements)
 
     def __str__(self) -> str:
         return self.explain()
@@ -176,7 +166,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
     >>> class Waker(Node):
     ...     def on_start(self):
     ...         self.note("awake", 1)
-    >>> for result in replay(trace, [Waker("n1")]):
+    >>> for result in replay(trace, [Waker("n1")]).disagreements:
     ...     print(result)
     While replaying event 0 (start), n1 produced an effect that isn't in the trace:
     note name='awake', data=1.

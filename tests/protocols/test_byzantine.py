@@ -251,7 +251,7 @@ def test_a_run_with_twin_primaries_is_safe_and_replays_from_its_file(tmp_path):
     assert cluster.state("n2")["executed"][0].signer == "alice"
     assert cluster.state("n4")["executed"] == ()
     cluster.trace.save(tmp_path / "run.jsonl")
-    assert not list(replay(Trace.load(tmp_path / "run.jsonl"), [*nodes, *clients]))
+    assert replay(Trace.load(tmp_path / "run.jsonl"), [*nodes, *clients]).ok
 
 
 def test_twins_take_the_place_of_their_node_in_the_layout():

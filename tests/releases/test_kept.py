@@ -44,7 +44,7 @@ def test_a_trace_round_trips_and_replays(path, tmp_path):
     placeholder(ClassInfo("clusterlab.core.spec", "Put", "message", ("key", "value")))
     trace = Trace.load(path)
     assert trace.save(tmp_path / "again.jsonl").read_text() == path.read_text()
-    assert not replay(trace, CATALOGUE[path.stem]().nodes())
+    assert replay(trace, CATALOGUE[path.stem]().nodes()).ok
 
 
 @kept("*.txt")
@@ -66,7 +66,7 @@ def test_a_tampered_trace_of_an_older_protocol_version_is_still_rejected(tmp_pat
     recorded = (HERE / "213a389" / "split-brain-naive.jsonl").read_text("utf-8")
     tampered = tmp_path / "tampered.jsonl"
     tampered.write_text(recorded.replace('"after_ms": 150', '"after_ms": 151', 1), "utf-8")
-    assert replay(Trace.load(tampered), CATALOGUE["split-brain-naive"]().nodes())
+    assert replay(Trace.load(tampered), CATALOGUE["split-brain-naive"]().nodes()).violation
 
 
 @kept("progress.jsonl")

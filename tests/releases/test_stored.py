@@ -67,7 +67,7 @@ def test_the_saves_in_a_trace_add_up_to_the_final_state(inventory):
 
 def test_a_trace_with_varied_values_replays(inventory):
     replayed = replay(Trace.load("values/trace.jsonl"), inventory.nodes())
-    assert not replayed, str(replayed)
+    assert replayed.ok, str(replayed)
     assert {name: encode(disk) for name, disk in replayed.disks.items()} == json.loads(
         read("values/states.json")
     )

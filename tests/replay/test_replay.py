@@ -194,7 +194,7 @@ def test_unsent_messages_and_unset_timers_are_impossible() -> None:
     msg = trace[seq].data["msg"]
     other = RequestVote(msg.term + 7, msg.last_log_index, msg.last_log_term)
     found = replay(changed(trace, seq, msg=other), nodes)
-    assert [item.event.seq for item in found] == [seq]
+    assert [item.event.seq for item in found.disagreements] == [seq]
     assert f"event {trace[seq].cause} didn't send" in str(found)
     seq = first(trace, "fire")
     found = replay(changed(trace, seq, timer=Tick(99)), nodes)
@@ -372,7 +372,7 @@ def test_an_effect_without_a_step_is_a_gap() -> None:
         else e
         for e in without.events
     ]
-    (found,) = replay(without, [Asker("c1")])
+    (found,) = replay(without, [Asker("c1")]).disagreements
     assert "not the step of c1" in found.message
 
 

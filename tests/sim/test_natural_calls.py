@@ -158,7 +158,7 @@ def test_a_new_server_takes_over_from_a_removed_one(engine):
         cluster.isolate("n2")
         assert cluster.get("x", at="n2") == 1
         assert Put("x", 1) in [entry.operation for entry in cluster.log("n2") if entry.committed]
-    assert not replay(cluster.trace, cluster.trace.nodes)
+    assert replay(cluster.trace, cluster.trace.nodes).ok
 
 
 def test_a_chart_takes_a_cluster():

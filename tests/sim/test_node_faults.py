@@ -208,7 +208,7 @@ def test_a_lying_disk_loses_acknowledged_writes_in_a_crash() -> None:
     assert sim.state("j") == {"log": ("x", "x")}, "after a death it is honest again"
     assert sim.trace.fault_counts()["disk_lies"] == 1
     found = replay(sim.trace, nodes)
-    assert not list(found)
+    assert found.ok
     assert found.disks["j"] == {"log": ("x", "x")}
     states = states_around_events(sim.trace, nodes)
     restarted = [states[event.seq][1].state()["log"] for event in sim.trace.of("restart", node="j")]
@@ -241,7 +241,7 @@ def test_corruption_is_visible_after_restart_and_in_replay() -> None:
     sim.restart("j")
     assert sim.state("j")["log"] == (Damaged(), Damaged())
     found = replay(sim.trace, nodes)
-    assert not list(found)
+    assert found.ok
     assert found.disks["j"] == {"log": (Damaged(), Damaged())}
     states = states_around_events(sim.trace, nodes)
     (restarted,) = sim.trace.of("restart", node="j")

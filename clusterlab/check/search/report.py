@@ -223,9 +223,6 @@ class Report(Result):
         """Moves tried per second."""
         return self.transitions / self.seconds if self.seconds else 0.0
 
-    def __bool__(self) -> bool:
-        return self.ok
-
     def __str__(self) -> str:
         return self.explain()
 

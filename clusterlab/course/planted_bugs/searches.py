@@ -179,7 +179,7 @@ def result_of(
 
 def check_replay(trace: Trace, nodes: Iterable[Node]) -> None:
     """Replay a trace node by node, and raise ScenarioError if any node behaves differently."""
-    for disagreement in replay(trace, nodes):
+    for disagreement in replay(trace, nodes).disagreements:
         raise ScenarioError(
             f"The counterexample does not replay ({disagreement}). Use `check_determinism` to find "
             "out whether its nodes depend on anything besides their own state."
@@ -256,10 +256,10 @@ def by_seeds(
             property=broken,
             explanation=explanation,
             checker="history" if broken == LINEARIZABLE else "seeds",
-            depth=len(run.trace) if run else None,
+            depth=None if run is None else len(run.trace),
             states=None,
             seconds=time.process_time() - started_s,
-            trace=run.trace if run else None,
+            trace=None if run is None else run.trace,
             covered=pluralize(report.seeds, "seed", commas=True),
             inconclusive=report.inconclusive,
         )

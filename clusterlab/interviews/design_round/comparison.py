@@ -47,12 +47,13 @@ def compare_with_model(
     model = design_in(program_of(challenge, code), challenge)
     blocks, found = list[Block](), list[Difference]()
     if bench.review is not None and bench.code is not None:
-        verdict = verdict if verdict and verdict.review is bench.review else None
-        standing = "So does yours." if verdict and verdict.ok else "Yours hasn't passed it."
-        standing = f"Yours {_failure(verdict)}" if verdict and not verdict.ok else standing
+        if verdict is None or verdict.review is not bench.review:
+            verdict, standing = None, "Yours hasn't passed it."
+        else:
+            standing = "So does yours." if verdict.ok else f"Yours {_failure(verdict)}"
         try:
             own = design_in(bench.code, challenge)
-            card = verdict if verdict and not verdict.failed else _main_run(challenge, own)
+            card = _main_run(challenge, own) if verdict is None or verdict.failed else verdict
             blocks = [standing, _side("Your design", card)]
         except MISTAKES:
             blocks = ["Your design doesn't get through the main run, so it can't be compared."]

@@ -54,7 +54,7 @@ class Whiteboard:
             self._outcome = subject.headline
             card, question = subject.card, subject.follow_up.situation
         is_new, self._card = card is not self._card, card
-        if not (screen.is_editable or subject or card):
+        if not screen.is_editable and subject is None and card is None:
             return None
         is_hint = screen.is_editable and card is not None and not is_new
         program = {"code": bench.code, "challenge": bench.challenge and bench.challenge.name}
@@ -64,7 +64,7 @@ class Whiteboard:
             del drawing["problems"][-1:]  # which says that the code must run first
         facts = bench.challenge.brief.facts() if bench.challenge else []
         noted = ("Load",) if subject else ("Load", "Faults")  # a follow-up has its own faults
-        review = bench.review if card and self._offers_follow_ups else None
+        review = bench.review if card is not None and self._offers_follow_ups else None
         runs, zone_map = review.follow_ups[1:] if review else [], None
         if bench.challenge and bench.challenge.conditions.is_on_map:
             runs = review.follow_ups if review else []

@@ -292,7 +292,7 @@ class DesignInterview(Session):
         def editing(editor: Editor) -> Screen:
             return Screen((Folded("The brief", task),), editor, title)
 
-        while result := (yield from self.bench.edit(editing, "Go on", self._try)):
+        while (result := (yield from self.bench.edit(editing, "Go on", self._try))) is not None:
             verdict = result
             passed.append(verdict.ok)
             self.measured["Design"] = _describe_attempts(passed)
@@ -333,7 +333,7 @@ class DesignInterview(Session):
         except MISTAKES as error:
             self.measured["Final design"], result = "it doesn't run", describe(error)
         intro, hints = "Here is the whole check of your design.", 0
-        while not (self.verdict and self.verdict.ok):
+        while self.verdict is None or not self.verdict.ok:
             actions = Choice((CHANGE, "Get a hint", "Go on without solving it"))
             action = yield Screen((intro, result), actions, "The whole check")
             while action == 1:
