@@ -34,7 +34,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: make release-check ARGS="--system --verbose ${{ matrix.step }}"
       - if: always()
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: release-check-${{ matrix.step }}
           path: test-artifacts/
@@ -50,7 +50,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v7
         with:
           pattern: release-check-*
       - run: head -qn1 ./*/release/summary.txt | column -t -l 4 | sed 's/^/    /' | tee -a "$GITHUB_STEP_SUMMARY"

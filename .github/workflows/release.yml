@@ -22,7 +22,7 @@ jobs:
           fetch-depth: 0 # the version is that of the tag
       - run: make setup
       - run: .venv/bin/python -m hatchling build
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         with:
           name: dist
           path: dist/
@@ -35,7 +35,7 @@ jobs:
       id-token: write
     environment: pypi
     steps:
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v7
         with:
           name: dist
           path: dist/

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: .ci/run
       - if: always()
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: test-logs
           path: test-artifacts/
