@@ -1,5 +1,6 @@
 """Clients of real servers, their workloads, and the threads that run them."""
 
+import json
 import random
 import threading
 import time
@@ -19,6 +20,14 @@ Workload: TypeAlias = Callable[[int], Message] | tuple[Message, ...]
 
 class Refused(Exception):  # noqa: N818 - the name describes the outcome
     """The operation definitely had no effect."""
+
+
+def decode_value(text: str) -> Any:
+    """Return a stored value. Our clients write JSON, but other clients may write any text."""
+    try:
+        return json.loads(text)
+    except ValueError:
+        return text
 
 
 class Caller(Node):

@@ -323,7 +323,9 @@ class ServerCluster(BaseCluster):
     def address(self, node: NodeId | None = None) -> str:
         """Return the address of the cluster, or of one server, for a client library of your own.
 
-        For PostgreSQL, MongoDB and Valkey, it is a URL that includes the password.
+        For PostgreSQL, MongoDB and Valkey, it is a URL that includes the password. Valkey runs as a
+        Redis Cluster, so it needs a client that follows redirects, such as redis-py's
+        `RedisCluster.from_url`.
         """
         self.check_running()
         return self._access_to(node).address

@@ -27,7 +27,7 @@ from clusterlab.core.errors import EngineUnavailable, LimitReached, ScenarioErro
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.clients import AdminConnection, Caller, Refused, Session
+from clusterlab.real.clients import AdminConnection, Caller, Refused, Session, decode_value
 from clusterlab.real.cluster import Access, ServerCluster
 from clusterlab.real.ports import HOST, NO_ANSWER, HttpConnection, free_port
 from clusterlab.real.programs import client_program, program
@@ -127,14 +127,14 @@ def encode_base64(text: str) -> str:
 
 
 def decode_base64(text: str) -> str:
-    """Decode a base64 key or value from the gateway."""
-    return base64.b64decode(text).decode()
+    """Decode a base64 key or value from the gateway. Bytes that aren't UTF-8 are escaped."""
+    return base64.b64decode(text).decode(errors="backslashreplace")
 
 
 def value_in(answer: Response) -> Any:
     """Return the value in the response to a read, or None if the key doesn't exist."""
     pairs = answer.get("kvs")
-    return json.loads(decode_base64(pairs[0]["value"])) if pairs else None
+    return decode_value(decode_base64(pairs[0].get("value", ""))) if pairs else None
 
 
 class EtcdSession(Session):
@@ -181,20 +181,26 @@ class EtcdSession(Session):
                 gateway.ask("/kv/txn", {"success": puts}, limit_s)
                 return None
             case CompareAndSet(key=key, expected=expected, new=new):
-                name = encode_base64(key)
-                condition = (
-                    {"key": name, "target": "CREATE", "create_revision": "0"}
-                    if expected is None
-                    else {
-                        "key": name,
-                        "target": "VALUE",
-                        "value": encode_base64(json.dumps(expected)),
-                    }
-                )
-                put = {"requestPut": {"key": name, "value": encode_base64(json.dumps(new))}}
-                body = {"compare": [condition], "success": [put]}
-                return bool(gateway.ask("/kv/txn", body, limit_s).get("succeeded"))
+                return _compare_and_set(gateway, encode_base64(key), expected, new, limit_s)
         raise Refused(f"etcd has no operation {operation!r}")
+
+
+def _compare_and_set(gateway: Gateway, key: str, expected: Any, new: Any, limit_s: float) -> bool:
+    """Replace a value in one transaction. A string also matches the same text without quotes."""
+    put = {"requestPut": {"key": key, "value": encode_base64(json.dumps(new))}}
+
+    def put_if_stored(text: str) -> dict[str, Any]:
+        condition = {"key": key, "target": "VALUE", "value": encode_base64(text)}
+        return {"compare": [condition], "success": [put]}
+
+    body = put_if_stored(json.dumps(expected))
+    if expected is None:
+        body["compare"] = [{"key": key, "target": "CREATE", "create_revision": "0"}]
+    elif isinstance(expected, str) and decode_value(expected) == expected:
+        body["failure"] = [{"requestTxn": put_if_stored(expected)}]
+    answer = gateway.ask("/kv/txn", body, limit_s)
+    nested = (response.get("response_txn", {}) for response in answer.get("responses", ()))
+    return any(result.get("succeeded") for result in (answer, *nested))
 
 
 def make_certificate(openssl: Path, folder: Path) -> None:
@@ -324,7 +330,10 @@ class EtcdCluster(ServerCluster):
             "auth-token": "jwt,sign-method=HS256,priv-key=key,ttl=10000h",
         }
         if self._tls_port and self.scheme == "http":
-            arguments["listen-client-urls"] += f",https://{HOST}:{self._tls_port[name]}"
+            tls_url = f"https://{HOST}:{self._tls_port[name]}"
+            arguments["listen-client-urls"] += f",{tls_url}"
+            # `etcdctl --cluster` takes its certificate to the URLs that the members advertise.
+            arguments["advertise-client-urls"] = tls_url
         command: list[str | Path] = [
             self._program,
             *((*TLS_OPTIONS, "--client-cert-auth") if self._tls_port else ()),

@@ -23,7 +23,7 @@ from clusterlab.core.errors import EngineUnavailable
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.clients import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session, decode_value
 from clusterlab.real.cluster import Access
 from clusterlab.real.etcd import EtcdCluster
 from clusterlab.real.ports import HOST, free_port, get
@@ -60,7 +60,7 @@ class PostgresSession(Session):
         match operation:
             case Get(key=key):
                 rows = self.ask(READ, key, limit_s=end - time.monotonic())
-                return json.loads(rows[0][0]) if rows else None
+                return decode_value(rows[0][0]) if rows else None
             case Put(key=key, value=value):
                 self.ask(WRITE, key, json.dumps(value), limit_s=end - time.monotonic())
                 return None

@@ -93,4 +93,4 @@ class RespConnection:
         text = self._file.read(count + 2)
         if len(text) < count + 2:
             raise ConnectionResetError("the server closed the connection")
-        return text[:-2].decode()
+        return text[:-2].decode(errors="backslashreplace")

@@ -18,7 +18,7 @@ from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.clients import AdminConnection, Caller, Refused, Session
+from clusterlab.real.clients import AdminConnection, Caller, Refused, Session, decode_value
 from clusterlab.real.cluster import Access, ServerCluster, is_true
 from clusterlab.real.ports import HOST, free_port
 from clusterlab.real.programs import client_program, program
@@ -92,7 +92,7 @@ class ValkeySession(Session):
         match operation:
             case Get(key=key):
                 found = connection.ask_connected("GET", key)
-                return None if found is None else json.loads(found)
+                return None if found is None else decode_value(found)
             case Put(key=key, value=value):
                 connection.ask_connected("SET", key, json.dumps(value))
                 if self._wait and (have := self._replica_count(connection)) < self._wait:

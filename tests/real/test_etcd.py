@@ -51,6 +51,21 @@ def test_put_get_and_compare_and_set_work(etcd: EtcdCluster) -> None:
     assert random.getstate() == before, "the user may have seeded it"
 
 
+def test_a_value_that_is_not_json_is_read_and_compared_as_text(etcd: EtcdCluster) -> None:
+    for text in ("hello", ""):
+        run_client(etcd, f"put plain '{text}'")
+        assert etcd.get("plain") == text
+        assert not etcd.compare_and_set("plain", "other", 1)
+        assert etcd.compare_and_set("plain", text, 2)
+        assert not etcd.compare_and_set("plain", "2", 3)
+        assert etcd.get("plain") == 2
+
+
+def test_etcdctl_finds_every_member_of_a_healthy_cluster_healthy(etcd: EtcdCluster) -> None:
+    run_client(etcd, "endpoint health --cluster")  # fails if any member is unhealthy
+    assert len(run_client(etcd, "endpoint status --cluster", "n1").splitlines()) == 3
+
+
 def test_etcdctl_gets_a_stale_serializable_read_from_an_isolated_member(etcd: EtcdCluster) -> None:
     follower = others(etcd, etcd.run_until_leader())[0]
     run_client(etcd, "put seen 1")

@@ -100,6 +100,8 @@ def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() 
             cluster.put(key, [master])
             assert cluster.ask(master, "EXISTS", key) == 1
             assert run_client(cluster, f"get {key}") == f'["{master}"]'
+        run_client(cluster, "set plain hello")
+        assert cluster.get("plain") == "hello"
         with pytest.raises(ScenarioError, match="r1 owns no keys"):
             cluster.key_of("r1")
         assert cluster.ask("m1", "WAIT", 1, 5000) == 1

@@ -16,7 +16,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.clients import Refused, Session
+from clusterlab.real.clients import Refused, Session, decode_value
 from clusterlab.real.ports import HOST, is_closed
 
 Rows: TypeAlias = list[dict[str, Any]]
@@ -176,7 +176,7 @@ class CassandraSession(Session):
             raise
         if isinstance(operation, CompareAndSet):
             return rows[0]["[applied]"]
-        return json.loads(rows[0]["value"]) if rows and rows[0]["value"] else None
+        return decode_value(rows[0]["value"]) if rows and rows[0]["value"] else None
 
     def _connect(self, end: float) -> CqlConnection:
         """Return an open connection. Nothing has been sent yet, so trying again is safe."""

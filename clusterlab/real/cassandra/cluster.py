@@ -28,7 +28,7 @@ from clusterlab.real.cassandra.client import (
     level_problem,
 )
 from clusterlab.real.cassandra.installation import HOME, Installation
-from clusterlab.real.clients import Caller, Refused
+from clusterlab.real.clients import Caller, Refused, decode_value
 from clusterlab.real.cluster import Access, ServerCluster
 from clusterlab.real.ports import HOST, free_port
 
@@ -108,7 +108,7 @@ class CassandraCluster(ServerCluster):
     def stored(self, name: NodeId, key: str) -> Any:
         """Return the value that one node stores for `key`, without contacting other replicas."""
         self._check_up(name)
-        return json.loads(self._admin(name, "stored", key).get(key, "null"))
+        return decode_value(self._admin(name, "stored", key).get(key, "null"))
 
     def ask(self, name: NodeId, query: str, level: str = "ONE", limit_s: float = 20.0) -> Rows:
         """Run any CQL statement with `name` as the coordinator, and return its rows.

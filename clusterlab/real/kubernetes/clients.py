@@ -8,7 +8,7 @@ from typing import Any, TypeAlias, TypeVar
 from clusterlab.core.history import Apply, ForceDelete
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read
-from clusterlab.real.clients import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session, decode_value
 from clusterlab.real.haproxy import WebSession
 from clusterlab.real.kubernetes import manifests
 from clusterlab.real.kubernetes.api import Api, ApiError, Object
@@ -118,4 +118,4 @@ def _config_map(key: str, value: Any) -> Object:
 
 def value_in(config_map: Object | None) -> Any:
     """Return the value stored in a ConfigMap, or None if the ConfigMap doesn't exist."""
-    return None if config_map is None else json.loads(config_map["data"]["value"])
+    return None if config_map is None else decode_value(config_map["data"]["value"])
