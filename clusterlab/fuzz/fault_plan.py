@@ -37,6 +37,8 @@ DELAY_FAULTS = (HoldMessage, ReleaseMessage, DuplicateMessage)
 """The faults with which `LeaderIsolation` and `DelayedMessages` delay a single message."""
 LEADER_FAULTS = (Kill, Restart, Link, Heal, *DELAY_FAULTS)
 """The faults that `LeaderIsolation` injects."""
+SERVERS_MAX = 100
+"""A schedule may set every link's conditions after each `Heal`, so its size is quadratic."""
 
 _SPARES_LONE_SERVER = ContextVar("spares_lone_server", default=False)
 
@@ -69,6 +71,11 @@ def plan_faults(
 
     Each kind of fault has its own random number generator, whose label determines the run.
     """
+    if len(servers) > SERVERS_MAX:
+        raise ScenarioError(
+            f"The fuzzer can check at most {SERVERS_MAX} servers, but this cluster has "
+            f"{len(servers):,}. Use fewer servers, such as 3 or 5, which run many more seeds."
+        )
     until_ms, lost_disks = faults.fault_phase_ms, _lost_disks(faults, crashable)
     random = Random(f"storm {seed}")
     swarm = SwarmConfig.draw(random)

@@ -42,6 +42,9 @@ class _RecentRecording(Recording):
         super().__init__(**meta)
         self.records = _RecentRecords()
 
+    def count_kept(self) -> int:
+        return len(self.records) - self.records.forgotten
+
 
 class EndlessSimulation(Simulation):
     """A simulation whose memory doesn't grow with time, if `take_events` is called regularly."""

@@ -143,6 +143,10 @@ class Recording(Trace):
         self.update_events()
         return seq
 
+    def count_kept(self) -> int:
+        """Return the number of events that are in memory."""
+        return len(self.records)
+
     def __len__(self) -> int:
         return len(self.records)
 

@@ -17,6 +17,7 @@ the node's handler and performs the effects. The state that they work on is in o
 | `recording.py` | the trace |
 | `rewind.py` | the inputs from which a run can be repeated |
 | `pace.py` | playback in real time |
+| `limits.py` | how large a run may get |
 """
 
 import gc
@@ -61,6 +62,7 @@ from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
 from clusterlab.sim.event_queue import EventQueue
 from clusterlab.sim.host import DUE_MS, Channel, Entry, Host, HostEnv
+from clusterlab.sim.limits import CHECK_INTERVAL, check_event_count, check_node_count
 from clusterlab.sim.links import Links, apply_message_fault
 from clusterlab.sim.pace import SimulationPacer, SlowMotion
 from clusterlab.sim.progress import with_progress
@@ -147,6 +149,7 @@ class Simulation(BaseCluster):
         start: bool = True,
     ) -> None:
         nodes = list(nodes)
+        check_node_count(len(nodes))
         super().__init__(nodes, network=network, client=client, seed=seed, speed=speed)
         self.trace.meta["record"] = record
         self.records = self.trace.records
@@ -154,6 +157,7 @@ class Simulation(BaseCluster):
         self._draw = self.random.random
         self.exact_now_ms = 0.0
         self.queue = EventQueue()
+        self._next_size_check = CHECK_INTERVAL  # a value of `queue.count`
         self._record = record
         self.can_rewind = start
         self.journal: list[Input] = []
@@ -688,9 +692,12 @@ class Simulation(BaseCluster):
 
         :meta private:
         """
-        heap, removed = self.queue.heap, self.queue.removed
+        queue = self.queue
+        heap, removed = queue.heap, queue.removed
         record, records = self._record, self.records
         while heap and heap[0][DUE_MS] <= end_ms:
+            if queue.count >= self._next_size_check:
+                self._check_size()
             entry = heappop(heap)
             due_ms, number, host, channel, m, cause, _ = entry
             if removed and number in removed:
@@ -722,6 +729,13 @@ class Simulation(BaseCluster):
             if once:
                 break
         self.trace.update_events()
+
+    def _check_size(self) -> None:
+        """Enforce the limit on events. This happens between steps, so the run can continue."""
+        self.trace.update_events()
+        pending = len(self.queue.heap) + sum(len(host.missed) for host in self.hosts.values())
+        check_event_count(self.trace.count_kept(), pending, self.exact_now_ms)
+        self._next_size_check = self.queue.count + CHECK_INTERVAL
 
     def fire_timer(self, host: Host, timer: Timer, cause: int | None) -> None:
         """Fire a pending timer, and run its handler.
