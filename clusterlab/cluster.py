@@ -67,8 +67,8 @@ class Cluster(BaseCluster):
         nodes: The servers, such as `Raft.group(5)`.
         engine: `"live"` runs each node in its own process, as a Ray actor. `"sim"` simulates all
             nodes in virtual time. The default is the environment variable `CLUSTERLAB_ENGINE`, or
-            else `"live"`, with the simulator as a fallback if Ray can't run or fails to start.
-            On Windows outside WSL, it is `"sim"`.
+            else `"live"`, with the simulator as a fallback if Ray can't run, fails to start or has
+            too little memory for the nodes. On Windows outside WSL, it is `"sim"`.
         seed: The random seed. A simulation with the same seed always gives the same run.
         network: The delay, loss and duplication of every link.
         client: A function that creates a client node from its name and the names of the servers.
@@ -172,23 +172,31 @@ def on_engine(engine: str | None, start: Callable[[str], _T]) -> _T:
     """Call `start` with the engine to use, and return its result.
 
     If neither `engine` nor CLUSTERLAB_ENGINE names an engine and Ray fails, say so and call `start`
-    again with `sim`. Later calls then use the simulator at once.
+    again with `sim`. Later calls then use the simulator at once. If only the memory is too small
+    for these nodes, later calls try Ray again.
     """
     engine = engine or (None if IN_BROWSER else os.environ.get(ENGINE_VARIABLE))
     if engine or default_engine() == "sim":
         return start(engine or "sim")
-    from clusterlab.live.session import is_optional, session  # noqa: PLC0415 - loads on first use
+    from clusterlab.live.machine import NotEnoughMemory  # noqa: PLC0415 - loads on first use
+    from clusterlab.live.session import is_optional, session  # noqa: PLC0415 - likewise
 
+    shortage = None
     if session.failure is None:
         before = is_optional.set(True)
         try:
             return start("live")
+        except NotEnoughMemory as error:
+            shortage = error.reason
         except EngineUnavailable:
             if session.failure is None:  # the nodes are at fault, not Ray
                 raise
         finally:
             is_optional.reset(before)
-    _report_fallback(session.failure)
+    if shortage is None:
+        _report_fallback(session.failure)
+    else:
+        _say(f"Using the simulator, because {shortage}. Your code runs unchanged.")
     return start("sim")
 
 

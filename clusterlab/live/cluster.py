@@ -7,6 +7,7 @@ conditions and reads the nodes' states. It leaves starting and watching the proc
 
 from __future__ import annotations
 
+import math
 import shutil
 import sys
 import tempfile
@@ -102,7 +103,7 @@ class LiveCluster(BaseCluster):
             Operations, notes and faults are always recorded.
 
     Raises:
-        EngineUnavailable: If Ray can't start.
+        EngineUnavailable: If Ray can't start, or the nodes don't fit into the free memory.
     """
 
     engine: ClassVar[str] = "live"
@@ -149,6 +150,8 @@ class LiveCluster(BaseCluster):
         self._ticked = threading.Condition()
         self._end_ms: float | None = None
         self._remains = Remains()
+        if address in (None, "local"):
+            session.check_memory_for(len(nodes) + 1)  # the clients share one more process
         self._stopped = False
         is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
         try:
@@ -174,6 +177,8 @@ class LiveCluster(BaseCluster):
         self._directory = self._make_directory(directory, root)
         self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
         self.machines = Machines.find(address, self._directory, self._sockets, len(nodes))
+        if address not in (None, "local") and self.machines.local in self.machines.for_servers:
+            session.check_memory_for(math.ceil(len(nodes) / len(self.machines.for_servers)) + 1)
         self._collector = Collector(
             self._trace, self.last_statuses, self._wire, TRACE_LIMIT, self.machines.fetch
         )
@@ -509,6 +514,8 @@ class LiveCluster(BaseCluster):
 
     def _add_server(self, node: Node) -> None:
         with self._control_lock:
+            if self.processes.place(node.id) is self.machines.local:
+                session.check_memory_for(1)
             remove_old_files(self._directory, node.id)
             self._supervisor.add_server(node, on_ready=self._register_server)
 

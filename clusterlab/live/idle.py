@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from clusterlab.live.machine import is_alive
 
 SPARES_MAX = 6
-"""The maximum number of idle processes, which use 45 MB each.
+"""The maximum number of idle processes, which each use as much memory as a node.
 
 This is enough for five servers and the clients.
 """

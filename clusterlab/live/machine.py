@@ -14,10 +14,19 @@ from clusterlab.core.errors import EngineUnavailable
 
 MIB = 1 << 20
 MEMORY_WANTED_MIB = 700
+"""The memory for Ray and a small cluster, with a margin."""
+SMALL_CLUSTER_PROCESSES = 6
+"""Five servers, and the process that the clients share."""
+NODE_MIB = 70
+"""The memory that one more process adds, including its share of the driver and of Ray's daemons."""
 MEMORY_VARIABLE = "CLUSTERLAB_MEMORY_MIB"
 _CGROUP_V2_FILES = ("memory.max", "memory.current", "inactive_file")
 _CGROUP_V1_FILES = ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file")
 """A cgroup's limit file, its usage file, and the `memory.stat` key for reclaimable memory."""
+
+
+class NotEnoughMemory(EngineUnavailable):
+    """There is too little free memory for these processes. Fewer may fit."""
 
 
 def available_mib(
@@ -62,20 +71,37 @@ def _groups(root: Path, own: Path) -> Iterator[tuple[Path, tuple[str, str, str]]
 
 def check_memory(available: Callable[[], int] = available_mib) -> None:
     """Raise EngineUnavailable unless there is enough memory for Ray and a small cluster."""
+    _require(MEMORY_WANTED_MIB, available(), "a live cluster")
+
+
+def check_memory_for_processes(count: int, *, starts_ray: bool) -> None:
+    """Raise NotEnoughMemory unless `count` new processes fit, and Ray too if it must be started."""
+    if starts_ray:
+        needed_mib = MEMORY_WANTED_MIB + NODE_MIB * max(0, count - SMALL_CLUSTER_PROCESSES)
+    else:
+        needed_mib = NODE_MIB * count
+    if needed_mib > 0:
+        purpose = "another process" if count == 1 else f"{count:,} new processes"
+        _require(needed_mib, available_mib(), purpose)
+
+
+def _require(needed_mib: int, free: int, purpose: str) -> None:
+    """Compare an estimate with the free memory. The user's setting scales every estimate."""
     try:
-        wanted = int(os.environ.get(MEMORY_VARIABLE, MEMORY_WANTED_MIB))
+        setting = int(os.environ.get(MEMORY_VARIABLE, MEMORY_WANTED_MIB))
     except ValueError:
         raise EngineUnavailable(
             f"{MEMORY_VARIABLE}={os.environ[MEMORY_VARIABLE]!r} is not a number",
             advice="Set it to a size in MiB, such as 500, or unset it.",
         ) from None
-    free = available()
+    wanted = needed_mib * setting // MEMORY_WANTED_MIB
     if free < wanted:
-        raise EngineUnavailable(
-            f"Ray needs about {wanted} MiB of memory for a live cluster and only {max(free, 0)} "
+        raise NotEnoughMemory(
+            f"Ray needs about {wanted:,} MiB of memory for {purpose} and only {max(free, 0):,} "
             "MiB are free",
-            advice="Close other notebooks and programs, or use engine='sim'. To try with "
-            f"less memory, set the environment variable {MEMORY_VARIABLE} to a smaller number.",
+            advice="Use fewer nodes, stop other clusters and programs, or use engine='sim'. To try "
+            f"with less memory, set the environment variable {MEMORY_VARIABLE} to less than "
+            f"{setting}.",
         )
 
 

@@ -17,7 +17,7 @@ import sys
 import threading
 import warnings
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from importlib.machinery import PathFinder
 from pathlib import Path
 from types import SimpleNamespace
@@ -186,6 +186,20 @@ def _init(ray: Any, **options: Any) -> None:
     # Our users kill processes on purpose, and Ray would print a page of logs for each one.
     worker = ray._private.worker
     until_shutdown.enter_context(_with_attribute(worker, "_worker_logs_enabled", value=False))
+
+
+def before_connecting(
+    ray: Any, callback: Callable[[], None]
+) -> contextlib.AbstractContextManager[None]:
+    """Have `ray.init` call back before its last stage, which makes this process a Ray worker."""
+    worker = ray._private.worker
+    connect = worker.connect
+
+    def call_back_and_connect(*arguments: Any, **options: Any) -> Any:
+        callback()
+        return connect(*arguments, **options)
+
+    return _with_attribute(worker, "connect", call_back_and_connect)
 
 
 def _without_uv_hook(ray: Any) -> contextlib.AbstractContextManager[None]:

@@ -39,11 +39,12 @@ from clusterlab._runtime import process_table, temporary
 from clusterlab._runtime.context import Context, dumps_for_tasks
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live.idle import Spares
-from clusterlab.live.machine import check_memory
+from clusterlab.live.machine import check_memory, check_memory_for_processes
 from clusterlab.live.other_callers import calling_first, is_starting_elsewhere
 from clusterlab.live.ray_start import (
     Connection,
     EmulatedMachine,
+    before_connecting,
     connect_to_cluster,
     explain_failure,
     gcs_address,
@@ -103,6 +104,8 @@ class Session:
         self._pid = 0
         self._abandoned = False  # whether an abandoned startup is still in progress
         self._startup: _Startup | None = None  # set until its result has been handled
+        self._worker_pid = 0  # this process, from when it begins to connect until Ray is shut down
+        self._is_exiting = False
         self._daemons: list[subprocess.Popen[bytes]] = []
         self.folder: temporary.TemporaryFolder | None = None
         self._gcs = ""
@@ -148,6 +151,12 @@ class Session:
             self.failure = None
             self.connection = Connection(load_ray())
             self._users.add(user)
+
+    def check_memory_for(self, processes: int) -> None:
+        """Raise NotEnoughMemory unless this machine has room for that many more processes."""
+        ray = load_ray()
+        has_ray = self.owns_ray or ray.is_initialized()
+        check_memory_for_processes(processes - self.spares.count(), starts_ray=not has_ray)
 
     def leave(self, user: _Stoppable) -> None:
         """Unregister `user`.
@@ -337,9 +346,30 @@ class Session:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
         is_starting = self._startup is not None and not self._startup.done.done()
         if is_starting or self._abandoned or self._has_crashed():
-            return  # Ray could keep us waiting, so leave it to the cleanup process
+            self._exit_without_ray()
+            return
         self.end()
         shutdown()  # the program may have started a Ray instance of its own since
+
+    def _exit_without_ray(self) -> None:
+        """Make it safe for Python to exit although Ray is still starting, or has failed.
+
+        A Ray worker has native threads that crash the process if they are running when it exits.
+        So a startup may no longer begin to connect, and one that has begun is waited for and shut
+        down. The earlier stages may hang, and we leave their daemons to the cleanup process.
+        """
+        self._is_exiting = True
+        if self._worker_pid != os.getpid():
+            return
+        if not self._abandoned:
+            self._abandon()
+        with contextlib.suppress(ValueError):  # Ctrl-C ends the wait, and the process with it
+            signal.signal(signal.SIGINT, signal.SIG_DFL)
+        self._await_abandoned()
+
+    def _exit_if_abandoned(self) -> None:
+        if self._abandoned:
+            self._exit_without_ray()
 
     # --- connecting ---
 
@@ -380,10 +410,9 @@ class Session:
             return
         self._notice_other_callers(ray)
         progress(f"connecting to Ray at {address} ...")
+        atexit.register(self._exit_if_abandoned)
         with self._abandoned_if_interrupted(progress):
-            self._finish(
-                _Startup(self._submit(lambda: connect_to_cluster(ray, str(address)))), address
-            )
+            self._finish(self._begin(ray, lambda: connect_to_cluster(ray, str(address))), address)
         if not is_token_used():
             progress(
                 f"Warning: the Ray cluster at {address} doesn't require a token, so anyone "
@@ -409,10 +438,25 @@ class Session:
 
         atexit.register(self._at_exit)
         self.owns_ray = True  # set this first, because startup may be interrupted at any moment
-        self._startup = _Startup(self._submit(start))
+        self._startup = self._begin(ray, start)
         self._pid = os.getpid()
         threading.Thread(target=self._supervise, args=(daemons,), name="ray", daemon=True).start()
         return self._startup
+
+    def _begin(self, ray: Any, start: Callable[[], None]) -> _Startup:
+        """Have the keeper thread run a function that calls `ray.init`."""
+
+        def on_connecting() -> None:
+            self._worker_pid = os.getpid()  # first, so that an exit at this moment can't miss it
+            if self._is_exiting:
+                self._worker_pid = 0
+                raise SystemExit
+
+        def job() -> None:
+            with before_connecting(ray, on_connecting):
+                start()
+
+        return _Startup(self._submit(job))
 
     def _has_crashed(self) -> bool:
         """Whether a daemon of our Ray instance has exited, although Ray wasn't shut down."""
@@ -475,6 +519,7 @@ class Session:
                 if shut_down:
                     shutdown()
             finally:
+                self._worker_pid = 0
                 if folder is not None:
                     folder.remove()  # also kills the daemons of a startup that failed
                 for daemon in daemons:

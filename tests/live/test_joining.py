@@ -52,6 +52,21 @@ class Member(Caller):
         self.send(WORLD, Returned("ok", self.directory.members[-1:]))
 
 
+@pytest.mark.ray
+def test_a_later_server_or_cluster_needs_memory_too(monkeypatch):
+    with Cluster([Member("n1")], engine="live") as cluster:
+        with monkeypatch.context() as full:
+            full.setattr("clusterlab.live.machine.available_mib", lambda: 10)
+            full.setattr("clusterlab.live.idle.Spares.count", lambda *_, **__: 0)
+            with pytest.raises(ScenarioError, match="70 MiB of memory for another process"):
+                cluster.add_server(Member("n2"))
+            with pytest.raises(ScenarioError, match="140 MiB of memory for 2 new processes"):
+                Cluster([Member("n1")], engine="live")
+        assert cluster.servers == ("n1",)
+        cluster.add_server(Member("n2"))
+        cluster.run_until(lambda: "n2" in cluster.state("n2")["known"])
+
+
 @pytest.mark.parametrize("engine", ["sim", pytest.param("live", marks=pytest.mark.ray)])
 def test_a_server_joins_and_its_effects_are_printed_saved_and_replayed(engine, capsys):
     with Cluster([Member("n1")], engine=engine) as cluster:

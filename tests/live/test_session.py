@@ -64,7 +64,9 @@ class FakeRay(types.ModuleType):
             ray_constants=types.SimpleNamespace(
                 ENABLE_RAY_CLUSTER=True, RAY_ENABLE_UV_RUN_RUNTIME_ENV=True
             ),
-            worker=types.SimpleNamespace(global_worker=types.SimpleNamespace(node=None)),
+            worker=types.SimpleNamespace(
+                global_worker=types.SimpleNamespace(node=None), connect=lambda: None
+            ),
             services=types.SimpleNamespace(
                 canonicalize_bootstrap_address=lambda address: address, start_api_server=None
             ),
@@ -484,6 +486,40 @@ def test_an_interrupt_during_exit_leaves_nothing_running(
     assert not directory.exists()
 
 
+@pytest.mark.parametrize("is_connecting", [False, True])
+def test_python_never_exits_while_an_abandoned_start_is_connected(fake, monkeypatch, is_connecting):
+    """Ray's native threads would end the program with a segmentation fault."""
+    reached, go_on, connected = threading.Event(), threading.Event(), []
+
+    def stall() -> None:
+        reached.set()
+        assert go_on.wait(60)
+
+    def init(**_: Any) -> None:
+        if not is_connecting:
+            stall()
+        fake._private.worker.connect()
+        connected.append(True)
+
+    fake._init, fake._private.worker.connect = init, stall
+    session, before = Session(), signal.getsignal(signal.SIGINT)
+    with monkeypatch.context() as impatient:
+        impatient.setattr(module, "START_LIMIT_S", 0.01)
+        with pytest.raises(EngineUnavailable, match="did not start"):
+            session.join(User(), None, quiet)
+    assert reached.wait(60)
+    if is_connecting:
+        threading.Timer(0.05, go_on.set).start()
+    try:
+        session._at_exit()
+    finally:
+        signal.signal(signal.SIGINT, before)
+    assert fake.ended == is_connecting
+    go_on.set()
+    session._await_abandoned()
+    assert bool(connected) == is_connecting
+
+
 def test_missing_ray_gives_installation_instructions(replace_ray: Any) -> None:
     replace_ray(None)
     with pytest.raises(EngineUnavailable, match=r"pip install .*ray.*engine='sim'"):
@@ -746,6 +782,19 @@ def test_clusters_continue_in_the_simulator_and_ray_is_tried_once(
     assert notice.startswith("Using the simulator, because")
     assert "The raylet timed out. See its log.). To find the cause" in notice
     assert len(fake.options) == 1
+
+
+def test_nodes_that_do_not_fit_into_memory_are_simulated_or_refused(
+    fake, unnamed, monkeypatch, capsys
+):
+    monkeypatch.setattr(machine, "available_mib", lambda: 2048)
+    assert Cluster(Raft.group(100)).engine == "sim"
+    assert "for 101 new processes and only 2,048 MiB are free" in capsys.readouterr().err
+    with pytest.raises(EngineUnavailable, match="Use fewer nodes"):
+        Cluster(Raft.group(100), engine="live")
+    assert not fake.options, "Ray wasn't even started"
+    Cluster(Raft.group(5))
+    assert len(fake.options) == 1, "a smaller cluster still tries Ray"
 
 
 @pytest.mark.usefixtures("unnamed")
