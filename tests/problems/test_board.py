@@ -2,7 +2,8 @@
 
 import json
 import re
-from itertools import combinations_with_replacement
+from contextlib import suppress
+from itertools import combinations_with_replacement, product
 from random import Random
 
 import pytest
@@ -190,6 +191,10 @@ def test_votes_are_read_as_people_write_them(rows):
         ("raft", ["1 " * 9_999], "at most 5,000 characters"),
         ("raft", ["1 1 2\n\n1 1"], "An empty line"),
         ("raft", ["1\t2\t3\n1\t1\t2\n1\t1\t\n1\t\t"], "a header or a log"),
+        ("raft", ["| 1 | 2 |\n| 1 | 1 |\n| 1 |"], "a header or a log"),
+        ("raft", ["1 1 1 2", "2 1 1", "3 1"], "first column"),
+        ("raft", ["n | 1 | 2\nS1 | 1 | 1\nS2 | 1"], "start it with “index”"),
+        ("paxos", ["1,2,3\n3,2,X\n3,2,X"], "a header or a vote"),
         ("raft", ["     10 11 12\nS1:  3\nS2:     3  4\nS3:  3  3  5"], "no gaps"),
         ("raft", ["S1: 1  1  2\nS2: 1     2"], "no gaps"),
         ("raft", ["Figure 8(d)"], "The examples are “Figure 8”"),
@@ -230,7 +235,6 @@ def test_a_mistake_says_what_to_type(protocol, rows, words):
         ("raft", "S1: 1\n>S2 (partitioned): 1"),
         ("raft", "S1: 1\n>S2 (term 3): 1"),
         ("raft", "S1 (leader, term 2): 1 2\n>S2 (leader, term 2): 1 2"),
-        ("raft", "1 1 1 2\n>2 1 1\n3 1"),
         ("raft", "S1: 1\n>1 1\nS3: 1"),
         ("paxos", ">A1 and A2: (1, x)\nA3: -"),
         ("paxos", "A1: 1\nA2: 1\n>P1: (1, x)"),
@@ -243,6 +247,62 @@ def test_a_line_outside_the_grammar_is_quoted_beside_the_form(protocol, text):
     (line,) = re.findall("(?m)^>(.*)", text)
     with pytest.raises(ScenarioError, match=f"“{re.escape(line)}”.* as in “"):
         analyze(protocol, text.replace(">", ""))
+
+
+ROW_FORMATS = {
+    "markdown": lambda cells: f"| {' | '.join(cells)} |",
+    "tabs": "\t".join,
+    "commas": ",".join,
+    "semicolons": ";".join,
+    "spaces": " ".join,
+}
+
+
+@pytest.mark.parametrize("join", ROW_FORMATS.values(), ids=ROW_FORMATS)
+@pytest.mark.parametrize("names", ["1 2 3", "0 1 2", "3 1 2", "1 2 4", "11 12 13"])
+@pytest.mark.parametrize("logs", [("1 1 2", "1 1", "1"), ("5 5", "5 6", "5"), ("4", "4", "")])
+def test_a_table_s_row_numbers_are_never_terms(join, names, logs):
+    rows = [[name, *log.split()] for name, log in zip(names.split(), logs, strict=True)]
+    with pytest.raises(ScenarioError, match=r"first column .* put a colon|a header or a log"):
+        analyze("raft", "\n".join(map(join, rows)))
+    expected = read_position("raft", logs).logs
+    as_advised = [f"{name}: {join(log) if log else ''}" for name, *log in rows]
+    assert read_position("raft", ["\n".join(as_advised)]).logs == expected
+    for corner, start in product(([], [""], ["#"], ["index"], ["server"]), (0, 1)):
+        header = [*corner, *(str(start + at) for at in range(max(2, len(expected[0]))))]
+        with suppress(ScenarioError):
+            text = "\n".join(map(join, [header, *rows]))
+            assert read_position("raft", [text]).logs == expected, text
+
+
+@pytest.mark.parametrize("join", ROW_FORMATS.values(), ids=ROW_FORMATS)
+@pytest.mark.parametrize("start", [0, 1])
+@pytest.mark.parametrize("header", ["", "ballot value", "# promised value", "_ ballot value"])
+def test_a_table_s_row_numbers_are_never_ballots(join, start, header):
+    votes = enumerate((["1", "X"], ["1", "X"], ["-", "-"]), start)
+    rows = [header.split()] * bool(header) + [[str(number), *vote] for number, vote in votes]
+    with pytest.raises(ScenarioError, match="colon" if "#" not in header else "can't read"):
+        analyze("paxos", "\n".join(map(join, rows)))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "rows", "cells"),
+    [
+        ("raft", ["1 2\n1 1\n1"], ["1 2", "1 1", "1"]),
+        ("raft", ["1,2\n1,2\n1"], ["1 2", "1 2", "1"]),
+        ("raft", ["1: 2 3\n2: 2"], ["2 3", "2"]),
+        ("raft", ["1\n2\n3"], ["1", "2", "3"]),
+        ("raft", ["1,1\n2,2\n2"], ["1 1", "2 2", "2"]),
+        ("raft", ["S1: 1 1\nS2: 2 2\nS3: 3"], ["1 1", "2 2", "3"]),
+        ("raft", [[1, 1], [2, 2], [3]], ["1 1", "2 2", "3"]),
+        ("raft", ["i | 1 | 2\nS1 | 1 | 1\nS2 | 1"], ["1 1", "1"]),
+        ("paxos", ["1 1 X", "2 2 Y", "3 - -"], ["1 1 X", "2 2 Y", "3 - -"]),
+        ("paxos", ["3,2,X\n2,2,X\n1,,"], ["3 2 X", "2 2 X", "1 - -"]),
+        ("paxos", ["promised,ballot,value\n1,1,X\n2,2,Y"], ["1 1 X", "2 2 Y"]),
+    ],
+)
+def test_rows_that_only_resemble_numbered_ones_are_read(protocol, rows, cells):
+    assert [*map(" ".join, read_position(protocol, rows).cells())] == cells
 
 
 def test_a_server_that_is_down_neither_votes_nor_wins():
@@ -260,7 +320,10 @@ def test_a_server_that_is_down_neither_votes_nor_wins():
         ("S1 (leader, term 2): 1 2 4; S2: 1 2; S3: 1 2", False, "has stepped down"),
         ("S1 (leader, term 2): 1 2; S2: 1 2 2; S3: 1", False, "which S1 lacks"),
         ("S1 (leader, term 4): 1 1; S2: 1 1 2; S3: 1 1 2", None, "fits S1 (leader, term 4)"),
-        ("Leader: 1 1; S2: 1 1 2; S3: 1 1 2", None, "fits Leader"),
+        ("Leader: 1 1; S2: 1 1 2; S3: 1 1 2", True, "Leader can't be the latest leader"),
+        ("S1 (leader): 1 / S2: 1 2 / S3: 1 2", True, "can have led term 1"),
+        ("S1: 1 2; S2: 1 2; S3: 1 2; S4: 1; S5 (leader, term 1): 1 1", True, "S5 leads term 1"),
+        ("S1 (leader): -; S2: 1 2; S3: 1 2", None, "fits S1 (leader)"),
         ("S1: 1; S2 (leader, term 1): 1; S3: -", True, "S2 leads term 1"),
         ("S1: 1 1; S2: 1; S3: 1; S2 is the leader in term 5", True, "S2 leads term 5"),
         ("S1 (old leader, down): 2; S2 (leader): 3; S3: -", True, "S2 leads term 3"),

@@ -4,8 +4,8 @@ import re
 from collections.abc import Sequence
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.problems.board.raft_history import Log
-from clusterlab.problems.board.rows import BLANK, TERM_MAX, Notation, Row, read_rows
+from clusterlab.problems.board.raft_history import Log, malformation
+from clusterlab.problems.board.rows import BLANK, TERM_MAX, Layout, Notation, Row, counts, read_rows
 
 # --- Raft ---
 
@@ -13,7 +13,10 @@ ENTRIES_MAX = 15
 _TITLE = re.compile(
     r"(?i)(?:raft )?(?:logs?|terms|entries)(?:[ (]+(?:terms?|entr(?:y|ies)|of|each|only)\)?)*"
 )
-_INDEXES = re.compile(r"(?i)(?:(?:log|index(?:es)?|idx|entry|slot|position)(?![a-z])|[^a-z])+")
+_INDEXES = re.compile(
+    r"(?i)(?:(?:log|index(?:es)?|indices|idx|i|entry|slot|pos(?:ition)?|row|col(?:umn)?|no|nr|number)"
+    r"(?![a-z])|[^a-z])+"
+)
 _PAIRS = re.compile(r"(?:\w+ *= *)?\[?(?:\(\d+, *\d+\)[,\s]*){2,}\]?\s*")
 """These may be several logs, or a single one with an index beside each term."""
 _COMMAND = r"(?![tT](?:erm)?=?\d)[A-Za-z](?:[\w=←+]|<-)*"
@@ -26,17 +29,31 @@ _ENTRY = re.compile(
 
 def _is_log_header(text: str) -> bool:
     numbers = [*map(int, re.findall("[0-9]+", text))]
-    counts = numbers[1:] and numbers == [*range(numbers[0], numbers[0] + len(numbers))]
-    return bool(_TITLE.fullmatch(text) or (counts and _INDEXES.fullmatch(text)))
+    return bool(_TITLE.fullmatch(text) or (counts(numbers) and _INDEXES.fullmatch(text)))
+
+
+def _may_be_numbered_logs(rows: list[list[int]], layout: Layout, _header: str) -> bool:
+    """Logs that can occur hardly ever all start differently, so refusing them costs little."""
+    firsts = [row[0] for row in rows]
+    if layout == "table":
+        return True
+    if not any(row[1:] for row in rows):
+        return False
+    if layout == "lines":
+        return counts(sorted(firsts)) or bool(malformation([""] * len(rows), [*map(tuple, rows)]))
+    decreases = any(row[1] < row[0] for row in rows if row[1:])
+    return counts(firsts) and firsts[0] <= 1 and (decreases or (layout == "list" and len(rows) > 2))
 
 
 RAFT = Notation(
     "server",
+    "log",
     "n",
     "Give each server a line with only the term of each entry, separated by spaces, as in "
     "“S1: 1 1 2”, “S2 (down): 1 1” or “S3: -”.",
     re.compile(rf"(?i){BLANK}|t\d+\b(?! *:)"),
     _is_log_header,
+    _may_be_numbered_logs,
 )
 
 
@@ -51,15 +68,11 @@ def read_logs(given: Sequence[object]) -> tuple[list[Row], list[Log], list[str]]
     logs = [*map(_log, terms)]
     _refuse_gaps(rows)
     indexes = re.findall("[0-9]+", header)
-    is_bare = all(row.state == row.line for row in rows)
-    is_numbered = is_bare and all(log[:1] == (n,) for n, log in enumerate(logs, 1))
     for row, log in zip(rows, logs, strict=True):
         if indexes and len(log) > len(indexes):
             raise RAFT.refusal(row.line, "It has more entries than the header has indexes.")
         if max(map(len, logs)) == 1 and row.state.isdigit() and log[0] > 10 and not indexes:
             raise RAFT.refusal(row.line, f"If that is a single term, write “t{log[0]}”.")
-        if is_numbered and log[1:] and log[1] < log[0]:
-            raise RAFT.refusal(row.line, f"If {log[0]} is the server's number, add a colon.")
     if indexes and indexes[0] != "1":
         remarks.append(f"The board counts from 1, so your index {indexes[0]} is its entry 1.")
     if (leaders := [row for row in rows if row.role == "leader"])[1:]:
@@ -86,11 +99,11 @@ def _terms_only(rows: list[Row]) -> tuple[list[Row], list[str]]:
     if len(shapes) != 1 or shapes == {(False, False)} or max(map(len, logs)) < 2:
         return rows, []
     ((is_pair, has_commands),) = shapes
-    counts = [all(e[c] == str(n) for log in logs for n, e in enumerate(log, 1)) for c in (0, 1)]
-    if any(counts) != is_pair:
+    is_index = [all(e[c] == str(n) for log in logs for n, e in enumerate(log, 1)) for c in (0, 1)]
+    if any(is_index) != is_pair:
         line = max(rows, key=lambda row: len(row.state)).line
         raise RAFT.refusal(line, "It isn't clear which numbers are terms, and which are indexes.")
-    column, commands = int(counts[0]), dict[tuple[int, str], str]()
+    column, commands = int(is_index[0]), dict[tuple[int, str], str]()
     for row, log in zip(rows, logs, strict=True):
         for index, entry in enumerate(log, 1):
             if commands.setdefault((index, entry[column]), entry[2]) != entry[2]:
@@ -195,6 +208,10 @@ def _words(text: str) -> tuple[str, list[str]]:
 
 def _columns(header: str) -> str:
     """Return the fields in a header's order, or "" if it is no header."""
+    if header.lower().startswith(
+        ("#", "number")
+    ):  # the title of the rows' numbers, not of a ballot
+        return ""
     kinds, _ = _words(re.sub(r"(?i)\(n, *v\)", "", header))
     columns = re.sub("(?<=[PA])b+", "", kinds).replace("b", "A")
     if "A" not in columns or "V" not in columns:  # one title covers the whole vote
@@ -202,13 +219,29 @@ def _columns(header: str) -> str:
     return columns if sorted(columns) in ([*"APV"], [*"AV"]) else ""
 
 
+def _may_be_numbered_votes(rows: list[list[int]], layout: Layout, header: str) -> bool:
+    """Promises often differ, so they are suspect only if they rise, or lie below their votes."""
+    firsts = [row[0] for row in rows]
+    if header or layout == "brackets":  # `_vote` holds each row to the header's columns
+        return False
+    is_below_vote = any(row[0] < row[1] for row in rows if row[1:])
+    is_counting = counts(firsts) and firsts[0] <= 1
+    if layout == "list":
+        return is_counting and is_below_vote
+    if layout == "table":
+        return is_below_vote or firsts == sorted(firsts)
+    return is_below_vote or (is_counting and any(row[1:] for row in rows))
+
+
 PAXOS = Notation(
     "acceptor",
+    "vote",
     "a",
     "Give each acceptor a line with its promised ballot, its accepted ballot and its value, as in "
     "“A1: 3 2 Ada”, “A2 (down): 2 2 Ada” or “A3: 3 - -”.",
     re.compile("(?i)" + "|".join(_KINDS[kind] for kind in "_VPAb") + "|highest|last"),
     lambda text: not text or _columns(text),
+    _may_be_numbered_votes,
 )
 
 
@@ -226,6 +259,10 @@ def _vote(row: Row, columns: str) -> tuple[str, str, str]:
         cells = dict(zip(columns, words, strict=False))
         promise = f"promised {cells.get('P', '-')}" if "P" in columns else ""
         kinds, words = _words(f"{promise} accepted {cells.get('A', '-')} {cells.get('V', '-')}")
+    elif columns and re.fullmatch("[n0x_]+", kinds):
+        raise PAXOS.refusal(
+            row.line, "It has more cells than the header. If one numbers the rows, add a colon."
+        )
     elif kinds in ("nn", "xn") and re.fullmatch(r"[(\[<⟨].*[)\]>⟩]", row.state):
         kinds, words = f"A{kinds}", ["accepted", *words]
     match = next(filter(None, (state.fullmatch(kinds) for state in _STATES)), None)

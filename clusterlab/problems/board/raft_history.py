@@ -92,10 +92,14 @@ def second_leader(names: Sequence[str], logs: Sequence[Log]) -> str:
 
 
 class HistorySearch:
-    """The search for a history of logs that pass `malformation` and `second_leader`."""
+    """The search for a history of logs that pass `malformation` and `second_leader`.
 
-    def __init__(self, logs: Sequence[Log]) -> None:
-        self._logs, self._size = tuple(logs), len(logs)
+    A `deposed` server leads the term of its last entry, and takes no part in any later one. With
+    such a server, finding nothing proves nothing.
+    """
+
+    def __init__(self, logs: Sequence[Log], deposed: int | None = None) -> None:
+        self._logs, self._size, self._deposed = tuple(logs), len(logs), deposed
         self._used = {term for log in logs for term in log}
         self._failed: set[tuple[int, tuple[Log, ...]]] = set()
         self._lost_elections: list[tuple[int, int, Log, list[Log]]] = []
@@ -151,8 +155,12 @@ class HistorySearch:
     def _ahead(self, fixed: _Fixed, log: Log) -> list[Log]:
         return [other for other in fixed if other and rank(other) > rank(log)]
 
-    def _can_win(self, fixed: _Fixed, log: Log) -> bool:
-        return self._size - len(self._ahead(fixed, log)) >= majority(self._size)
+    def _is_cut_off(self, server: int, term: int) -> bool:
+        return server == self._deposed and term > rank(self._logs[server])[0]
+
+    def _can_win(self, fixed: _Fixed, log: Log, term: int) -> bool:
+        reachable = tuple(own for s, own in enumerate(fixed) if not self._is_cut_off(s, term))
+        return len(reachable) - len(self._ahead(reachable, log)) >= majority(self._size)
 
     def _led_by(
         self, fixed: _Fixed, term: int, leader: int, before: Log, after: Log
@@ -161,7 +169,10 @@ class HistorySearch:
         writes = {
             server: log
             for server, log in enumerate(fixed)
-            if log and server != leader and has_prefix(after, log)
+            if log
+            and server != leader
+            and has_prefix(after, log)
+            and not self._is_cut_off(server, term)
         }
         earlier = [None if server in writes else log for server, log in enumerate(fixed)]
         earlier[leader] = before
@@ -172,9 +183,11 @@ class HistorySearch:
         tip = max((log for log in fixed if log), key=rank)
         base = _before(tip, term)
         bases = [base] if term in self._used else [base, *self._with_lost_entry(base, term)]
+        holders = [server for server, log in enumerate(fixed) if log == tip]
+        leader = max(holders, key=lambda server: server == self._deposed)
         for before in bases:
-            step, earlier = self._led_by(fixed, term, fixed.index(tip), before, tip)
-            if self._can_win(earlier, before):
+            step, earlier = self._led_by(fixed, term, leader, before, tip)
+            if self._can_win(earlier, before, term):
                 yield step, earlier
             else:
                 ahead = sorted(self._ahead(earlier, before), key=rank)
@@ -183,7 +196,7 @@ class HistorySearch:
     def _spreaders(self, fixed: _Fixed, term: int) -> Iterator[tuple[Term, _Fixed]]:
         """Yield the ways in which a leader without entries of its own can free a server."""
         logs = [*dict.fromkeys(log for log in fixed if log)]
-        winners = [log for log in logs if self._can_win(fixed, log)]
+        winners = [log for log in logs if self._can_win(fixed, log, term)]
         for log in winners:
             step, earlier = self._led_by(fixed, term, fixed.index(log), log, log)
             if step.writes:
@@ -197,7 +210,7 @@ class HistorySearch:
             if freed < 2 or any(has_prefix(log, prefix) for log in winners):
                 continue
             for log in self._with_lost_entry(prefix, term):
-                if self._can_win(fixed, log):
+                if self._can_win(fixed, log, term):
                     self._tried_lost_entries = True
                     # Two such entries might also share a log, which isn't tried.
                     self.is_complete &= all(other[-1] in self._used for other in logs)

@@ -86,6 +86,9 @@ class RaftPosition(Position):
             noted = self._with_leaders(terms) if terms is not None else None
             run = RaftRun(self.names, [()] * len(self.logs), noted or terms or ())
             if run.logs() == self.logs and noted is None:
+                if answer := self._as_deposed_leader():
+                    self.possible = True
+                    return answer
                 notes = join_with_and(self.labels[server] for server in self._leaders)
                 self.possible = None
                 reason = (
@@ -102,6 +105,25 @@ class RaftPosition(Position):
             else:
                 self.possible, reason = None, UNDECIDED
         return Answer(POSSIBLE, VERDICTS[self.possible], reason, runs)
+
+    def _as_deposed_leader(self) -> Answer | None:
+        """Find a history in which the noted leader still leads, unaware of a later term."""
+        (server, row), *others = self._leaders.items()
+        if others or server in raft_future.electable(self.logs):
+            return None
+        terms = HistorySearch(self.logs, deposed=server).history() or []
+        run = RaftRun(self.names, [()] * len(self.logs), terms, deposed=server)
+        node = run.node(row.name)
+        term = node.current_term
+        if run.logs() != self.logs or node.role != LEADER or row.term not in (None, term):
+            return None
+        reason = (
+            f"{row.name} can't be the latest leader, because too many logs are more up to date. "
+            f"But it can have led term {term}, and not have heard of a later term. "
+            + self._summary(terms)
+        )
+        verdict = f"Yes, but {row.name} has been deposed."
+        return Answer(POSSIBLE, verdict, reason, {"Replay this history": run})
 
     def _false_note(self) -> str:
         """Say why a server can't be the leader of the term in its note, or return ""."""

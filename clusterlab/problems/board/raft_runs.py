@@ -50,7 +50,10 @@ def servers_with(names: Sequence[NodeId], logs: Sequence[Log]) -> list[TextbookR
 
 
 class RaftRun(Run):
-    """A run that starts from given logs, and goes through the given terms."""
+    """A run that starts from given logs, and goes through the given terms.
+
+    A `deposed` server is asked for its vote only if a candidate can't win without it.
+    """
 
     def __init__(
         self,
@@ -58,9 +61,10 @@ class RaftRun(Run):
         logs: Sequence[Log],
         terms: Sequence[Term],
         down: Sequence[int] = (),
+        deposed: int | None = None,
     ) -> None:
         super().__init__(servers_with(names, logs))
-        self._down = down
+        self._down, self._deposed = down, deposed
         for server in down:
             self.kill(names[server])
         self.say("The servers start with these logs." if any(logs) else "All logs start empty.")
@@ -96,9 +100,8 @@ class RaftRun(Run):
             self.drop_all()
             self.tick()
             self.fire(candidate, "ElectionTimeout")
-        able = [
-            self.servers[s] for s in voters(self.logs(), self.servers.index(candidate), self._down)
-        ]
+        willing = voters(self.logs(), self.servers.index(candidate), self._down)
+        able = [self.servers[s] for s in sorted(willing, key=lambda s: s == self._deposed)]
         others = [name for name in able if name != candidate][: self.node(candidate).quorum - 1]
         for voter in others:
             self.pass_on(candidate, voter)

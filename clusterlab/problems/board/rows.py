@@ -13,8 +13,8 @@ import re
 import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from itertools import zip_longest
-from typing import NamedTuple
+from itertools import pairwise, zip_longest
+from typing import Literal, NamedTuple, TypeAlias
 from urllib.parse import urlencode
 
 from clusterlab.core.errors import ScenarioError
@@ -39,7 +39,7 @@ _NOTE = re.compile(
 """As in `(leader, down)`, `<- down`, or a table's cell that says `down`."""
 _REMARK = re.compile(rf"(?i)([\w, ]+?) (?:is|are|has|have) (?:the )?({_NOTES})\.?")
 _NAME = re.compile(
-    r"(?i)\([a-z]\)|[a-z0-9][.)](?!\S)|\(\d\)(?! *\()|\d(?=:(?!\d))"  # as in a numbered list
+    r"(?i)\([a-z]\)|[a-z0-9][.)](?!\S)|\(\d\)(?! *\()|\d+(?=:(?!\d))"  # as in a numbered list
     rf"|(?:old|new) leader|(?:{_NOUN}|log) (?:\d+|[a-z])\b|[a-z]+ (?:\d+|[a-z])(?=:)"
     r"|[^\W\d_]+(?:[-_]?\d+|[-_][a-z])?(?![^\W_])"  # S1, node-1 or Ada
 )
@@ -68,6 +68,11 @@ _SEPARATORS = (
 """What may separate the rows of a position that is on a single line."""
 _BULLET = re.compile(r"^(?:[-*•]|\d[.)]) +(?=[A-Za-z]+ ?\w? *[:(])")
 """The mark of a list's item that also has a name."""
+_FIRST_NUMBER = re.compile(r"\[?\d{1,9}(?![\w.:])")
+
+Layout: TypeAlias = Literal["brackets", "list", "lines", "table"]
+"""How rows were given: each in brackets, as arguments or on one line, on a line each with spaces,
+or in cells. The later ones are more likely to have been pasted with their row numbers."""
 
 
 class Row(NamedTuple):
@@ -102,6 +107,7 @@ class Notation(NamedTuple):
     """How the rows of one protocol are written."""
 
     noun: str
+    state: str
     letter: str
     """The start of a name that the board makes up."""
     form: str
@@ -109,6 +115,8 @@ class Notation(NamedTuple):
     keyword: re.Pattern[str]
     """Matches a word that starts a state, and so isn't a name."""
     is_header: Callable[[str], object]
+    may_be_numbered: Callable[[list[list[int]], Layout, str], bool]
+    """Given each unnamed row's numbers and the header, whether the first may name the row."""
 
     def refusal(self, line: str, reason: str = "") -> ScenarioError:
         """Return an error that quotes a line, and shows the form."""
@@ -136,16 +144,79 @@ def read_rows(given: Sequence[object], notation: Notation) -> tuple[str, list[Ro
     if (unnamed := [row for row in rows if not row.name]) and is_one_text:
         if len(unnamed) < len(rows) or re.search(r"\d", header):
             raise notation.refusal(unnamed[0].line, "It needs a name.")
-        first = unnamed[0].line
-        is_counting = re.fullmatch(r"\d+(?:\t\d+|(?:[ ,;|]+\d+){2})[\d\s,;|]*", first.strip("| "))
-        if is_counting and "\n" in str(given[0]) and rows[1:] and notation.is_header(first):
-            raise notation.refusal(first, "It may be a header or a log, so give each row a name.")
         if not all(_has_content(line) or _RULE.fullmatch(line.strip()) for line in lines):
             raise ScenarioError(
                 f"An empty line may or may not stand for one {notation.noun}. Delete it, or type "
                 f"“-” in it. {notation.form}"
             )
-    return header, _with_remarks(_with_names(rows, notation), remarks, notation)
+    if rows[1:] and len(unnamed) == len(rows):
+        layout = _layout(rows, typed, has_lines=is_one_text and "\n" in str(given[0]).strip())
+        _refuse_index_row(rows, layout, notation)
+        _refuse_row_numbers(rows, layout, header, notation)
+    named = _with_remarks(_with_names(rows, notation), remarks, notation)
+    if rows[1:]:
+        _refuse_titled_index_row(rows, notation)
+    return header, named
+
+
+def counts(numbers: Sequence[int]) -> bool:
+    """Whether there are several numbers, and each is one more than the one before it."""
+    return len(numbers) > 1 and all(b == a + 1 for a, b in pairwise(numbers))
+
+
+def _numbers(row: Row) -> list[int]:
+    """Return the numbers in a row's state, with 0 for each dash."""
+    return [int(digits or 0) for digits in re.findall(r"(\d{1,9})|[-–—]", row.state)]
+
+
+def _layout(rows: Sequence[Row], lines: Sequence[str], *, has_lines: bool) -> Layout:
+    if all(row.state.startswith("[") for row in rows):
+        return "brackets"
+    separator = r"[\t|│,;]" if has_lines else r"[\t|│]"
+    if any(re.search(separator, _NOTE.sub("", line).lstrip("\t")) for line in lines):
+        return "table"
+    return "lines" if has_lines else "list"
+
+
+def _refuse_index_row(rows: Sequence[Row], layout: Layout, notation: Notation) -> None:
+    """Refuse unnamed rows if the first one may hold the indexes of the columns."""
+    first, *others = map(_numbers, rows)
+    is_counting = counts(first) and re.fullmatch(r"[\d\s,;|_]+", rows[0].state)
+    if layout not in ("lines", "table") or not is_counting:
+        return
+    # "1 2" is a common log, so it takes more evidence: a full grid, or numbered rows below it.
+    width, column = max(map(len, others)), [row[0] for row in others if row]
+    is_grid = layout == "table" and len({row.line.count(",") for row in rows}) == 1
+    has_numbers = len({*column}) == len(others) > 2 or (width == 3 and counts(column))
+    if len(first) > 2 or has_numbers or (is_grid and width <= 2):
+        reason = f"It may be a header or a {notation.state}, so give each row a name."
+        raise notation.refusal(rows[0].line, reason)
+
+
+def _refuse_titled_index_row(rows: Sequence[Row], notation: Notation) -> None:
+    """Refuse a first row such as `n | 1 | 2` above numbered names, since `n` may be a title."""
+    first, *others = rows
+    is_title = first.name.isalpha() and _stem(first.name) and not first.note
+    is_odd = is_title and ":" not in first.line and all(row.name[-1:].isdigit() for row in others)
+    if is_odd and counts(_numbers(first)):
+        reason = f"If it is a header, start it with “index”. If not, write “{first.name}:”."
+        raise notation.refusal(first.line, reason)
+
+
+def _refuse_row_numbers(
+    rows: Sequence[Row], layout: Layout, header: str, notation: Notation
+) -> None:
+    """Refuse unnamed rows if their first column may hold the servers' numbers."""
+    if not all(_FIRST_NUMBER.match(row.state) for row in rows):
+        return
+    numbers = [*map(_numbers, rows)]
+    firsts = [row[0] for row in numbers]
+    if len({*firsts}) == len(rows) and notation.may_be_numbered(numbers, layout, header):
+        raise notation.refusal(
+            rows[0].line,
+            f"The first column ({', '.join(map(str, firsts))}) may be the {notation.noun}s' "
+            "numbers. If it is, put a colon and a space after each. If not, name each row.",
+        )
 
 
 def _with_remarks(
@@ -189,6 +260,8 @@ def _without_headers(
     """Return the titles in the last header, without the column of names, and the other rows."""
     header, has_name_column = "", False
     while rows[1:] and not _NUMBERED.match(text := _cells(rows[0].line)):
+        if rows[0].name.isdigit():  # “1: 2 3” is a server's row, although it counts
+            break
         corner = _CORNER.match(text)
         titles = _STATUS_COLUMN.sub("", text[corner.end() if corner else 0 :]).strip(" \t|,;:_")
         first, second = (row.name.partition(" ") for row in rows[:2])
