@@ -7,6 +7,7 @@ and its template name stay the same.
 
 import os
 import tempfile
+import time
 import zipfile
 from collections.abc import Callable
 from html import escape
@@ -25,6 +26,8 @@ DECK, MODEL = 1_734_902_201, 1_734_902_202
 FRONT = '{{question}}<p style="color: gray">{{topic}}</p>'
 BACK = '{{question}}<hr id="answer">{{answer}}<p>{{picture}}</p>'
 STYLE = ".card { font: 18px/1.4 sans-serif; max-width: 40em; margin: auto } img { max-width: 100% }"
+EPOCH_S = 1_577_836_800
+"""The start of 2020, which is years before anybody can have edited a card."""
 FAULTS = ("kill", "partition", "isolate", "pause", "link", "skew")
 
 
@@ -41,8 +44,8 @@ def write_deck(
         path: The file to write.
         about: A topic or question name. The default is all questions.
         on_progress: Receives progress messages.
-        timestamp: The notes' modification time, in seconds since the epoch. The default is now,
-            because Anki only updates a note if the imported one is newer. The same questions and
+        timestamp: The notes' modification time, in seconds since the epoch. The default is in
+            2020, so that an import doesn't replace the learner's edits. The same questions and
             timestamp always produce the same file.
 
     Raises:
@@ -86,9 +89,17 @@ def write_deck(
                 deck.add_note(genanki.Note(model, fields, guid=guid, tags=[question.topic]))
         draft = Path(folder) / "deck.apkg"
         package = genanki.Package(deck, media_files=[str(file) for file in files.values()])
-        package.write_to_file(draft, timestamp=timestamp)
+        package.write_to_file(draft, timestamp=_backdated_now() if timestamp is None else timestamp)
         _copy(draft, target)
     return target
+
+
+def _backdated_now() -> float:
+    """A time that is later than that of an earlier export, but earlier than any edit.
+
+    Anki replaces a note only with a newer one, so it then updates just the unedited notes.
+    """
+    return EPOCH_S + (time.time() - EPOCH_S) / 100
 
 
 def _notes(question: InterviewQuestion, image: str) -> dict[str, list[str]]:

@@ -38,6 +38,11 @@ def test_a_new_deck_updates_the_notes_of_release_b263d25(deck):
     assert notes[f"clusterlab-{NAME}"][0] > FIRST_RELEASE_TIMESTAMP
 
 
+def test_a_new_deck_is_older_than_any_edit_so_anki_keeps_the_edit(deck):
+    _, notes = deck
+    assert max(modified for modified, _ in notes.values()) < progress.EARLIEST_TIME.timestamp()
+
+
 def test_each_follow_up_has_a_card_with_only_its_own_calculations(deck):
     _, notes = deck
     assert len(notes) == 2 + len(questions()[NAME].follow_ups)
