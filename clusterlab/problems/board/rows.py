@@ -71,8 +71,8 @@ _BULLET = re.compile(r"^(?:[-*•]|\d[.)]) +(?=[A-Za-z]+ ?\w? *[:(])")
 _FIRST_NUMBER = re.compile(r"\[?\d{1,9}(?![\w.:])")
 
 Layout: TypeAlias = Literal["brackets", "list", "lines", "table"]
-"""How rows were given: each in brackets, as arguments or on one line, on a line each with spaces,
-or in cells. The later ones are more likely to have been pasted with their row numbers."""
+"""How rows were given: each in brackets, as arguments or on one line, on a line each, or in the
+cells of a table. The later ones are more likely to have been pasted with their row numbers."""
 
 
 class Row(NamedTuple):
@@ -172,8 +172,10 @@ def _numbers(row: Row) -> list[int]:
 def _layout(rows: Sequence[Row], lines: Sequence[str], *, has_lines: bool) -> Layout:
     if all(row.state.startswith("[") for row in rows):
         return "brackets"
-    separator = r"[\t|│,;]" if has_lines else r"[\t|│]"
-    if any(re.search(separator, _NOTE.sub("", line).lstrip("\t")) for line in lines):
+    texts = [_NOTE.sub("", line).lstrip("\t") for line in lines]
+    commas = {len(re.findall("[,;]", text)) for text in texts}
+    is_csv = has_lines and len(commas) == 1 and 0 not in commas
+    if is_csv or any(re.search(r"[\t|│]", text) for text in texts):
         return "table"
     return "lines" if has_lines else "list"
 
@@ -184,11 +186,10 @@ def _refuse_index_row(rows: Sequence[Row], layout: Layout, notation: Notation) -
     is_counting = counts(first) and re.fullmatch(r"[\d\s,;|_]+", rows[0].state)
     if layout not in ("lines", "table") or not is_counting:
         return
-    # "1 2" is a common log, so it takes more evidence: a full grid, or numbered rows below it.
+    # "1 2" is a common log, so it takes more evidence: cells, or numbered rows below it.
     width, column = max(map(len, others)), [row[0] for row in others if row]
-    is_grid = layout == "table" and len({row.line.count(",") for row in rows}) == 1
     has_numbers = len({*column}) == len(others) > 2 or (width == 3 and counts(column))
-    if len(first) > 2 or has_numbers or (is_grid and width <= 2):
+    if len(first) > 2 or has_numbers or (layout == "table" and width <= 2):
         reason = f"It may be a header or a {notation.state}, so give each row a name."
         raise notation.refusal(rows[0].line, reason)
 
