@@ -1,12 +1,14 @@
 """The HTML of the practice page's overview, and of its notices for unknown links.
 
-`views/js/practice/overview.js` adds the visitor's progress to the elements with `data-standing`.
+`views/js/practice/overview.js` adds the visitor's progress to the elements with `data-standing`,
+and marks those with `data-solved-by` if the visitor has that record.
 """
 
 from collections.abc import Iterable, Mapping
 from html import escape
 
 from clusterlab._entrances import LEARN
+from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.incidents.play import incidents
 from clusterlab.interviews.mock_page import DEFAULTS, LENGTHS
@@ -46,7 +48,8 @@ def overview(standing: Mapping[str, Standing]) -> str:
     challenges = "".join(
         f'<div class="pr-tile pr-challenge"><h3>{escape(each.text["title"])}</h3>'
         f"<small>{'Needs some Python' if each.is_audited else 'No code needed'}</small>"
-        f"<p>“{escape(each.text['interview']['opening'])}”</p>{meter(f'design/{name}')}"
+        f"<p>“{escape(each.text['interview']['opening'])}”</p>"
+        + _solved_mark(f"passed {DESIGN_CHALLENGES[name]}", otherwise="Unsolved")
         + ui.actions(
             _start(f"design/{name}", "Build it", about=each.text["title"]),
             _start(f"design-interview/{name}", "Whole interview", "Continue", each.text["title"]),
@@ -55,7 +58,8 @@ def overview(standing: Mapping[str, Standing]) -> str:
         for name, each in design_challenges().items()
     )
     alerts = "".join(
-        f'<li><a href="#/incident/{name}">{escape(each.alert)}</a></li>'
+        f'<li><a href="#/incident/{name}">{escape(each.alert)}</a> '
+        f"{_solved_mark(f'incident {name}')}</li>"
         for name, each in incidents().items()
     )
     lengths = {minutes: f"{minutes} minutes" for minutes in LENGTHS}
@@ -101,6 +105,14 @@ there, import its <code>progress.jsonl</code>.</p>
 <div class="pl-actions"><button type="button" class="pl-button" data-export>Export progress</button>
 <button type="button" class="pl-button" data-import>Import progress</button>
 <input type="file" accept=".jsonl" hidden><p role="status"></p></div></section>"""
+
+
+def _solved_mark(record: str, otherwise: str = "") -> str:
+    """Return a meter that stays blank until the page has read the visitor's records."""
+    return (
+        f'<span class="pr-standing" data-solved-by="{record}" data-otherwise="{otherwise}">'
+        "<i></i><span>&nbsp;</span></span>"
+    )
 
 
 def _start(route: str, text: str, resume: str = "", about: str = "", style: str = "") -> str:

@@ -72,6 +72,3 @@ def _designs() -> Iterator[tuple[str, Standing]]:
     total = len(DESIGN_CHALLENGES)
     text = f"{len(solved)} of {total} designs pass" if solved else f"{total} systems to design"
     yield "design", {"share": len(solved) / total, "text": text}
-    for name in DESIGN_CHALLENGES:
-        is_solved = name in solved
-        yield f"design/{name}", {"share": is_solved, "text": "Solved" if is_solved else "Unsolved"}

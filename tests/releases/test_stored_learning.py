@@ -22,14 +22,9 @@ from tests.releases import readings
 from tests.releases.__main__ import solutions_of
 from tests.releases.old_labs import code_of
 from tests.releases.test_kept import kept
+from tests.website.backup_page import backup_page
 from website.game import build_page
-from website.paths import HERE
 from website.practice_worker import new_host
-
-BACKUP_PAGE = """
-<button id="backup">Download</button><input type="file" id="restore"><p id="backup-status"></p>
-<script type="module" src="backup.js"></script>
-"""
 
 
 def read(path):
@@ -110,22 +105,12 @@ def test_a_backup_has_the_same_progress_and_designs(path, tmp_path):
 
 @pytest.mark.browser
 @pytest.mark.long
-@kept("practice/my-labs.json")
-def test_the_site_restores_a_whole_backup(path):
-    url, scripts = "http://localhost/", HERE / "sphinx" / "static"
-    with browser() as chromium, new_player(chromium, url) as visitor:
-        page = visitor.page
-        page.route(url, lambda route: route.fulfill(body=BACKUP_PAGE, content_type="text/html"))
-        page.route("**/*.js", lambda r: r.fulfill(path=scripts / r.request.url.removeprefix(url)))
-        stub = {"body": "export function showProgress() {}", "content_type": "text/javascript"}
-        page.route("**/progress.js", lambda route: route.fulfill(**stub))
-        page.goto(url)
-        page.locator("#restore").set_input_files(path)
-        page.get_by_text("restored").wait_for()
-        with page.expect_download() as download:
-            page.locator("#backup").click()
-        again = read(download.value.path())
-    assert {name: again[name]["content"] for name in read(path)} == {
+@kept("*/my-labs.json")
+def test_a_new_browser_restores_a_whole_backup(path):
+    with browser() as chromium, backup_page(chromium) as site:
+        site.restore(read(path))
+        again = site.download()
+    assert {name: file["content"] for name, file in again.items()} == {
         name: file["content"] for name, file in read(path).items()
     }
 

@@ -4,6 +4,7 @@ from playwright.sync_api import Page, expect
 
 from clusterlab.problems.board.rows import PAGE, link_to
 from tests.website.practice import assert_accessible, button
+from tests.website.server import refusing
 
 
 def check_board(page: Page, address: str) -> None:
@@ -13,7 +14,12 @@ def check_board(page: Page, address: str) -> None:
         button(page, "Remove server").click()
     page.get_by_label("S3, term of entry 3").fill("4")
     expect(page.locator("textarea")).to_have_value("S1: 1 2 4\nS2: 1 2\nS3: 1 2 4")
-    page.goto(f"{address}/{link_to('raft', '1', '2', '3')}")
+    page.goto("about:blank")
+    with refusing("/board.zip"):  # a link shows nothing of the example, even if Python never loads
+        page.goto(f"{address}/{link_to('raft', '1', '2', '3')}")
+        expect(page.locator("textarea")).to_have_value("1\n2\n3")
+        assert not page.locator(".cl-boardgrid *, .cl-boardanswers *").count()
+    page.reload()
     verdict = page.locator("[data-possible] b")
     expect(verdict).to_have_text("No.")
     assert_accessible(page)

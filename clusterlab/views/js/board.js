@@ -44,6 +44,12 @@ export class Board {
     this.text.value = text;
     this.drawTabs();
     this.typed(0);
+    this.clearOutdated();
+  }
+
+  // Remove the cells and the answers of an earlier position, which could be mistaken for those of the text.
+  clearOutdated() {
+    for (const part of [this.grid, this.tools, this.answers]) if (part.inert) part.replaceChildren();
   }
 
   // The cells are out of date until the new text has been read, and editing them would replace it.

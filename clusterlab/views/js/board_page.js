@@ -36,6 +36,7 @@ async function show({ protocol, text }) {
   history.replaceState(null, "", `#${new URLSearchParams({ [protocol]: text })}`);
   clearStage();
   const ready = known.find((state) => state.protocol === protocol && state.text === text);
+  if (!python.isReady) board.clearOutdated();
   board.receive({ protocol, text, ...(ready ?? (await ask({ do: "show", protocol, text }))) });
 }
 

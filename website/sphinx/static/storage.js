@@ -7,7 +7,7 @@ const STORE = "files";
 const GAME = "clusterlab-game";
 const DESIGNS = "clusterlab-designs";
 const PRACTICE = "clusterlab-practice";
-const LAB_FILE = "my-labs/progress.jsonl";
+export const SESSION = "clusterlab-session:"; // the start of the key of a session on the practice page
 export const PRACTICE_FILE = "my-labs/progress-practice.jsonl";
 
 function storedObject(key) {
@@ -42,19 +42,43 @@ export function setPracticeProgress(text) {
   localStorage.setItem(PRACTICE, text);
 }
 
-// Returns the text of the progress file that the labs keep.
-export async function labProgress() {
-  const file = await withFiles("readonly", (store) => resultOf(store.get(LAB_FILE))).catch(() => null);
+// Python merges all of these files.
+export const isProgressFile = (path) => /^my-labs\/progress[^/]*\.jsonl$/.test(path);
+
+export function textOf(file) {
   if (typeof file?.content !== "string") return "";
-  return file.format === "base64" ? atob(file.content) : file.content; // this depends on how it was written
+  if (file.format !== "base64") return file.content; // this depends on how it was written
+  return new TextDecoder().decode(Uint8Array.from(atob(file.content), (byte) => byte.charCodeAt(0)));
 }
 
-// Returns {at, did, name, line} for each record in the text of a progress file.
+// Returns the records that the labs keep, in the format of progress.jsonl.
+export async function labProgress() {
+  const read = async (store) => {
+    const paths = (await resultOf(store.getAllKeys())).filter((path) => isProgressFile(path) && path !== PRACTICE_FILE);
+    return Promise.all(paths.map((path) => resultOf(store.get(path))));
+  };
+  const texts = ((await withFiles("readonly", read).catch(() => null)) ?? []).map(textOf);
+  return texts.length > 1 ? mergedProgress(...texts) : texts.join("");
+}
+
+// A session knows the progress at its start only by its length, which is enough while records are only appended. Call
+// this before merging in other records, so that the unfinished sessions can still be continued.
+export async function pinSessions() {
+  const texts = [await labProgress(), practiceProgress()];
+  for (const key of Object.keys(localStorage).filter((key) => key.startsWith(SESSION))) {
+    const session = storedObject(key);
+    if (!(session.steps?.length || session.draft) || session.frame?.is_over) continue;
+    session.progress ??= texts.map((text, at) => text.slice(0, session.lengths[at]));
+    localStorage.setItem(key, JSON.stringify(session));
+  }
+}
+
+// Returns {at, did, name, value, line} for each record in the text of a progress file.
 export function recordsIn(text) {
   return text.split(/\r\n?|\n/).flatMap((line) => {
     try {
-      const { at, did, name } = JSON.parse(line);
-      return did && name ? [{ at: String(at), did, name, line: line.trim() }] : [];
+      const { at, did, name, value } = JSON.parse(line);
+      return did && name ? [{ at: String(at), did, name, value, line: line.trim() }] : [];
     } catch {
       return []; // an empty or truncated line
     }
@@ -72,12 +96,15 @@ export function mergedProgress(...texts) {
   return records.map(({ line }) => `${line}\n`).join("");
 }
 
-// The practice page's records as one of JupyterLite's files. Python merges every my-labs/progress*.jsonl.
-export function practiceFile() {
-  const [content, path, now] = [practiceProgress(), PRACTICE_FILE, new Date().toISOString()];
+// Returns the record that JupyterLite would store for a text file.
+export function textFile(path, content) {
+  const now = new Date().toISOString();
   const file = { name: path.split("/").at(-1), path, type: "file", format: "text", mimetype: "text/plain" };
   return { ...file, content, size: content.length, created: now, last_modified: now, writable: true };
 }
+
+// The practice page's records as one of JupyterLite's files.
+export const practiceFile = () => textFile(PRACTICE_FILE, practiceProgress());
 
 // Copy those records to the labs, if JupyterLite has set up its storage.
 export async function shareProgressWithLabs() {
@@ -92,24 +119,43 @@ export function download(name, text) {
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // some browsers read the URL after the click
 }
 
-// Adds results to the stored ones, and keeps the better result for each level.
+// Adds results to the stored ones, and keeps the better result for each level. Returns how many have improved.
 export function addGameResults(added) {
   const results = gameResults();
+  let improved = 0;
   for (const [level, result] of Object.entries(added)) {
     if (!Number.isInteger(result?.moves)) continue;
     const { moves = Infinity, fixed = false } = results[level] ?? {};
     results[level] = { moves: Math.min(moves, result.moves), fixed: fixed || result.fixed === true };
+    if (results[level].moves !== moves || results[level].fixed !== fixed) improved++;
   }
   localStorage.setItem(GAME, JSON.stringify(results));
+  return improved;
 }
 
-export const resultOf = (request) =>
+const resultOf = (request) =>
   new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result);
     request.onerror = () => reject(request.error);
   });
 
-// Calls `action` with the object store and waits for the commit. Returns null if JupyterLite hasn't created the store.
+// Returns a map of all files in the object store, by path.
+export async function filesIn(store) {
+  const [paths, files] = await Promise.all([resultOf(store.getAllKeys()), resultOf(store.getAll())]);
+  return new Map(paths.map((path, index) => [path, files[index]]));
+}
+
+// Creates the object store if no lab has run yet. JupyterLite adds its other stores when it starts.
+export async function createFiles(version) {
+  const request = indexedDB.open(DATABASE, version);
+  request.onupgradeneeded = () => request.result.createObjectStore(STORE);
+  const database = await resultOf(request);
+  const exists = database.objectStoreNames.contains(STORE);
+  database.close();
+  if (!exists) await createFiles(database.version + 1); // JupyterLite was closed while it set up the database
+}
+
+// Calls `action` with the object store and waits for the commit. Returns null if the store doesn't exist yet.
 export async function withFiles(mode, action) {
   const databases = await indexedDB.databases().catch(() => []); // opening a missing database would create it
   if (!databases.some(({ name }) => name === DATABASE)) return null;

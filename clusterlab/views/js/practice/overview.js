@@ -5,27 +5,42 @@ import { html } from "../dom.js";
 const STANDING = "standing";
 const CHOICES = "choices";
 const IMPORT_BYTES_MAX = 2_000_000;
+const LOADING = { share: 0, text: "Loading your progress …" };
+const NOT_LOADED = { share: 0, text: "Reload to see your progress" };
 
-function showStanding(element, standing) {
-  for (const meter of element.querySelectorAll("[data-standing]")) {
-    const { share, text } = standing?.[meter.dataset.standing] ?? {};
-    if (!text) continue;
-    meter.style.setProperty("--share", `${100 * share}%`);
-    meter.toggleAttribute("data-complete", Number(share) === 1);
-    meter.lastChild.textContent = text;
+function showMeter(meter, { share, text }) {
+  meter.style.setProperty("--share", `${100 * share}%`);
+  meter.toggleAttribute("data-complete", Number(share) === 1);
+  meter.lastChild.textContent = text;
+}
+
+// A challenge or an incident is solved once one record says so, which needs no Python.
+function showSolved(element, records) {
+  const wins = records.filter(({ did, value }) => did === "passed" || value?.over);
+  const solved = new Set(wins.map(({ did, name }) => `${did} ${name}`));
+  for (const meter of element.querySelectorAll("[data-solved-by]")) {
+    const isSolved = solved.has(meter.dataset.solvedBy);
+    showMeter(meter, { share: isSolved, text: isSolved ? "Solved" : meter.dataset.otherwise });
   }
 }
 
-// Show the last known progress at once, and the current one when Python has summarized it.
+function showStanding(element, standingOf) {
+  for (const meter of element.querySelectorAll("[data-standing]")) showMeter(meter, standingOf(meter.dataset.standing));
+}
+
+// Python summarizes the rest. Until it has, its last summary is shown only if no record has been added since.
 async function updateStanding(element, { store, python }) {
   const progress = await store.progress();
+  showSolved(element, store.storage.recordsIn(progress.join("\n")));
   python.start();
-  if (!progress.join("")) return;
-  showStanding(element, store.read(STANDING));
+  const { length } = progress.join("");
+  if (!length) return;
+  const last = store.read(STANDING);
+  const known = last?.length === length ? last.standing : {};
+  showStanding(element, (route) => known[route] ?? LOADING);
   const { standing } = await python.ask({ type: "standing", progress });
-  if (!standing) return;
-  store.write(STANDING, standing);
-  showStanding(element, standing);
+  if (standing) store.write(STANDING, { length, standing });
+  showStanding(element, (route) => (standing ?? known)[route] ?? NOT_LOADED);
 }
 
 // Put the chosen level and length into the interviews' links, and offer to continue unfinished sessions.
@@ -56,6 +71,7 @@ async function importProgress({ store }, file) {
   const text = new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0]] ?? "utf-8").decode(bytes);
   const count = storage.recordsIn(text).length;
   if (!count) return "This file has no progress records. Choose a progress.jsonl from clusterlab.";
+  await storage.pinSessions().catch(console.warn);
   const merged = storage.mergedProgress(storage.practiceProgress(), text);
   if (!store.attempt(() => storage.setPracticeProgress(merged))) return store.warning;
   storage.shareProgressWithLabs().catch(console.warn);
@@ -83,12 +99,16 @@ export function overviewScreen(site, startsAtChallenges) {
     updateStanding(element, site);
   };
   updateLinks(element, site);
+  // The visitor may solve something in another tab, or restore a backup and come back with the Back button.
+  const refresh = () => document.hidden || updateStanding(element, site);
+  const close = () => document.removeEventListener("visibilitychange", refresh);
   const open = () => {
     updateStanding(element, site);
+    document.addEventListener("visibilitychange", refresh);
     if (!startsAtChallenges) return;
     const heading = element.querySelector("#challenges");
     heading.scrollIntoView();
     heading.focus();
   };
-  return { element, open };
+  return { element, open, close };
 }

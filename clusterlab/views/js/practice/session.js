@@ -22,7 +22,8 @@ export class Session {
     const stored = isReload ? store.read(route) : store.sessionAt(route, expiresS);
     if (!isNew && stored?.frame && (isReload || !stored.frame.is_over)) {
       this.state = stored;
-      this.progress = progress.map((text, at) => text.slice(0, stored.lengths[at])); // records are only appended
+      // Records are only appended, except by a restore or an import, which first stores the `progress`.
+      this.progress = stored.progress ?? progress.map((text, at) => text.slice(0, stored.lengths[at]));
       return {};
     }
     const opening = await this.precomputed(progress, store.read(route)?.frame?.id);

@@ -2,7 +2,6 @@
 // and the designs for the whole site. Sessions are kept apart, and are in no backup, so restoring one never runs code
 // that came from a file.
 
-const PREFIX = "clusterlab-session:";
 const UNSAVED = "This browser doesn't let the site store data, so your work will be lost when you leave this page.";
 
 export class Store {
@@ -24,14 +23,14 @@ export class Store {
 
   read(key) {
     try {
-      return JSON.parse(localStorage.getItem(PREFIX + key));
+      return JSON.parse(localStorage.getItem(this.storage.SESSION + key));
     } catch {
       return null;
     }
   }
 
   write(key, value) {
-    this.attempt(() => localStorage.setItem(PREFIX + key, JSON.stringify(value)));
+    this.attempt(() => localStorage.setItem(this.storage.SESSION + key, JSON.stringify(value)));
   }
 
   // Return a route's session if the visitor has done something in it, and it hasn't expired.

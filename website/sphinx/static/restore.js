@@ -1,0 +1,92 @@
+// Adds a backup to the work in this browser. Records and stars are merged, and nothing else is ever discarded: of two
+// versions of a file, the newer one has the file's name, and the other one becomes a copy beside it.
+
+import * as storage from "./storage.js";
+
+export const GAME_FILE = "break-the-cluster.json"; // the name of the game's results in a backup
+export const DESIGNS_FILE = "practice-designs.json";
+
+const isSame = (a, b) => JSON.stringify(a.content) === JSON.stringify(b.content);
+const countRecords = (text) => storage.recordsIn(text).length;
+
+// JupyterLite's files during one transaction.
+class Files {
+  constructor(store, stored, report) {
+    Object.assign(this, { store, stored, report });
+  }
+
+  put(path, file) {
+    const record = { ...file, path, name: path.split("/").at(-1) };
+    this.stored.set(path, record);
+    this.store.put(record, path);
+  }
+
+  // Returns the path of a copy, such as lab-older.ipynb or lab-older-2.ipynb. An equal copy is reused.
+  putCopy(path, label, file) {
+    for (let number = 1; ; number++) {
+      const copy = path.replace(/(\.[^./]*)?$/, (suffix) => `-${label}${number > 1 ? `-${number}` : ""}${suffix}`);
+      if (!this.stored.has(copy)) this.put(copy, file);
+      if (isSame(this.stored.get(copy), file)) return copy;
+    }
+  }
+
+  reconcile(path, file) {
+    const own = this.stored.get(path);
+    if ((own.type === "directory" && file.type === "directory") || isSame(own, file)) return;
+    if (storage.isProgressFile(path)) return this.addRecords(path, storage.textOf(own), storage.textOf(file));
+    const isNewer = Date.parse(file.last_modified) > Date.parse(own.last_modified);
+    const takesName = own.type !== "directory" && (isNewer || file.type === "directory"); // a folder can't move
+    const copy = this.putCopy(path, "older", takesName ? own : file);
+    if (takesName) this.put(path, file);
+    const reason = takesName
+      ? `The backup has a newer ${path}. This browser's version is now`
+      : `This browser has a newer ${path}, which was kept. The backup's version is`;
+    this.report.copies.push({ reason, path: copy });
+  }
+
+  addRecords(path, own, added) {
+    const merged = storage.mergedProgress(own, added);
+    const count = countRecords(merged) - countRecords(own);
+    if (count) this.put(path, storage.textFile(path, merged));
+    this.report.records += count;
+  }
+
+  // Designs have no dates, so the one in the editor stays.
+  addOtherDesign(key, code) {
+    const path = `my-labs/design-${key.replace(/[^\w-]/g, "-")}.py`;
+    const reason = `This browser has another design for ${key}, which was kept. The backup's version is`;
+    this.report.copies.push({ reason, path: this.putCopy(path, "from-backup", storage.textFile(path, code)) });
+  }
+}
+
+// `backup` maps paths to files. Returns how many files, records, designs and levels were added, and the copies.
+export async function restore(backup) {
+  const report = { files: 0, records: 0, designs: 0, levels: 0, copies: [] };
+  const { [GAME_FILE]: game, [DESIGNS_FILE]: designs, [storage.PRACTICE_FILE]: practice, ...labFiles } = backup;
+  const own = storage.designs();
+  const programs = Object.entries(designs?.content ?? {}).filter(([, code]) => typeof code === "string");
+  await storage.pinSessions();
+  await storage.createFiles();
+  await storage.withFiles("readwrite", async (store) => {
+    const files = new Files(store, await storage.filesIn(store), report);
+    const shared = Object.entries(labFiles).filter(([path]) => files.stored.has(path));
+    // New files come first, so that no copy takes the name of one.
+    for (const [path, file] of Object.entries(labFiles).filter(([path]) => !files.stored.has(path))) {
+      files.put(path, file);
+      if (storage.isProgressFile(path)) report.records += countRecords(storage.textOf(file));
+      else if (file.type !== "directory") report.files++;
+    }
+    for (const [path, file] of shared) files.reconcile(path, file);
+    for (const [key, code] of programs)
+      if (Object.hasOwn(own, key) && own[key] !== code) files.addOtherDesign(key, code);
+  });
+
+  const newDesigns = programs.filter(([key]) => !Object.hasOwn(own, key));
+  storage.addDesigns(Object.fromEntries(newDesigns));
+  report.designs = newDesigns.length;
+  report.levels = storage.addGameResults(game?.content ?? {});
+  const records = storage.practiceProgress();
+  storage.setPracticeProgress(storage.mergedProgress(records, storage.textOf(practice)));
+  report.records += countRecords(storage.practiceProgress()) - countRecords(records);
+  return report;
+}
