@@ -15,7 +15,7 @@ class Echo(Message):
     pass
 
 
-class Storm(Node):
+class Flood(Node):
     def on_start(self):
         self.send(self.id, Echo())
 
@@ -54,7 +54,7 @@ def test_a_run_that_hits_the_limit_can_be_inspected_continued_and_rewound(monkey
 
 def test_messages_in_flight_count_even_if_they_are_not_recorded():
     with pytest.raises(ScenarioError, match="are pending, so use fewer nodes"):
-        Cluster([Storm("n1")], engine="sim", record=False).run(DAY_MS)
+        Cluster([Flood("n1")], engine="sim", record=False).run(DAY_MS)
 
 
 def test_events_that_are_not_kept_do_not_count():
