@@ -245,10 +245,14 @@ def _explain_limit(parts: dict[Hashable, list[Span]], states_max: int) -> str:
     others = len(parts) - 1
     more = f" and {pluralize(others, 'more part')}" if others else ""
     where = "the whole history" if part is None else repr(part)
+    size = f"{len(spans)} operations, up to {_max_concurrency(spans)} at a time"
+    advice = "fewer concurrent operations"
+    if unknown := sum(span.end is None for span in spans):
+        size += f", apart from {unknown} with an unknown outcome"
+        advice += " and fewer unknown outcomes"
     return (
-        f"unknown: {where}{more} ({len(spans)} operations, up to {_max_concurrency(spans)} at a "
-        f"time) needs more than {states_max:,} states. Increase states_max "
-        "(--states), or record fewer concurrent operations and fewer unknown outcomes."
+        f"unknown: {where}{more} ({size}) needs more than {states_max:,} states. Increase "
+        f"states_max (--states), or record {advice}."
     )
 
 
@@ -269,11 +273,8 @@ def _explain_interruption(
 
 
 def _max_concurrency(spans: list[Span]) -> int:
-    """Return the maximum number of concurrent operations.
-
-    An operation with an unknown outcome counts as never ending.
-    """
-    changes = [(span.begin, 1) for span in spans]
+    """Return the maximum number of concurrent operations, among those that returned."""
+    changes = [(span.begin, 1) for span in spans if span.end is not None]
     changes += [(span.end, -1) for span in spans if span.end is not None]
     now = peak = 0
     for _, change in sorted(changes):

@@ -10,10 +10,10 @@ from typing import Any
 
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message
-from clusterlab.core.spec import CompareAndSet, Get, KeyValue
+from clusterlab.core.spec import CompareAndSet, KeyValue
 from clusterlab.core.values import canonical_key
 
-_NEVER_OBSERVED = object()
+NEVER_OBSERVED = object()
 
 
 class OnKey(Message):
@@ -124,9 +124,9 @@ class TextStore(KeyValue):
         """Apply a KeyValue operation, append or delete. Return the new state and the result."""
         key = getattr(operation, "key", None)
         if key in self._before and key not in state:
-            if isinstance(operation, Get):
-                return state, self._before[key]
-            state = {**state, key: self._before[key]}  # type: ignore[dict-item]
+            started = {**state, key: self._before[key]}
+            after, result = self.apply(started, operation)  # type: ignore[arg-type]
+            return state if after is started else after, result
         if isinstance(operation, AppendText):
             before = state.get(operation.key)
             return {**state, operation.key: f"{before or ''}{operation.value}"}, None
@@ -157,7 +157,7 @@ class TextStore(KeyValue):
                 return canonical_key(state)
             index = bisect_left(observed, text)
             is_prefix = index < len(observed) and observed[index].startswith(text)
-            return text if is_prefix else _NEVER_OBSERVED
+            return text if is_prefix else NEVER_OBSERVED
 
         return key_of
 

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log"
+	"math"
 	"os"
 	"regexp"
 	"syscall"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -48,7 +50,8 @@ func byKey(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 	return parts
 }
 
-// parse uses the position of each entry as its time. Every operation in these files completes.
+// parse uses the position of each entry as its time. An operation whose outcome is unknown
+// returns after all others, which is how Porcupine's own tests represent a timeout.
 func parse(text string) (history []porcupine.Operation) {
 	pending := map[string]int{}
 	for position, match := range entry.FindAllStringSubmatch(text, -1) {
@@ -60,6 +63,9 @@ func parse(text string) (history []porcupine.Operation) {
 		} else {
 			operation := &history[pending[process]]
 			operation.Output, operation.Return = value, int64(position)
+			if match[2] == "info" {
+				operation.Return = math.MaxInt64
+			}
 		}
 	}
 	return history
@@ -79,6 +85,8 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	valid := porcupine.CheckOperations(model, parse(string(text)))
-	fmt.Printf("{\"valid\": %t, \"cpu_s\": %f}\n", valid, cpuSeconds()-start)
+	result := porcupine.CheckOperationsTimeout(model, parse(string(text)), 10*time.Second)
+	valid := map[porcupine.CheckResult]string{
+		porcupine.Ok: "true", porcupine.Illegal: "false", porcupine.Unknown: "null"}[result]
+	fmt.Printf("{\"valid\": %s, \"cpu_s\": %f}\n", valid, cpuSeconds()-start)
 }

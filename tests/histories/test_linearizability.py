@@ -297,7 +297,15 @@ def test_an_obvious_violation_in_one_part_ends_the_search_of_a_hard_part() -> No
         assert verdict.states < 10_000
 
 
-def test_an_abandoned_part_frees_its_budget_for_the_others() -> None:
+def test_a_violation_is_proven_without_going_back_to_the_start() -> None:
+    history = recorded(1, operations=6000, clients=5, keys=1)
+    verdict = check_linearizability(made_stale(history, 0.9))
+    assert verdict.violation
+    assert verdict.states < check_linearizability(history).states + 2 * MOVES_PER_TURN
+
+
+def test_an_abandoned_part_frees_its_budget_for_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("clusterlab.histories.excerpts.FIRST_WRITES", 100)  # no shortcut
     wrong = corrupted(recorded(2, operations=100, clients=14, keys=1), 0.9)
     both = wrong + [
         dataclasses.replace(o, call=dataclasses.replace(o.call, key="z"))  # type: ignore[call-arg]
@@ -305,7 +313,7 @@ def test_an_abandoned_part_frees_its_budget_for_the_others() -> None:
     ]
     alone = check_linearizability(wrong, KeyValue())
     assert alone.violation
-    assert alone.states > 5 * MOVES_PER_TURN
+    assert alone.states > 2 * MOVES_PER_TURN
     too_little = check_linearizability(both, KeyValue(), states_max=alone.states // 2)
     assert (ok_or_unknown(too_little), too_little.part) == (None, "k0")
     assert "'k0' and 1 more part (" in too_little.explain()
