@@ -25,7 +25,7 @@ from clusterlab.core.errors import TraceError
 _TOKEN = re.compile(
     r"""[\s,]+ | ;[^\n]*
     | (?P<open>\#\{ | [\[({]) | (?P<close>[\])}])
-    | "(?P<string>(?:[^"\\]|\\.)*)"
+    | "(?P<string>[^"\\]*(?:\\.[^"\\]*)*)"
     | (?P<discard>\#_)
     | \#\#(?P<special>-?\w+)
     | \#:(?P<space>:?[^\s,;()\[\]{}"]*)
@@ -34,10 +34,11 @@ _TOKEN = re.compile(
     | (?P<atom>[^\s,;()\[\]{}"\\\#][^\s,;()\[\]{}"]*)""",
     re.VERBOSE | re.DOTALL,
 )
-_SIMPLE = r""""[^"\\]*+"|[^\s,;()\[\]{}"\\\#][^\s,;()\[\]{}"]*+"""
+_SIMPLE = r""""[^"\\]*"|[^\s,;()\[\]{}"\\\#][^\s,;()\[\]{}"]*"""
 _SIMPLE_ITEM = re.compile(_SIMPLE)
-_SIMPLE_ITEMS = re.compile(rf"(?:[\s,]*+(?:{_SIMPLE}))*+[\s,]*+")
+_SIMPLE_ITEMS = re.compile(rf"(?:[\s,]*(?:{_SIMPLE}))*[\s,]*")
 """A sequence of atoms and escape-free strings. Such sequences make up most of a history."""
+_ESCAPE = re.compile(r"(?:\\u[0-9A-Fa-f]{4})+|\\(.)", re.DOTALL)
 _NUMBER = re.compile(r"[+-]?\d+N?")
 _HEX = re.compile(r"[+-]?0[xX][0-9a-fA-F]+N?")
 _FLOAT = re.compile(r"[+-]?\d+(\.\d*)?([eE][+-]?\d+)?M?")
@@ -228,7 +229,7 @@ class _Reader:
                 raise self._error(f"##{token} is not a number")
             return _SPECIAL[token]
         if kind == "string":
-            return re.sub(r"\\(u[0-9A-Fa-f]{4}|.)", _unescape, token, flags=re.DOTALL)
+            return _ESCAPE.sub(_unescape, token)
         if kind == "char":
             if token in _CHARS or len(token) == 1:
                 return _CHARS.get(token, token)
@@ -305,5 +306,6 @@ def _with_namespace(space: str, inside: Map) -> Map:
 
 
 def _unescape(match: re.Match[str]) -> str:
-    escaped = match[1]
-    return chr(int(escaped[1:], 16)) if len(escaped) == 5 else _ESCAPES.get(escaped, escaped)
+    if match[1] is None:  # as in JSON, two codes may be the halves of one character
+        return str(json.loads(f'"{match[0]}"'))
+    return _ESCAPES.get(match[1], match[1])

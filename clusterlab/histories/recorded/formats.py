@@ -29,7 +29,7 @@ from clusterlab.histories.recorded.timestamps import parse_time
 
 _JSON = re.compile(r"[\[\s]*(\{\s*(\"|\}))")
 _PYTHON = re.compile(r"[\[\s]*\{\s*'")
-_EDN = re.compile(r"(?:[\s,(\[]++|;[^\n]*\n)*+(\{|#[\w{:_]|[\])]|\Z)")
+_EDN = re.compile(r"[\s,(\[]*(?:;[^\n]*\n[\s,(\[]*)*(\{|#[\w{:_]|[\])]|\Z)")
 _LOG = re.compile(r"(?:^|\s)(:?[\w-]+)\s+:(invoke|ok|fail|info)\s+:([\w-]+)(?:\s+(.*))?$")
 """Matches the end of a log line, after any log level, time, thread and logger name."""
 _MAX_SETUP_CHARS = 25_000_000
@@ -41,7 +41,7 @@ _LATE_NS = 1_000_000_000
 
 If time jumps back by more than this, the file is assumed to hold concatenated logs.
 """
-_BLANK = re.compile(r"(?:[\s,]++|(?://|#)[^\n]*)*+")
+_BLANK = re.compile(r"[\s,]*(?:(?://|#)[^\n]*[\s,]*)*")
 """Spaces, commas and comments between JSON values."""
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 _OPERATIONS = ("operations", "ops", "history", "events", "entries", "records")
@@ -109,8 +109,8 @@ def entries_of(text: str, name: str, report: Report | None = None) -> list[Entry
 def sample_of(file: IO[str], size: int) -> str:
     """A well-formed sample of about `size` characters from the beginning of a large file."""
     head = _cleaned(file.read(size))
-    if _parser(head):
-        return complete_entries(head)
+    if parser := _parser(head):
+        return complete_entries(head, is_python=parser is _parse_python)
     chunk = head
     for _ in range(_MAX_SETUP_CHARS // size):
         if call := _LOGGED_CALL.search(chunk):

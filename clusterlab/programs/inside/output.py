@@ -14,7 +14,7 @@ TRACEBACKS_MAX, LINE_BYTES_MAX = 5, 300
 _DESCRIPTOR_MIN = 200
 """The file's descriptor is out of the way, so the program's own have their usual numbers."""
 _HEADER = b"Traceback (most recent call last):\n"
-_FRAMES = re.compile(rb"(?:(?: *\|   |  (?! *\|)).*\n)*+")
+_FRAMES = re.compile(rb"(?:(?: *\|   |  (?! *\|)).*\n)*")
 """The indented lines between a traceback's header and its exception. A group has a margin of |."""
 
 
