@@ -8,10 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusterlab import Message, check_linearizability
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import Operation
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Add, Counter, Put, Read
+from clusterlab.histories.checks import check_file
 from clusterlab.histories.models import AddElement, GenerateId, ReadSet, RemoveElement, Set
 from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
 from tests.histories.strategies import op, precedes
@@ -248,3 +249,15 @@ def test_counter_bounds_match_a_brute_force_search(operations: list[Operation]) 
 def test_operations_on_other_objects_than_counters_are_refused() -> None:
     with pytest.raises(ScenarioError, match="not an operation on a counter"):
         check_counter([op("c", Put("x", 1), 0, 1)])
+
+
+def test_an_add_with_a_result_is_refused_with_the_option_that_skips_it(tmp_path):
+    file = tmp_path / "history.edn"
+    file.write_text(
+        "{:process 0 :type :invoke :f :add :value 2}"
+        "{:process 0 :type :ok :f :add :value 2 :observed 0}"
+        "{:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value 2}"
+    )
+    with pytest.raises(TraceError, match=r"returned 0 in `observed`: .* --ignore observed"):
+        check_file(file, "counter")
+    assert check_file(file, "counter", ignored=["observed"]).ok

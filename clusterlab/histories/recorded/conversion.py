@@ -284,6 +284,7 @@ class OperationConverter:
             response.entry.report.meanings["a write that returned without an outcome = ok"] = None
         if isinstance(call, (Add, AppendText)) and response.has(*RESULT):
             argument = None  # the result is the new value, not the argument
+        field = response.name_of(*OUTPUT)
         value = self._write_result(response, call)
         response.take(*VERSION)
         if isinstance(call, (CompareAndSet, PutVersion)) and status in ("unmatched", "absent"):
@@ -298,7 +299,7 @@ class OperationConverter:
             response.entry.report.meanings[f"a cas that returned false = {MEANINGS['fail']}"] = None
             return "fail", None  # either the comparison failed or the request was rejected
         return "ok", self._took_effect(
-            response, call, value, argument, found if changed is None else changed
+            response, call, (field, value), argument, found if changed is None else changed
         )
 
     def _write_result(self, response: Fields, call: Message) -> Any:
@@ -392,9 +393,18 @@ class OperationConverter:
         return value
 
     def _took_effect(
-        self, response: Fields, call: Message, value: Any, argument: Any, flag: bool | None
+        self,
+        response: Fields,
+        call: Message,
+        result: tuple[str, Any],
+        argument: Any,
+        flag: bool | None,
     ) -> Any:
-        """Return whether a write took effect, or None if this kind of write doesn't report that."""
+        """Return whether a write took effect, or None if this kind of write doesn't report that.
+
+        `result` is the name and the value of the field that holds the write's result.
+        """
+        field, value = result
         answers = isinstance(call, (CompareAndSet, PutVersion, Acquire, Release, Delete))
         if answers and type(value) is bool:
             return value
@@ -416,7 +426,10 @@ class OperationConverter:
         advice = "remove the result from writes, and give their outcome in a field `status`"
         if answers and value == 0:
             advice = "record true or false"
-        raise response.entry.error(f"is a write that returned {repr(value)[:40]}", advice)
+        elif isinstance(call, Add) and field in RESULT and type(value) in (int, float):
+            advice = f"only the results of reads are checked, so to skip it, add --ignore {field}"
+        problem = f"is a write that returned {repr(value)[:40]} in `{field}`"
+        raise response.entry.error(problem, advice)
 
 
 def _check_same_key(completion: Fields, call: Message) -> None:

@@ -113,6 +113,11 @@ class Fields:
                     return self._hashable(name, layer.pop(name))
         return None
 
+    def name_of(self, *names: str) -> str:
+        """Return the name of the field that `take` would remove, or "" if there is none."""
+        found = (name for layer in self.layers for name in names if layer.get(name) is not None)
+        return next(found, "")
+
     def peek(self, name: str) -> Any:
         """Return the value of a field without removing it."""
         return self._hashable(
