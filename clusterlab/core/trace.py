@@ -54,7 +54,7 @@ from clusterlab.core.trace_events import (
     StateEvent,
     TraceEvent,
 )
-from clusterlab.core.trace_format import new_header, upgrade_for
+from clusterlab.core.trace_format import FILE_START, new_header, upgrade_for
 from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.classes import known_classes as known_classes  # noqa: PLC0414
@@ -297,13 +297,19 @@ class Trace:
             The file's path.
 
         Raises:
-            TraceError: The file can't be written.
+            TraceError: The file can't be written, or a value is nested hundreds of levels deep.
         """
-        return save_text("the trace", path, (line + "\n" for line in self.lines()), TraceError)
+        try:
+            return save_text("the trace", path, (line + "\n" for line in self.lines()), TraceError)
+        except RecursionError:
+            raise TraceError(
+                f"Cannot write the trace to {path}, because a value is nested too deeply. Keep "
+                "long sequences in lists, rather than in objects that contain each other."
+            ) from None
 
     @classmethod
     def load(cls, path: str | Path) -> Trace:
-        """Load a trace that `save` wrote. The limit is 250 MB, so use `parse` for larger files.
+        """Load a trace that `save` wrote. If you compressed it with gzip, the limit is 250 MB.
 
         Loading never imports your modules. Values of classes that aren't defined yet load as
         placeholders, which is enough for the views. Lambdas and objects from other libraries always
@@ -313,7 +319,7 @@ class Trace:
             TraceError: The file can't be read or is not a valid trace.
         """
         try:
-            with open_text(path) as file:
+            with open_text(path, unlimited_start=FILE_START) as file:
                 # Check the beginning first, because a file of another type may be one huge line.
                 head = file.read(_HEAD_CHARS)
                 if len(head) == _HEAD_CHARS and '"clusterlab_trace"' not in head:
@@ -378,7 +384,7 @@ class Trace:
                     f"Line {number} of {name} is not a trace record ({error}). The file is "
                     "truncated or isn't a trace, so record the run again."
                 ) from error
-        if not trace.meta and not trace.events:
+        if upgrade is None:
             raise TraceError(f"Cannot read {name}, because it is empty. Record the run again.")
         return trace
 

@@ -14,6 +14,9 @@ from clusterlab.core.values.encoding import Origins
 FORMAT_VERSION = 1
 """The version that `Trace.save` writes."""
 
+FILE_START = b'{"clusterlab_trace"'
+"""How every file that `Trace.save` writes begins. Such a file opens whatever its size."""
+
 Record: TypeAlias = dict[str, Any]
 """One line of a file, as JSON data."""
 

@@ -3,6 +3,8 @@
 import gc
 import json
 import sys
+from bisect import bisect_left
+from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
@@ -183,6 +185,31 @@ def test_a_damaged_file_error_names_the_line(
     with pytest.raises(TraceError) as error:
         Trace.load(path)
     assert str(error.value).replace(str(path), "FILE").startswith(message)
+
+
+def test_an_empty_trace_loads(tmp_path: Path) -> None:
+    assert Trace.load(Trace().save(tmp_path / "run.jsonl")).events == []
+
+
+@pytest.mark.parametrize(
+    "wrap", [lambda x: (x,), lambda x: [x], lambda x: {1: x}, lambda x: defaultdict(int, {1: x})]
+)
+def test_the_deepest_value_that_can_be_saved_loads(wrap: Any, tmp_path: Path) -> None:
+    values, path = [None], tmp_path / "run.jsonl"
+    for _ in range(1_100):
+        values.append(wrap(values[-1]))
+
+    def is_refused(value: object) -> bool:
+        trace = Trace(engine="sim")
+        trace.append(0, "n1", "send", {"dst": "n2", "msg": value})
+        try:
+            trace.save(path)
+        except TraceError as error:
+            return "nested too deeply" in str(error)
+        assert len(Trace.load(path)) == 1
+        return False
+
+    assert 100 < bisect_left(values, True, key=is_refused) < len(values)
 
 
 def test_read_and_write_failures_raise_clear_errors(tmp_path: Path) -> None:

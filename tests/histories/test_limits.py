@@ -10,6 +10,7 @@ from clusterlab import Trace, cli
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files import text as texts
 from clusterlab.core.result import ok_or_unknown
+from clusterlab.core.spec import Put
 from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded import reader
 from tests.histories.formats import FORMATS, Row
@@ -50,6 +51,18 @@ def test_a_file_over_the_size_limit_is_not_loaded(file, monkeypatch, reader, com
     message, peak = refusal_and_peak_bytes(READERS[reader], file)
     assert "larger than the limit of 20 MB" in message
     assert peak < 10_000_000
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_saved_trace_opens_whatever_its_size(file, monkeypatch, reader):
+    monkeypatch.setattr(texts, "MAX_FILE_MB", 1)
+    trace = Trace(engine="sim")
+    call = trace.append(1, "c", "invoke", {"operation": Put("x", "v" * 2_000_000)})
+    trace.append(2, "c", "return", {"outcome": "ok", "value": None}, call)
+    assert READERS[reader](trace.save(file))
+    file.write_bytes(gzip.compress(file.read_bytes()))  # a small file that expands
+    with pytest.raises(TraceError, match="larger than the limit of 1 MB"):
+        READERS[reader](file)
 
 
 NOT_HISTORIES = {
@@ -115,7 +128,7 @@ def test_an_oversized_csv_cell_is_refused_with_its_cause(file):
         check_file(file, "register")
 
 
-@pytest.mark.parametrize("depth", [600, 100_000])
+@pytest.mark.parametrize("depth", [1_200, 100_000])
 def test_export_refuses_a_deeply_nested_trace(file, capsys, depth):
     trace = Trace(engine="sim")
     trace.append(1, "c", "return", {"outcome": "ok", "value": "HERE"})

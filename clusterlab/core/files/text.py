@@ -155,10 +155,13 @@ class _NotUtf8Error(UnicodeDecodeError):
 
 
 @contextmanager
-def open_text(path: str | Path, errors: str = "strict") -> Iterator[IO[str]]:
+def open_text(
+    path: str | Path, errors: str = "strict", *, unlimited_start: bytes | None = None
+) -> Iterator[IO[str]]:
     """Open a text file as a seekable stream, decoding it in the same way as `read_text`.
 
-    This lets you inspect the file before loading all of it.
+    This lets you inspect the file before loading all of it. The size limit doesn't apply to an
+    uncompressed file that begins with `unlimited_start`.
     """
     try:
         with ExitStack() as stack:
@@ -167,7 +170,8 @@ def open_text(path: str | Path, errors: str = "strict") -> Iterator[IO[str]]:
                 copy = io.BytesIO()
                 copy.writelines(_chunks_within_limit(file))
                 file = copy
-            _check_size(file.seek(0, io.SEEK_END))
+            if not unlimited_start or _first_bytes(file, len(unlimited_start)) != unlimited_start:
+                _check_size(file.seek(0, io.SEEK_END))
             if _first_bytes(file) == _GZIP:
                 file = stack.enter_context(gzip.GzipFile(fileobj=file, mode="rb"))
                 # the size recorded in a gzip file can be wrong
@@ -179,9 +183,9 @@ def open_text(path: str | Path, errors: str = "strict") -> Iterator[IO[str]]:
         raise OSError("the compressed data is truncated or damaged") from error
 
 
-def _first_bytes(file: IO[bytes]) -> bytes:
+def _first_bytes(file: IO[bytes], count: int = 2) -> bytes:
     file.seek(0)
-    first = file.read(2)
+    first = file.read(count)
     file.seek(0)
     return first
 

@@ -11,7 +11,7 @@ later occurrences are `{"$": "ref", "$ref": number}`.
 import json
 import sys
 from collections import Counter, defaultdict, deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, fields, is_dataclass, make_dataclass
 from enum import Enum
@@ -238,7 +238,7 @@ class _Decoder:
 
     def decode(self, data: JSON) -> Any:
         if isinstance(data, list):
-            return tuple(self.decode(item) for item in data)
+            return (*map(self.decode, data),)
         if not isinstance(data, dict):
             return data
         try:
@@ -246,21 +246,23 @@ class _Decoder:
                 return self._decode_shared(data)
             if "$ref" in data and data["$ref"] in self._shared:
                 return self._shared[data["$ref"]]
-            return self._create(data, self._members(data))
+            return self._create(data, dict(self._members(data)))
         except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
             raise TraceError(
                 f"Cannot decode {str(data)[:80]} ({error}). Either the class's fields have changed "
                 "or the record is damaged. Record the run again."
             ) from error
 
-    def _members(self, data: dict[str, JSON]) -> dict[str, Any]:
-        return {key: self.decode(part) for key, part in data.items() if key[0] != "$"}
+    def _members(self, data: dict[str, JSON]) -> Iterator[tuple[str, Any]]:
+        """Decode the fields lazily, so that nesting takes no more stack frames than in `encode`."""
+        keys = [key for key in data if key[:1] != "$"]
+        return zip(keys, map(self.decode, map(data.get, keys)), strict=True)
 
     def _decode_shared(self, data: Any) -> Any:
         """Create an empty object and then fill it, because its contents may refer back to it."""
         members: dict[str, Any]
         if "items" in data and data["$"] in _EMPTY_ITEMS:
-            members = self._members(data | {"items": _EMPTY_ITEMS[data["$"]]})
+            members = dict(self._members(data | {"items": _EMPTY_ITEMS[data["$"]]}))
             value = self._shared[data["$id"]] = self._create(data, members)
             items = self._create(data, members | {"items": self.decode(data["items"])})
             (value.extend if isinstance(value, list | deque) else value.update)(items)
@@ -275,7 +277,7 @@ class _Decoder:
             return set_attributes(value, [("_reduced", (*head, *rest))])
         members = dict.fromkeys(key for key in data if key[0] != "$")
         value = self._shared[data["$id"]] = self._create(data, members)
-        return set_attributes(value, self._members(data).items())
+        return set_attributes(value, [*self._members(data)])
 
     def _create(self, data: dict[str, JSON], members: dict[str, Any]) -> Any:
         name, vocabulary = cast(str, data["$"]), self._vocabulary

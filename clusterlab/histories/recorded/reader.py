@@ -42,6 +42,7 @@ from clusterlab.core.files.text import open_text
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import Trace, no_garbage_collection
+from clusterlab.core.trace_format import FILE_START
 from clusterlab.histories.recorded.conversion import OperationConverter
 from clusterlab.histories.recorded.edn import (
     TOO_DEEP,
@@ -168,7 +169,7 @@ class Reader:
         `check_sample` raises an error unless it understands the first operations.
         """
         try:
-            with open_text(path, "backslashreplace") as file:
+            with open_text(path, "backslashreplace", unlimited_start=FILE_START) as file:
                 head = file.read(LARGE_CHARS)
                 if head.startswith("PK\x03\x04"):
                     raise TraceError(
