@@ -113,6 +113,7 @@ class TextStore(KeyValue):
 
     >>> TextStore().apply({"x": "a"}, AppendText("x", "b"))
     ({'x': 'ab'}, None)
+    >>> from clusterlab.core.spec import Get
     >>> TextStore({"x": 7}).apply({}, Get("x"))
     ({}, 7)
     """
@@ -124,8 +125,8 @@ class TextStore(KeyValue):
         """Apply a KeyValue operation, append or delete. Return the new state and the result."""
         key = getattr(operation, "key", None)
         if key in self._before and key not in state:
-            started = {**state, key: self._before[key]}
-            after, result = self.apply(started, operation)  # type: ignore[arg-type]
+            started: dict[Any, Any] = {**state, key: self._before[key]}
+            after, result = self.apply(started, operation)
             return state if after is started else after, result
         if isinstance(operation, AppendText):
             before = state.get(operation.key)

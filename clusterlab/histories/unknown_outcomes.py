@@ -207,12 +207,12 @@ class _Overwritten(_Value):
         optional, self.optional = self.optional, []
         for span in optional:
             value = _written(span.operation)
-            observers = self._observers.get(value, ())
+            observers = self._observers.get(value, ()) if sources[value] == 1 else ()
             end = min((observer.end or 0 for observer in observers), default=-1)
-            if sources[value] > 1 or end < span.begin:
+            if end < span.begin:
                 self.optional.append(span)
                 continue
-            later = bisect_right(vague, span.begin, key=_latest)
+            later = bisect_right(vague, float(span.begin), key=_latest)
             noticed = min([*(other.begin for other in observers), *earliest[later : later + 1]])
             begin = span.begin if value in swapped else max(span.begin, noticed)
             self.bounded.append(Span(span.operation, begin, end))
