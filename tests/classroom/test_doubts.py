@@ -9,12 +9,15 @@ from pathlib import Path
 
 import pytest
 
+from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.platforms.gradescope import grade_submission
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
+from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.classroom.grading.submissions.reading import read_class
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
+from clusterlab.classroom.grading.tasks.hunt import HuntTask
 from clusterlab.classroom.grading.tasks.labs import choose_tasks
 from clusterlab.classroom.grading.tasks.project import ProjectTask
 from clusterlab.cli import main
@@ -174,6 +177,7 @@ def test_imports_and_hidden_tests_in_a_homework(homework, tmp_path):
     assert not [word for word in HIDDEN for text in (*pages.values(), *returned) if word in text]
     assert all("fails a hidden test" in pages[name] for name in ("hidden", "prober"))
     assert "Counterexample" in pages["public"]
+    assert "answers no exercise" not in pages["helper"]
     assert all(word in (tmp_path / "out/private/hidden.html").read_text("utf-8") for word in HIDDEN)
 
 
@@ -195,6 +199,15 @@ def test_a_missing_package_cannot_probe_the_hidden_tests_on_gradescope(homework,
         assert "score" not in results.keys() | results["tests"][0].keys()
         assert f"{EXERCISE} is not graded. The grader doesn't have" in results["output"]
         shutil.rmtree(tmp_path / "results")
+
+
+def test_a_hunt_can_import_a_file_and_is_not_graded_without_a_package():
+    task = HuntTask("hunt", 6, "a secret that students never see")
+    ((_, hunt_id),) = task.deal([Student("Mia Novak")])
+    text = f"HUNT_ID = {hunt_id!r}\nfrom checks import invariant"
+    work = StudentWork("Mia Novak", False, {}, files={"hunt.py": text})
+    assert "`from checks import invariant`" in task.doubt(work)
+    assert not task.doubt(work._replace(files={"hunt.py": text, "checks.py": "invariant = bool"}))
 
 
 def project_verdict(message, secret=""):

@@ -3,6 +3,7 @@
 The stored files must never be updated to match today's package.
 """
 
+import csv
 import json
 import re
 import shutil

@@ -40,7 +40,7 @@ def mark_late(
         dates = (
             moodle.Dates() if not roster or row is None else moodle.dates_in(roster.class_list, row)
         )
-        submitted, late = work.submitted or dates.submitted, work.late
+        submitted, late, problems = work.submitted or dates.submitted, work.late, work.problems
         if late and granted:
             late = False
             warnings.append(
@@ -55,7 +55,8 @@ def mark_late(
             late = assignment.is_late(*times)
             if not late and assignment.may_be_late(*times):
                 unclear.append(work.learner)
-        marked.append(work._replace(late=late))
+                problems += ("Not marked late, because that depends on the time zone.",)
+        marked.append(work._replace(late=late, problems=problems))
     if undated and assignment.due is not None:
         names = ", ".join(undated[:NAMES_SHOWN]) + (", ..." if len(undated) > NAMES_SHOWN else "")
         hints = (_WHERE_TIMES_ARE.get(work.platform) for work in works)

@@ -180,11 +180,8 @@ def read_work(
     by_file: dict[SubmittedFile, dict[str, list[Attempt]]] = {}
     texts = list(_texts(files, problems, skipped, needs))
     by_path = {"/".join(_submitted_parts(file)): text for file, text in reversed(texts)}
-    task_files: dict[str, str] = {}
-    for file, text in (pair for pair in texts if needs(pair[0].entry.path)):
-        task_files.setdefault("/".join(_submitted_parts(file)), text)
     has_unread_files = bool(problems)
-    problems += _same_names([file for file, _ in texts if needs(file.entry.path)])
+    task_files = _task_files(texts, needs, problems)
     for file, text in texts:
         path = file.entry.path
         if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
@@ -205,16 +202,8 @@ def read_work(
             found.setdefault(name, [])
             misplaced.setdefault(name, printable(message))
         by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
-        if not by_file[file] and not needs(path):
-            skipped.append(f"{path} (answers no exercise)")
-    answers: dict[str, list[Attempt]] = {}
-    for name in sorted({name for found in by_file.values() for name in found}):
-        attempts = dict.fromkeys(a for found in by_file.values() for a in found.get(name, ()))
-        provided = set().union(*map(_provided, notebooks_of(name)))
-        original = [attempt for attempt in attempts if attempt not in provided]
-        answers[name] = original[:ATTEMPTS_MAX]
-        if len(original) > ATTEMPTS_MAX:
-            problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
+    skipped += (f"{p} (answers no exercise)" for p in _unused_files(by_file) if not needs(p))
+    answers = _own_answers(by_file, problems)
     if not answers and not task_files and not problems:
         problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
     ambiguity = "" if is_known else _ambiguity(student, by_file)
@@ -243,13 +232,44 @@ def read_work(
     )
 
 
-def _same_names(files: list[SubmittedFile]) -> Iterator[str]:
-    """Say which file counts if several were uploaded under the same name."""
-    first: dict[tuple[str, ...], SubmittedFile] = {}
-    for file in files:
-        counted = first.setdefault(_submitted_parts(file), file).entry.path
-        if counted != file.entry.path:
-            yield printable(f"{counted} was graded, and not {file.entry.path}.")
+def _task_files(
+    texts: list[tuple[SubmittedFile, str]], needs: Callable[[str], bool], problems: list[str]
+) -> dict[str, str]:
+    """The files that the tasks need. If two have the same name, `problems` says which counts."""
+    first: dict[str, tuple[str, str]] = {}
+    for file, text in texts:
+        if needs(path := file.entry.path):
+            counted, _ = first.setdefault("/".join(_submitted_parts(file)), (path, text))
+            if counted != path:
+                problems.append(printable(f"{counted} was graded, and not {path}."))
+    return {name: text for name, (_, text) in first.items()}
+
+
+def _own_answers(
+    by_file: Mapping[SubmittedFile, Mapping[str, list[Attempt]]], problems: list[str]
+) -> dict[str, list[Attempt]]:
+    """The answers in all files, without those that came with the lab."""
+    answers: dict[str, list[Attempt]] = {}
+    for name in sorted({name for found in by_file.values() for name in found}):
+        attempts = dict.fromkeys(a for found in by_file.values() for a in found.get(name, ()))
+        provided = set().union(*map(_provided, notebooks_of(name)))
+        original = [attempt for attempt in attempts if attempt not in provided]
+        answers[name] = original[:ATTEMPTS_MAX]
+        if len(original) > ATTEMPTS_MAX:
+            problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
+    return answers
+
+
+def _unused_files(
+    by_file: Mapping[SubmittedFile, Mapping[str, list[Attempt]]],
+) -> Iterator[str]:
+    """The paths of the files that neither have an answer nor are imported by one."""
+    attempts = (a for found in by_file.values() for answers in found.values() for a in answers)
+    cells = {cell for attempt in attempts for cell, _ in attempt.source.sources}
+    for file, found in by_file.items():
+        path = "/".join(("", *_submitted_parts(file))).replace("/__init__.py", ".py")
+        if not found and not any(path.endswith(f"/{cell}") for cell in cells):
+            yield file.entry.path
 
 
 def _without_starter_files(files: list[SubmittedFile]) -> list[SubmittedFile]:
