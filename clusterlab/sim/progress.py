@@ -24,18 +24,20 @@ def with_progress(begin_ms: float, until_ms: float) -> Iterator[float]:
     has_printed = False
     # A notebook shows stderr in red, and would keep an empty red bar after the line is erased.
     stream = sys.stderr if kernel_shell() is None else sys.stdout
-    for part in range(1, PARTS):
-        yield begin_ms + (until_ms - begin_ms) * part / PARTS
-        now = time.monotonic()
-        elapsed = now - started
-        remaining_s = elapsed / part * (PARTS - part)
-        is_long = remaining_s > MINUTE_S and not has_printed
-        if is_long or (
-            elapsed > PRINT_DELAY_S and remaining_s > REMAINING_S_MIN and now - last_printed > 1
-        ):
-            has_printed, last_printed = True, now
-            stream.write(f"\r{part}% simulated, {format_duration(remaining_s)} to go   ")
-            stream.flush()
-    yield until_ms
-    if has_printed:
-        stream.write(f"\r{'':40}\r")
+    try:
+        for part in range(1, PARTS):
+            yield begin_ms + (until_ms - begin_ms) * part / PARTS
+            now = time.monotonic()
+            elapsed = now - started
+            remaining_s = elapsed / part * (PARTS - part)
+            is_long = remaining_s > MINUTE_S and not has_printed
+            if is_long or (
+                elapsed > PRINT_DELAY_S and remaining_s > REMAINING_S_MIN and now - last_printed > 1
+            ):
+                has_printed, last_printed = True, now
+                stream.write(f"\r{part}% simulated, {format_duration(remaining_s)} to go   ")
+                stream.flush()
+        yield until_ms
+    finally:  # an error must not be printed after the progress line
+        if has_printed:
+            stream.write(f"\r{'':40}\r")
