@@ -3,7 +3,7 @@
 An explanation states only what the recording shows, because the nodes' code is unknown.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from clusterlab.core.display.words import pluralize
@@ -46,7 +46,9 @@ class Explainer:
         if problem.element is not None:
             propagation = list(self._propagation.follow(problem.element, ops[0], last))
         else:
-            propagation = [*self._exchange(last), *store_races(self._recording, ops)]
+            races = list(store_races(self._recording, ops))
+            cited = {clue.seq for clue in races if clue.seq is not None}
+            propagation = [*self._exchange(last, cited), *races]
             propagation += self._faults(ops, is_stale=problem.is_stale)
         timeline = {clue.seq: clue for clue in (*propagation, *clues) if clue.seq is not None}
         return [*sorted(timeline.values()), *(clue for clue in propagation if clue.seq is None)]
@@ -60,8 +62,11 @@ class Explainer:
             for seq, text in clues
         ]
 
-    def _exchange(self, op: Op) -> Iterator[Evidence]:
-        """Yield the client's requests and replies, and what its node did in between."""
+    def _exchange(self, op: Op, cited: Container[int]) -> Iterator[Evidence]:
+        """Yield the client's requests and replies, and what its node did in between.
+
+        Leave out a message if the event that sent it is `cited` already.
+        """
         recording = self._recording
         own, others = [], []
         for event in recording.events[op.events[0] : op.events[1]]:
@@ -73,7 +78,9 @@ class Explainer:
                 elif op.node in ends and ends.isdisjoint(recording.clients):
                     others.append(event)
         shown = others[:MESSAGES_SHOWN]
-        yield from map(recording.message, (*own[:4], *shown))
+        for event in (*own[:4], *shown):
+            if event.kind == "drop" or event.cause not in cited:
+                yield recording.message(event)
         if drops := [event for event in shown if event.kind == "drop"]:
             yield from recording.drops(drops)
         if len(others) > len(shown):

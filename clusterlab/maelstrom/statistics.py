@@ -80,6 +80,8 @@ def _operations(report: ReportData) -> Iterator[str]:
         f"{len(report.ops):,}: {outcomes['ok']:,} ok, {outcomes['fail']:,} failed, "
         f"{outcomes['info']:,} unknown"
     )
+    if restarts := sum(op.f == "crash" for op in report.ops):
+        yield f"The test restarts its own clients, which accounts for {restarts:,} of the unknown."
 
 
 def _timeouts(report: ReportData) -> Iterator[str]:

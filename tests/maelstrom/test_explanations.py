@@ -9,8 +9,11 @@ import pytest
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.maelstrom import Options, ProgramCluster, run_test
 from clusterlab.maelstrom.clues import RecordedRun
+from clusterlab.maelstrom.explain import Explainer
 from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.report import check_ops
 from clusterlab.maelstrom.store_races import store_races
+from clusterlab.maelstrom.workloads.base import Problem
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 from tests.maelstrom.solutions import program
 
@@ -80,8 +83,11 @@ def test_a_read_from_seq_kv_is_called_stale_only_if_it_was():
     def explain_read(name):
         first = len(cluster.trace)
         value = ask(name, type="read")["value"]
-        op = Op(0, "read", None, 0, 0, node=name, events=[first, len(cluster.trace)])
+        op = Op(0, "read", None, 0, 0, node=name, events=[first, len(cluster.trace) - 1])
         recording = RecordedRun(cluster.trace, cluster._nodes.router.lines)
+        explainer = Explainer([op], cluster.trace, cluster._nodes.router.lines, None)
+        clues = explainer.clues(Problem("stale", "", [op]))
+        assert sum(text.startswith(f"seq-kv -> {name}") for _, text in clues) == 1
         return value, [text for seq, text in store_races(recording, [op]) if seq is None]
 
     with ProgramCluster(node(), 2, init_timeout=SLOW_S, seed=1) as cluster:
@@ -90,6 +96,12 @@ def test_a_read_from_seq_kv_is_called_stale_only_if_it_was():
         assert explain_read("n0") == (39, [])
         value, (message,) = explain_read("n1")
     assert f'seq-kv returned a stale value for key "x": {value} instead of 39' in message
+
+
+def test_a_report_says_which_unknown_outcomes_are_the_tests_own_restarts():
+    crash = Op(0, "crash", None, 0, 0, returned_ms=1, return_index=1, error=("client-crash", ""))
+    report = str(check_ops([crash], Options(workload="kafka"), {}))
+    assert "restarts its own clients, which accounts for 1 of" in " ".join(report.split())
 
 
 def test_dropped_messages_are_not_cited_for_a_problem_within_one_reply():
