@@ -103,8 +103,21 @@ def test_a_follower_confirms_its_leader_and_rejects_a_deposed_one() -> None:
     bench = server(raft=ReadIndex, current_term=2)
     assert bench.receive("n2", Heartbeat(2, 7)).only(HeartbeatReply) == HeartbeatReply(2, 7)
     assert bench.set_timers() == {"ElectionTimeout": (150, 300)}
-    assert bench.receive("n3", Heartbeat(1, 9)).only(HeartbeatReply) == HeartbeatReply(2, 9)
+    assert bench.receive("n3", Heartbeat(1, 9)).only(HeartbeatReply) == HeartbeatReply(2, 0)
     assert bench.node.leader_id == "n2"
+
+
+def test_a_heartbeat_from_before_a_restart_confirms_no_read_after_it() -> None:
+    """The restarted leader wins the next term, and uses the same round number again."""
+    bench = read(established())
+    old = bench.to("n2", Heartbeat)
+    bench.restart().fire(ElectionTimeout()).receive("n2", VoteReply(2, True))
+    new = read(acknowledge(bench, "n2"), serial=2).to("n2", Heartbeat)
+    assert (new.term, new.round) == (2, old.round)
+    follower = Bench(ReadIndex.group(3)[1], current_term=2)
+    stale, fresh = (follower.receive("n1", m).only(HeartbeatReply) for m in (old, new))
+    assert bench.receive("n2", stale).sent(Reply) == []
+    assert bench.receive("n2", fresh).sent(Reply) == [("c1", Reply(2, None))]
 
 
 # --- 6.4.1, leases ---

@@ -28,7 +28,10 @@ class Heartbeat(Message, says="Do I still lead term {term}? (round {round})"):
 
 
 class HeartbeatReply(Message, says="I'm in term {term} (round {round})"):
-    """The reply to Heartbeat. `round` proves that the reply was sent after that round started."""
+    """The reply to Heartbeat. `round` proves that the reply was sent after that round started.
+
+    It is 0 if the heartbeat was from an earlier term.
+    """
 
     term: int
     round: int
@@ -93,7 +96,9 @@ class ReadIndex(Raft):
         """Reply to a heartbeat. A deposed leader learns the newer term from the reply."""
         if self.is_current(m.term):
             self.follow(src)
-        self.send(src, HeartbeatReply(self.current_term, m.round))
+        # A restart resets `read_round`, so a round of an earlier term must not be confirmed. Its
+        # sender may lead the current term too, and use the same number for a later read.
+        self.send(src, HeartbeatReply(self.current_term, m.round if self.is_current(m.term) else 0))
 
     def on_heartbeat_reply(self, src: NodeId, m: HeartbeatReply) -> None:
         """Record a reply that belongs to the current round."""
@@ -229,10 +234,6 @@ class LeaseReads(ReadIndex, CheckQuorum):
     def send_read_heartbeats(self) -> None:
         """Send this round's heartbeat to every server."""
         self.broadcast(Heartbeat(self.current_term, self.read_round), self.peers)
-
-    def on_heartbeat(self, src: NodeId, m: Heartbeat) -> None:
-        """Reply, but confirm no round of an earlier term: a restarted leader reuses the numbers."""
-        super().on_heartbeat(src, m if self.is_current(m.term) else Heartbeat(m.term, 0))
 
     def on_heartbeat_reply(self, src: NodeId, m: HeartbeatReply) -> None:
         """Count a reply toward its round's lease, and toward the reads that came before it."""
