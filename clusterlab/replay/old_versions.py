@@ -16,21 +16,24 @@ def as_recorded(node: Node, trace: Trace) -> Node:
         base.__name__ for base in type(node).__mro__ if base.__module__.startswith("clusterlab.")
     }
     cls: Any = type(node)
-    events = (event for event in trace if event.node == node.id)
-    if "PrimaryBackup" in bases and not any(
-        event.kind == "save" and "was_up" in event.data["values"] for event in events
-    ):
-        return _without_saving_was_up(cls)(**node.configuration())
+    if not bases & {"PrimaryBackup", "Store", "Swim", "Users"}:
+        return node
+    events = [event for event in trace if event.node == node.id]
+    saved = {name for event in events if event.kind == "save" for name in event.data["values"]}
+    if "PrimaryBackup" in bases and "was_up" not in saved:
+        cls = _without_saving(cls, "was_up", False)
+    if bases & {"Swim", "Users"} and "reserved" not in saved:
+        cls = _without_saving(cls, "reserved", 0)
     telltale = "backup" if "Store" in bases else "knows of a death"
     if bases & {"Store", "Swim"} and any(event.data.get("role") == telltale for event in events):
-        return _with_old_roles(cls)(**node.configuration())
-    return node
+        cls = _with_old_roles(cls)
+    return node if cls is type(node) else cls(**node.configuration())
 
 
 @cache
-def _without_saving_was_up(cls: type[Node]) -> type[Node]:
-    """Older servers forgot on restart that they had run before, so make that field volatile."""
-    members = {"__annotations__": {"was_up": bool}, "was_up": volatile(False)}
+def _without_saving(cls: type[Node], name: str, initial: object) -> type[Node]:
+    """Make a field volatile, because older nodes forgot it in a restart."""
+    members = {"__annotations__": {name: type(initial)}, name: volatile(initial)}
     return type(cls.__name__, (cls,), members)
 
 

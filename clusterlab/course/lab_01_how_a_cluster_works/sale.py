@@ -25,10 +25,10 @@ class Customers(Users):
 
     def on_arrival(self, t: Arrival) -> None:
         """Send a request, and schedule the next one."""
-        self.number += 1
-        if self.number < len(GAPS_MS):
-            self.set_timer(t, GAPS_MS[self.number])
-        self.issue_request(Work(self.number, self.id))
+        number = self._new_number()
+        if self._requests_sent < len(GAPS_MS):
+            self.set_timer(t, GAPS_MS[self._requests_sent])
+        self.issue_request(Work(number, self.id))
 
 
 class NoAnswer(Timer):

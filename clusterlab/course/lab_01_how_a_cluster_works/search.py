@@ -63,8 +63,7 @@ class Customer(Users):
 
     def on_arrival(self, t: Arrival) -> None:
         self.set_timer(t, SEARCH_EVERY_MS)
-        self.number += 1
-        self.by_hand[self.number] = search = Search("jazz")
+        self.by_hand[self._new_number()] = search = Search("jazz")
         self.send(WORLD, Invoked(search))
         self.send_attempt(Query(self.number, self.id))
 

@@ -25,8 +25,7 @@ class JobClient(Users):
     def on_start(self) -> None:
         """Submit the configured job, if there is one."""
         if self.job is not None:
-            self.number += 1
-            self.issue_request(Work(self.number, self.id, self.job))
+            self.issue_request(Work(self._new_number(), self.id, self.job))
 
     def end(self, m: Work, outcome: Outcome, value: Any) -> None:
         """Record the job's outcome, and resubmit it if `repeat` is set."""

@@ -16,7 +16,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import scramble
-from clusterlab.protocols.load_balancing.messages import Work
+from clusterlab.protocols.load_balancing.messages import RequestNumbering, Work
 from clusterlab.protocols.load_balancing.retries import RetryingClient
 
 
@@ -40,7 +40,7 @@ def interarrival_ms(requests_per_s: float) -> Exponential:
     return Exponential(1000 / requests_per_s)
 
 
-class Users(RetryingClient):
+class Users(RequestNumbering, RetryingClient):
     """A population of users whose requests arrive at random, as a Poisson process.
 
     Args:
@@ -59,7 +59,8 @@ class Users(RetryingClient):
     requests_max: int | None = None
     in_history: bool = True
 
-    number: int = volatile(0)
+    number: int = volatile(0)  # the latest request's number
+    _requests_sent: int = volatile(0)
     counts: dict[Outcome, int] = volatile({})
     by_hand: dict[int, Message] = volatile({})
 
@@ -79,16 +80,16 @@ class Users(RetryingClient):
     def on_arrival(self, t: Arrival) -> None:
         """Send a request, and schedule the next one without waiting for the response."""
         assert self.requests_per_s is not None
-        if self.requests_max is None or self.number + 1 < self.requests_max:
+        if self.requests_max is None or self._requests_sent + 1 < self.requests_max:
             self.set_timer(t, interarrival_ms(self.requests_per_s))
-        self.number = number = self.number + 1
+        number = self._new_number()
         self.issue_request(Work(number, self.id, self.key_of(number) if self.keys else None))
 
     _operations = (Visit,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Send a manual request."""
-        self.number += 1
+        self._new_number()
         visit = m.operation
         if not isinstance(visit, Visit):
             raise BadValue(
@@ -97,6 +98,12 @@ class Users(RetryingClient):
         self.by_hand[self.number] = visit
         self.send(WORLD, Invoked(visit))
         self.send_attempt(Work(self.number, self.id, visit.key, visit.work))
+
+    def _new_number(self) -> int:
+        """Count a request, and return a number that no earlier one had, even before a restart."""
+        self._requests_sent += 1
+        self.number = self.next_request_number(self.number)
+        return self.number
 
     def issue_request(self, m: Work) -> None:
         """Record a request in the history, and send it."""

@@ -23,7 +23,8 @@ New members can't join. `members` is a fixed list that every member knows from t
 
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.node import Message, NodeId, Timer, durable, volatile
+from clusterlab.protocols.load_balancing.messages import RequestNumbering
 
 ALIVE, SUSPECT, DEAD = "alive", "suspect", "dead"
 STATES = (ALIVE, SUSPECT, DEAD)
@@ -83,7 +84,7 @@ class SuspicionOver(Timer):
     incarnation: int
 
 
-class Swim(Node):
+class Swim(RequestNumbering):
     """A member of a SWIM group.
 
     Args:
@@ -203,7 +204,7 @@ class Swim(Node):
         candidates = self.to_ask or self.others
         self.asked = self.choose(candidates)
         self.to_ask = tuple(node for node in candidates if node != self.asked)
-        self.number += 1
+        self.number = self.next_request_number(self.number)
         self.send(self.asked, Ping(self.number, self.id, self.updates_for(self.asked)))
         self.set_timer(PingTimeout(), self.scale_timeout(self.reply_timeout_ms))
 
@@ -247,7 +248,7 @@ class Swim(Node):
                 for member, update in self.known.items()
                 if before.known.get(member) != update and member != self.id
             )
-        return "" if name in ("fresh", "number", "asked", "to_ask") else None
+        return "" if name in ("fresh", "number", "reserved", "usable", "asked", "to_ask") else None
 
     def status(self) -> dict[str, Any]:
         suspects, dead = (
