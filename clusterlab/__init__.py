@@ -107,6 +107,7 @@ if TYPE_CHECKING:
     )
     from clusterlab.protocols.primary_backup import PrimaryBackup
     from clusterlab.protocols.raft import Membership, Raft
+    from clusterlab.protocols.raft.production import ProductionRaft
     from clusterlab.real import RealCluster
     from clusterlab.views import charts, explorable, save_html, show, watch
 
@@ -165,6 +166,7 @@ _HOMES = {
     "protocols.primary_backup": "PrimaryBackup",
     "protocols.multi_paxos": "MultiPaxos",
     "protocols.raft": "Membership Raft",
+    "protocols.raft.production": "ProductionRaft",
     "real": "RealCluster",
     "views": "charts explorable save_html show watch",
 }
@@ -221,6 +223,7 @@ __all__ = [
     "Paxos",
     "Plot",
     "PrimaryBackup",
+    "ProductionRaft",
     "Propose",
     "Proposer",
     "Put",
