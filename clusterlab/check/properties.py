@@ -31,7 +31,7 @@ from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
 from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
-from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 
@@ -115,6 +115,17 @@ class UnlessServing(Property):
 
     Such a cluster is slow, but it isn't stuck.
     """
+
+
+@dataclass(frozen=True, kw_only=True)
+class OnRequest(Property):
+    """A liveness property about an operation that may fail, but must succeed if it is retried.
+
+    Until the property holds, the fuzzer keeps submitting `request(server)` to the leader, for each
+    of the other running servers in turn.
+    """
+
+    request: Callable[[NodeId], Message]
 
 
 def always(

@@ -12,7 +12,9 @@ from clusterlab.fuzz.guided.search import (
     FEEDBACK_LAG,
     GuidedSeeds,
     broadcast_seeds,
+    may_outlast_restart,
     may_stall_broadcasts,
+    restart_seeds,
     situation_seeds,
 )
 from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
@@ -29,8 +31,8 @@ STATES_PER_RUN = 300
 STATES_MAX = 1_000_000
 FUZZING_SHARE, SITUATIONS_SHARE = 0.6, 0.25
 """The shares of a time limit for guided runs and for runs with one precise fault."""
-BROADCASTS_SHARE = 0.1
-"""The share for runs with partial broadcasts, which is taken from that of the guided runs."""
+BROADCASTS_SHARE, RESTARTS_SHARE = 0.1, 0.1
+"""The shares for partial broadcasts and stale replies, which are taken from the guided runs."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -57,9 +59,11 @@ def deep_search(
     and it continues the runs that reach rare states. If it finds nothing, half as many runs follow
     that each aim one fault at a server that is catching up. The model checker then explores the
     same nodes within small bounds, from the rarest states of the runs, and also from the initial
-    state unless the model's `Faults` limit its clocks or its network. Last come another half as
+    state unless the model's `Faults` limit its clocks or its network. Next come another half as
     many runs with **partial broadcasts**, which reach only a minority for a while. They expose
-    quorum reads that see an unfinished write.
+    quorum reads that see an unfinished write. In as many runs with **stale replies**, a server
+    restarts, is elected again if it was the leader, and then gets the replies to its old requests.
+    They expose request numbers that start again after a crash.
 
     Checking liveness doubles a run's cost, so most runs skip it if a client operation succeeds soon
     after the faults stop. The report then says how many seeds checked it. Disk faults, if you allow
@@ -94,16 +98,13 @@ def deep_search(
     """
     given = as_model_tuple(models)
     converted = tuple(map(as_model, given))
-    if runs is not None and seconds is not None:
-        raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
-    if runs is not None and (runs < 1 or type(runs) is not int):
-        raise ScenarioError(f"runs={runs!r} is not valid. Use a whole number of at least 1.")
-    if seconds is not None and not seconds > 0:
-        raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
+    _check_limits(runs, seconds)
     model_check = model_check and not any(map(runs_programs, converted))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
     broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, converted)) else 0.0
-    fuzzing_share = (FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE) - broadcasts_share
+    restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, converted)) else 0.0
+    fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
+    fuzzing_share -= broadcasts_share + restarts_share
     if all(model.faults.reliable for model in converted):
         fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
     fuzzing_s = (seconds or 0.0) * fuzzing_share
@@ -156,7 +157,19 @@ def deep_search(
     if broadcasts_share and not is_over():
         broadcasts = run_more(broadcast_seeds, broadcasts_share)
         report.broadcast_runs = len(broadcasts)
+    if restarts_share and not is_over():
+        restarts = run_more(restart_seeds, restarts_share)
+        report.restart_runs = len(restarts)
     return report
+
+
+def _check_limits(runs: int | None, seconds: float | None) -> None:
+    if runs is not None and seconds is not None:
+        raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
+    if runs is not None and (runs < 1 or type(runs) is not int):
+        raise ScenarioError(f"runs={runs!r} is not valid. Use a whole number of at least 1.")
+    if seconds is not None and not seconds > 0:
+        raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
 
 
 def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates) -> None:

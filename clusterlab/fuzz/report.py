@@ -128,6 +128,8 @@ class FuzzReport(Result):
     """The model checker's report, if it found a violation that the fuzzer missed."""
     broadcast_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
+    restart_runs: int = field(default=0, repr=False, kw_only=True)
+    """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
     _liveness_seeds: int | None = field(default=None, repr=False, kw_only=True)
@@ -289,6 +291,9 @@ class FuzzReport(Result):
         if self.broadcast_runs:
             runs = pluralize(self.broadcast_runs, "more run")
             lines.append(f"Partial broadcasts: {runs} with stalled messages found no violation.")
+        if self.restart_runs:
+            runs = pluralize(self.restart_runs, "more run")
+            lines.append(f"Stale replies: {runs} with a restarted server found no violation.")
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
@@ -432,10 +437,13 @@ def without_statistics(report: FuzzReport) -> str:
     return "\n".join(report._findings()) if report.violations else str(report)
 
 
+def _run_count(report: FuzzReport) -> int:
+    return report.seeds + report.situation_runs + report.broadcast_runs + report.restart_runs
+
+
 def in_brief(report: FuzzReport) -> str:
     """Return the verdict of a deep search on a user's class, without its statistics."""
-    count = report.seeds + report.situation_runs + report.broadcast_runs + report._variant_runs
-    runs = pluralize(count, "run", commas=True)
+    runs = pluralize(_run_count(report) + report._variant_runs, "run", commas=True)
     if report.run is not None and report.run.violations:
         clearest = min(report.violations, key=lambda one: len(one.explanation))
         servers = report.run.trace.meta.get("servers")  # none if the cluster couldn't start
@@ -476,7 +484,7 @@ def with_variants(report: FuzzReport, variants: FuzzReport) -> FuzzReport:
         interrupted=variants.interrupted,
         unexecuted_lines=unexecuted,
         untested=variants.untested,
-        _variant_runs=variants.seeds + variants.situation_runs + variants.broadcast_runs,
+        _variant_runs=_run_count(variants),
     )
 
 

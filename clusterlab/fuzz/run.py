@@ -11,7 +11,7 @@ from random import Random
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.faults import check_crashable_count
 from clusterlab.check.model.model import Model, check_cluster
-from clusterlab.check.properties import UnlessServing
+from clusterlab.check.properties import OnRequest, Property, UnlessServing
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import NodeError
@@ -53,6 +53,8 @@ LIVENESS_SHARE = 0.15
 The other runs wait only if no client operation succeeds soon after the faults stop.
 """
 RECENT_REPLY_MS = 2_000.0
+REQUEST_INTERVAL_MS = 400.0
+"""The time between two requests for an `OnRequest` property."""
 
 
 @dataclass
@@ -230,6 +232,15 @@ def _is_serving(sim: MonitoredSimulation) -> bool:
     return all(client in served for client, kind in latest.items() if kind == "invoke")
 
 
+def _submit_requests(sim: MonitoredSimulation, pending: Sequence[Property], turn: int) -> None:
+    """Ask the leader for the operations that the pending liveness properties are waiting for."""
+    requests = [prop.request for prop in pending if isinstance(prop, OnRequest)]
+    if requests and (leader := sim.leader()) is not None:
+        others = [name for name in sim.servers if name != leader and not sim.is_down(name)]
+        for request in requests if others else ():
+            sim.submit(leader, request(others[turn % len(others)]))
+
+
 def _elections(trace: Trace) -> int:
     leading = (event for event in trace.of("state") if event.data.get("role") in LEADER_ROLES)
     return len({(event.node, repr(event.data.get("epoch"))) for event in leading})
@@ -398,6 +409,7 @@ class _Run:
                 return []
         self.has_checked_liveness = True
         self.monitor.start_liveness_checks()
+        turn = 0
         while (
             pending := self.monitor.pending_liveness()
         ) or sim.now_ms < start_ms + RECOVERY_PHASE_MS:
@@ -407,6 +419,9 @@ class _Run:
                     return self.monitor.liveness_violations(start_ms)
                 if overdue == pending:
                     break
+            if elapsed_ms >= (turn + 1) * REQUEST_INTERVAL_MS:
+                _submit_requests(sim, pending, turn)
+                turn += 1
             sim.advance_to(sim.now_ms + LIVENESS_POLL_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
             if any(sim.health(node) == "dead" for node in sim.servers if node not in left_down):

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.global_state import GlobalState, NodeView, node_of
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import (
@@ -16,7 +16,15 @@ from clusterlab.check.invariants.raft_logs import (
 )
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import PredicateResult, always, eventually, sometimes
+from clusterlab.check.properties import (
+    FAULTS_STOPPED,
+    Ghost,
+    OnRequest,
+    PredicateResult,
+    always,
+    eventually,
+    sometimes,
+)
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.network import Network
@@ -186,6 +194,48 @@ PRODUCTION_FEATURES = (
     ("leadership handed over", "TimeoutNow"),
     ("pre-vote", "RequestPreVote"),
     ("read by a round", "Heartbeat"),
+)
+
+
+class Transfers(NamedTuple):
+    """The leadership transfers since the faults stopped."""
+
+    requested: frozenset[tuple[NodeId, NodeId]] = frozenset()
+    """Pairs of the server that was asked, and the target."""
+    has_succeeded: bool = False
+
+
+def _track_transfers(ghost: Transfers, node: NodeId, name: str, data: Any) -> Transfers:
+    if name == FAULTS_STOPPED:
+        return Transfers()
+    if name == "invoke" and isinstance(data, TransferLeadership) and data.target != node:
+        return ghost._replace(requested=ghost.requested | {(node, data.target)})
+    if name == "return" and any((node, "ok", to) == (at, *data[:2]) for at, to in ghost.requested):
+        return ghost._replace(has_succeeded=True)
+    return ghost
+
+
+def _has_transferred(state: GlobalState) -> PredicateResult:
+    """A healthy cluster can transfer its leadership, unless no other voter is running."""
+    if state.ghost.has_succeeded:
+        return True
+    leader = sole_leader(node for node in state.having("transfer_to") if node.id in state.up)
+    if isinstance(leader, str):
+        return leader
+    return not any(map(node_of(leader).is_valid_target, state.up)) or (
+        f"{leader.id} is the leader, and no request to transfer the leadership has succeeded, "
+        "although another voter is running and the request was repeated"
+    )
+
+
+TRANSFER_SUCCEEDS = OnRequest(
+    "TransferSucceeds",
+    "eventually",
+    _has_transferred,
+    ghost=Ghost(Transfers(), _track_transfers),
+    reads=("role", "transfer_to", "config"),
+    within_ms=2 * CONVERGENCE_MS,
+    request=TransferLeadership,
 )
 
 

@@ -30,7 +30,11 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get
 from clusterlab.fuzz.builtin_models import long_runs, promises, unlucky_runs
 from clusterlab.fuzz.builtin_models.byzantine import LIES_ARE_REJECTED
-from clusterlab.fuzz.builtin_models.raft import CLOCK_RATIO_MAX, ELECTION_RESTRICTION
+from clusterlab.fuzz.builtin_models.raft import (
+    CLOCK_RATIO_MAX,
+    ELECTION_RESTRICTION,
+    TRANSFER_SUCCEEDS,
+)
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED
 from clusterlab.protocols import replicated_log
 from clusterlab.protocols.byzantine import PBFT
@@ -49,6 +53,7 @@ from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.configuration import Configurable
 from clusterlab.protocols.raft.reads import LeaseReads, ReadIndex
 from clusterlab.protocols.raft.snapshots import Snapshots
+from clusterlab.protocols.raft.transfer import LeadershipTransfer
 from clusterlab.protocols.replication.store import Store
 from clusterlab.protocols.sharding.server import SlotServer
 from clusterlab.protocols.transactions import Orchestrator, ReadCommittedStore, ShardCoordinator
@@ -88,11 +93,17 @@ def _with_clock_bound(server: Node, faults: Faults) -> Faults:
     return faults
 
 
+def _progress_rules(server: Node) -> Iterator[Property]:
+    yield ANSWERED_UNLESS_SERVING
+    if isinstance(server, LeadershipTransfer):
+        yield TRANSFER_SUCCEEDS
+
+
 def _general_rules(servers: Sequence[Node], model: Model) -> Iterator[Property]:
     server = servers[0]
     yield from (rule for role, rule in long_runs.RULES if any(isinstance(n, role) for n in servers))
     if ANSWERED in model.properties:
-        yield ANSWERED_UNLESS_SERVING
+        yield from _progress_rules(server)
     if isinstance(server, Store) and model.spec:
         yield reads.PRIMARY_CONFIRMS_READS
     if isinstance(server, ConvergentStore):

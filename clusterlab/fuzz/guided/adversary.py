@@ -80,6 +80,7 @@ class Adversary:
         self._is_allowed: Callable[..., bool] = cache(allowed.allows)
         self.may_block = allowed.allows(Link, Partition, Isolate)
         self.may_skew = allowed.may_skew
+        self.crashable = allowed.crashable
         self._may_hold = allowed.allows(Link, HoldMessage, ReleaseMessage)
         self._tasks: list[_Task] = []
         self._blocked: set[LinkId] = set()

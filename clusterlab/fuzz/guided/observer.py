@@ -11,7 +11,7 @@ from math import inf
 from typing import NamedTuple
 
 from clusterlab.core.cluster import LEADER_ROLES
-from clusterlab.core.node import NodeId
+from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace_events import StateData
 from clusterlab.sim import Simulation
 from clusterlab.sim.recording import STEPS
@@ -24,6 +24,7 @@ class SentMessage(NamedTuple):
     src: NodeId
     dst: NodeId
     kind: str
+    msg: Message
 
 
 @dataclass(slots=True)
@@ -35,6 +36,8 @@ class ObservedStep:
     """The sender of the message, or None for a timer or a start."""
     kind: str
     """The class name of the message or timer, or "start"."""
+    received: Message | None = None
+    """The message, if the step handled one."""
     sent: list[SentMessage] = field(default_factory=list)
     saved: tuple[str, ...] = ()
     """The names of the durable fields that changed."""
@@ -70,12 +73,13 @@ class Observer:
         for seq, kind, node, peer, content in trace.outline(begin):
             if kind == "send":
                 if step is not None:
-                    step.sent.append(SentMessage(seq, step.node, peer, type(content).__name__))
+                    name = type(content).__name__
+                    step.sent.append(SentMessage(seq, step.node, peer, name, content))
             elif kind in STEPS:
                 if step is not None:
                     yield self._complete(step)
                 name = kind if kind == "start" else type(content).__name__
-                step = ObservedStep(node, peer, name)
+                step = ObservedStep(node, peer, name, content if peer else None)
             elif kind == "kill":
                 self._step_down(node)
             elif step is None:

@@ -21,10 +21,12 @@ from clusterlab.fuzz.guided.seeds import (
     POSITIONS,
     branches_of,
     is_broadcast_seed,
+    is_restart_seed,
     root_of,
     situation_case,
 )
 from clusterlab.fuzz.guided.situations import Situations
+from clusterlab.fuzz.guided.stale_replies import StaleReplies
 from clusterlab.fuzz.guided.step_triggers import StepTriggers
 
 SLOW_LINK_MS = (5.0, 60.0)
@@ -48,6 +50,9 @@ class GuidedRun:
             return
         if is_broadcast_seed(seed):
             adversary.start(PartialBroadcasts(adversary, self._random).plan())
+            return
+        if is_restart_seed(seed):
+            adversary.start(StaleReplies(adversary, self._random).plan())
             return
         self._attacks = LeaderAttacks(adversary, self._random)
         self._triggers = StepTriggers(adversary, self._random)

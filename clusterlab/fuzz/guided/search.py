@@ -8,12 +8,13 @@ event-triggered faults, because each kind of run finds bugs that the others miss
 
 import time
 from collections import Counter, deque
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import count
 from random import Random
 
+from clusterlab.check.model.faults import allows_any_crash
 from clusterlab.check.model.model import Model
-from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage
+from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage, Restart
 from clusterlab.fuzz.guided.seeds import (
     BRANCH_BASE,
     POSITIONS,
@@ -22,6 +23,7 @@ from clusterlab.fuzz.guided.seeds import (
     branched,
     branches_of,
     broadcast_seed,
+    restart_seed,
     situation_seed,
 )
 from clusterlab.fuzz.run import SeedResult, runner_for
@@ -116,10 +118,35 @@ def broadcast_seeds(
     models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
 ) -> Iterator[int]:
     """Yield the seeds of runs with partial broadcasts. The limits are those of `GuidedSeeds`."""
-    is_suitable = [may_stall_broadcasts(model) for model in models]
     first_root = Random(f"broadcasts {first_seed}").randrange(BRANCH_BASE)
     seeds = map(broadcast_seed, count(first_root))
-    for _ in _run_numbers(runs, seconds) if any(is_suitable) else ():
+    return _suitable_seeds(seeds, models, may_stall_broadcasts, _run_numbers(runs, seconds))
+
+
+def may_outlast_restart(model: Model) -> bool:
+    """Whether a model allows a message between its servers to be held back across a restart."""
+    may_restart = allows_any_crash(model.faults) and runner_for(model).allows(Restart)
+    return may_restart and may_stall_broadcasts(model)
+
+
+def restart_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield the seeds of runs with stale replies. The limits are those of `GuidedSeeds`."""
+    first_root = Random(f"restarts {first_seed}").randrange(BRANCH_BASE)
+    seeds = map(restart_seed, count(first_root))
+    return _suitable_seeds(seeds, models, may_outlast_restart, _run_numbers(runs, seconds))
+
+
+def _suitable_seeds(
+    seeds: Iterator[int],
+    models: Sequence[Model],
+    suits: Callable[[Model], bool],
+    run_numbers: Iterator[int],
+) -> Iterator[int]:
+    """For each run, yield the next of the seeds that selects a suitable model."""
+    is_suitable = [suits(model) for model in models]
+    for _ in run_numbers if any(is_suitable) else ():
         yield next(seed for seed in seeds if is_suitable[seed % len(models)])
 
 

@@ -7,7 +7,8 @@ digits for its position in the fault phase, in thousandths, and three for its va
 
 No branch starts at the last two positions. The last one marks a **situation seed** instead, whose
 run follows `situations.py`, and whose variant selects the fault. The other marks a **broadcast
-seed**, whose run follows `partial_broadcasts.py`.
+seed** (variant 0), whose run follows `partial_broadcasts.py`, or a **restart seed** (variant 1),
+whose run follows `stale_replies.py`.
 
 >>> seed = branched(-17, Branch(position=400, variant=2))
 >>> seed, root_of(seed), branches_of(seed)
@@ -62,6 +63,16 @@ def broadcast_seed(root: int) -> int:
 def is_broadcast_seed(seed: int) -> bool:
     """Whether `broadcast_seed` can return this seed."""
     return branches_of(seed) == [Branch(POSITIONS - 2, 0)]
+
+
+def restart_seed(root: int) -> int:
+    """Return the seed of a run in which a restarted server gets replies to its old requests."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 1))
+
+
+def is_restart_seed(seed: int) -> bool:
+    """Whether `restart_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 1)]
 
 
 def branched(seed: int, branch: Branch) -> int:
