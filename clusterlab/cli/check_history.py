@@ -18,10 +18,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
     parser.epilog = (
         "The exit code is 0 if the history is consistent, 1 if it is not, and 2 or more if there "
-        "is no verdict. Checking 100,000 operations takes about 30 s and 400 MB. Sets are limited "
-        "to 5,000 operations, except with --check set. --check sequential is limited to 10,000 "
-        "operations unless the history is also linearizable. Files are limited to 250 MB, "
-        "uncompressed."
+        "is no verdict. Checking 100,000 operations of five clients takes about 10 s and 350 MB, "
+        "even if some timed out. Twenty clients on one key can be too many for a verdict. Sets are "
+        "limited to 5,000 operations, except with --check set. --check sequential is limited to "
+        "10,000 operations unless the history is also linearizable. Files are limited to 250 MB "
+        "after decompression, except for a trace as `trace.save` wrote it."
     )
     parser.add_argument(
         "file", type=Path, help="a history in EDN, JSON or CSV, a Jepsen log, or a trace"

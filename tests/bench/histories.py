@@ -95,7 +95,7 @@ def write_history(file: Path, count: int, unknown_share: float) -> None:
         start = free_ms[client] + random.random()
         end = free_ms[client] = start + 1 + 10 * random.random()
         operations.append((random.uniform(start, end), client, start, end, number))
-    value, entries = '""', []
+    value, entries = "nil", []
     for _, client, start, end, number in sorted(operations):
         f, argument, outcome = "get", "nil", "ok"
         if random.random() < 0.5:
