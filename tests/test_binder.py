@@ -74,9 +74,10 @@ def test_start_prefers_the_simulator_and_becomes_the_command(
     assert started.returncode == 0
 
 
-def test_start_turns_off_jupyters_announcements() -> None:
-    command = [BINDER / "start", "printenv", "JUPYTER_CONFIG_PATH"]
-    env = {"PATH": os.environ["PATH"], "JUPYTER_CONFIG_PATH": "/theirs"}
+@pytest.mark.parametrize("variable", ["JUPYTER_CONFIG_PATH", "JUPYTER_PATH"])
+def test_start_adds_the_settings_and_extensions_of_the_lab_command(variable: str) -> None:
+    command = [BINDER / "start", "printenv", variable]
+    env = {"PATH": os.environ["PATH"], variable: "/theirs"}
     ours, theirs = subprocess.check_output(command, env=env, text=True).strip().split(":")
     assert "announcements" in (Path(ours) / "labconfig/page_config.json").read_text("utf-8")
     assert theirs == "/theirs"

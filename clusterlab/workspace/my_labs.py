@@ -369,14 +369,12 @@ def jupyter_environment(workspace: Path) -> dict[str, str]:
     """Return the environment for JupyterLab, with announcements and update checks turned off.
 
     A terminal opens below the notebook, so that a cluster stays in sight during a `kill -9`.
+    An extension gives a busy computer time to reconnect the widgets after a reload.
     If the home folder isn't writable, Jupyter keeps its settings in `workspace`.
     """
-    config_folder = str(Path(__file__).parent / "jupyter")
-    others = os.environ.get("JUPYTER_CONFIG_PATH")
-    environment = {
-        **os.environ,
-        "JUPYTER_CONFIG_PATH": f"{config_folder}{os.pathsep}{others}" if others else config_folder,
-    }
+    ours, environment = str(Path(__file__).parent / "jupyter"), dict(os.environ)
+    for variable in ("JUPYTER_CONFIG_PATH", "JUPYTER_PATH"):  # for settings and for extensions
+        environment[variable] = os.pathsep.join(filter(None, (ours, os.environ.get(variable))))
     environment.pop("JUPYTERLAB_DIR", None)  # it would point to another installation
     if not os.access(Path.home(), os.W_OK):
         environment["HOME"] = str(workspace / ".home")

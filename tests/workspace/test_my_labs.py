@@ -1,12 +1,15 @@
 import errno
 import json
 import os
+import re
 import shutil
 import socket
 import sys
 from pathlib import Path
 
 import pytest
+from jupyter_core.paths import jupyter_path
+from jupyterlab_server.config import get_federated_extensions
 
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
@@ -167,6 +170,17 @@ def test_jupyterlab_fetches_no_news_and_keeps_its_other_configuration(monkeypatc
     config = json.loads((Path(first) / "labconfig" / "page_config.json").read_text())
     assert config["disabledExtensions"]["@jupyterlab/apputils-extension:announcements"]
     assert others == ["elsewhere"]
+
+
+def test_jupyterlab_gets_the_extension_that_lengthens_the_widgets_timeout(monkeypatch):
+    monkeypatch.setenv("JUPYTER_PATH", "elsewhere")
+    monkeypatch.setenv("JUPYTER_PATH", my_labs.jupyter_environment(Path())["JUPYTER_PATH"])
+    assert "elsewhere" in jupyter_path()
+    found = get_federated_extensions(jupyter_path("labextensions"))
+    ours = Path(found["clusterlab-restore"]["ext_path"], "restore.js").read_text("utf-8")
+    theirs = Path(found["@jupyter-widgets/jupyterlab-manager"]["ext_path"]).glob("static/*.js")
+    timer = re.compile(re.search(r'includes\("(.+)"\)', ours)[1] + r'[^"]*"\),4e3\)')
+    assert any(timer.search(script.read_text("utf-8")) for script in theirs)
 
 
 def test_a_terminal_opens_below_the_notebook():
