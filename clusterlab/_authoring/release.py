@@ -25,6 +25,7 @@ from typing import Any
 from clusterlab._authoring import glossary, interview_answers
 from clusterlab._authoring.layout import lay_out
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.cell_input import INPUT_KEY
 from clusterlab.exercises.catalog import exercises_in, solution_methods
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.source.markers import for_students
@@ -60,6 +61,7 @@ def release(solution: dict[str, Any]) -> dict[str, Any]:
             "source": for_students(source, f"Cell {number}"),
             "metadata": {**cell["metadata"], "slideshow": {"slide_type": _slide(cell)}},
         }
+        released["metadata"].pop(INPUT_KEY, None)  # such as the answers that the author clicked
         if cell["cell_type"] == "code":
             released |= {"outputs": [], "execution_count": None}
         cells.append(lay_out(released))

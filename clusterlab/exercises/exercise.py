@@ -135,6 +135,8 @@ class Quiz(NamedTuple):
     """A function that returns the question as an object that a notebook can display."""
     check: Callable[[Any], Feedback]
     """A function that returns the feedback on an answer."""
+    is_clickable: bool = False
+    """Whether an empty answer displays a card on which the learner clicks the answers."""
 
 
 class Mistake(NamedTuple):

@@ -91,17 +91,16 @@ def draw(what: str | Path | Design | None = None) -> VBox:
 
     Every change is saved in a Python file, such as my_tickets.py or my_design.py. If that file
     exists, the editor continues with it, or with a newer one such as my_tickets_2.py. No code in it
-    runs until you press Run.
+    runs until you press Run. The edits of a `Design` are also saved in the notebook, and the editor
+    continues with them as long as the cell passes the same design.
 
     Args:
         what: One of `challenges()`, a .py file that defines `design`, or a `Design` without
             functions or classes of your own. The default is my_design.py.
     """
-    from clusterlab.interviews.design_round.sketching import SketchSession, open_program  # noqa: PLC0415
-    from clusterlab.interviews.design_round.widgets import Panel  # noqa: PLC0415 - slow
+    from clusterlab.interviews.design_round.widgets import design_editor  # noqa: PLC0415 - slow
 
-    bench, file = open_program(what)
-    return Panel(SketchSession(bench), file).box
+    return design_editor(what).box
 
 
 def review(

@@ -19,6 +19,7 @@ class Board:
 
     def __init__(self, position: Position) -> None:
         self._analysis = Analysis(position)
+        self._given = position.protocol, position.text
 
     @property
     def results(self) -> dict[str, Any]:
@@ -40,7 +41,7 @@ def board_panel(board: Board) -> BoardPanel:
     """Return the widgets that show a board."""
     from clusterlab.views.board_widget import BoardPanel  # noqa: PLC0415 - widgets load slowly
 
-    return BoardPanel(board._analysis, board.play)
+    return BoardPanel(board._analysis, board.play, board._given)
 
 
 def game_from(position: Position) -> NetworkGame:

@@ -11,6 +11,7 @@ from clusterlab.histories.verdict import Verdict
 from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
+from clusterlab.views.saved_input import SavedInput
 from clusterlab.views.verdicts.interval_chart import IntervalChart
 from clusterlab.workspace import progress
 
@@ -39,10 +40,17 @@ class LabelingCard(ResponsiveWidget):
         }
         """The histories that have been labeled correctly."""
         self._wrong: dict[str, list[str]] = {name: [] for name in quiz.histories}
-        self._current = min(quiz.histories, key=lambda name: name in self.answers)
         self._warning = ""
+        self._input = SavedInput(quiz.name)
+        for name, label in (self._input.fields or {}).items():  # perhaps from another computer
+            if name in quiz.histories.keys() - self.answers and label == self._correct_label(name):
+                self._accept(name, label)
+        self._input.keep(self.answers)  # even none, which tells the grader that none were lost
+        self._current = min(quiz.histories, key=lambda name: name in self.answers)
         super().__init__(_card=self._describe())
-        self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
+        self._fallback = StaticFallback(
+            self._repr_mimebundle_, self._static_html, text=self.__repr__, saved_input=self._input
+        )
         self.on_msg(self._receive)
 
     def choose(self, name: str, label: str) -> None:
@@ -52,13 +60,17 @@ class LabelingCard(ResponsiveWidget):
             if self._objection(name, label) is not None:
                 self._wrong[name].append(label)
             else:
-                self.answers[name] = label
-                progress.add_record("labeled", self._quiz.name, name)
-                if self._quiz.check(self.answers).ok:
-                    progress.add_record("passed", self._quiz.name)
-                self._warning = progress.save_pending()
+                self._accept(name, label)
                 self._fallback.refresh()
         self._card = self._describe()
+
+    def _accept(self, name: str, label: str) -> None:
+        self.answers[name] = label
+        self._input.keep(self.answers)
+        progress.add_record("labeled", self._quiz.name, name)
+        if self._quiz.check(self.answers).ok:
+            progress.add_record("passed", self._quiz.name)
+        self._warning = progress.save_pending()
 
     def _receive(self, _: Any, content: dict[str, Any], __: Any) -> None:
         name, label = str(content.get("history")), str(content.get("label"))

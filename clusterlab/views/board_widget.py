@@ -12,6 +12,7 @@ from clusterlab.views.feeds.lab_game_feed import Game
 from clusterlab.views.lab_game_view import GameView
 from clusterlab.views.page import script, style
 from clusterlab.views.panel import SavedPanel, preformatted
+from clusterlab.views.saved_input import SavedInput
 
 
 class Analysis(Protocol):
@@ -36,6 +37,9 @@ class BoardWidget(ResponsiveWidget):
     _css = style("cluster_view", "board", "editors")
     _state = traitlets.Dict().tag(sync=True)
     """The last position without a mistake, with which a new display of the widget opens."""
+    _given = traitlets.Tuple().tag(sync=True)
+    _edits = traitlets.Dict().tag(sync=True)
+    """The chosen `protocol`, and the latest text for each protocol, even if it has a mistake."""
     _saved = traitlets.Unicode()
 
     def static_html(self) -> str:
@@ -44,25 +48,48 @@ class BoardWidget(ResponsiveWidget):
 
 
 class BoardPanel:
-    """Connects a board to its widget. `play` returns a game that starts from its position."""
+    """Connects a board to its widget, and restores the edits that the running cell has saved.
 
-    def __init__(self, analysis: Analysis, play: Callable[[], Game]) -> None:
+    Args:
+        analysis: Reads positions and answers questions about them.
+        play: Returns a game that starts from the board's position.
+        given: The protocol and the text of the position that the board was created with.
+    """
+
+    def __init__(
+        self, analysis: Analysis, play: Callable[[], Game], given: tuple[str, str]
+    ) -> None:
         self._analysis, self._play = analysis, play
-        self._editor = BoardWidget(_state=analysis.describe(), _saved=str(analysis.position))
+        self._input = SavedInput.of_edits("board", "\n".join(given))
+        self._editor = BoardWidget(
+            _state=analysis.describe(), _saved=str(analysis.position), _given=given
+        )
         self._editor.on_msg(self._receive)
-        self.box = SavedPanel([self._editor], "The analysis board.")
+        self.box = SavedPanel([self._editor], "The analysis board.", self._input)
+        edits = self._input.fields or {}
+        if (protocol := edits.get("protocol")) in self._editor._state[
+            "kinds"
+        ] and protocol in edits:
+            self._show(protocol, edits[protocol])
+
+    def _show(self, protocol: str, text: str) -> dict[str, Any]:
+        """Save a text, move to its position unless it has a mistake, and return the answers."""
+        edits = {**(self._input.fields or {}), "protocol": protocol, protocol: text}
+        self._input.keep(edits)
+        self._editor._edits = edits
+        state = self._analysis.show(protocol, text)
+        if "error" in state:
+            self._editor._saved = f"{text}\n\n{state['error']}"
+        else:
+            self._editor._saved = str(self._analysis.position)
+            self._editor._state = state
+            self._put_below()
+        return state
 
     def _receive(self, _: Any, content: dict[str, Any], __: Any) -> None:
         match content:
             case {"do": "show", "protocol": str(protocol), "text": str(text)}:
-                state = self._analysis.show(protocol, text)
-                self._editor.send(state)
-                if "error" in state:
-                    self._editor._saved = f"{text}\n\n{state['error']}"
-                else:
-                    self._editor._saved = str(self._analysis.position)
-                    self._editor._state = state
-                    self._put_below()
+                self._editor.send(self._show(protocol, text))
             case {"do": "open", "run": str(label)}:
                 run = self._analysis.run(label)
                 view = (

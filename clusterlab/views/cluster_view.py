@@ -137,7 +137,9 @@ class ClusterView(ResponsiveWidget):
                 slow=self._narrated(),
             )
         self._set_trace(trace)
-        self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
+        self._fallback = StaticFallback(
+            self._repr_mimebundle_, self._static_html, text=self._static_text
+        )
         self._cleanups: list[Callable[[], None]] = []
         if cluster is not None:
             self._cleanups += [after_each_cell(self._refresh_fallback), when_run_again(self.close)]
@@ -360,6 +362,10 @@ class ClusterView(ResponsiveWidget):
             return None
         data, metadata = bundle
         return {**data, "text/plain": self.summary()}, metadata
+
+    def _static_text(self) -> str:
+        with self._lock:
+            return describe_state(self._state_after(self._given))
 
     def _static_html(self) -> str:
         """Return the static fallback as HTML."""

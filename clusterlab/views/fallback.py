@@ -14,6 +14,7 @@ from uuid import uuid4
 from weakref import WeakSet
 
 from clusterlab._runtime.background import IN_BROWSER
+from clusterlab.views.saved_input import SavedInput
 
 Bundle: TypeAlias = tuple[dict[str, Any], dict[str, Any]]
 """A display's data by MIME type, and its metadata."""
@@ -46,6 +47,8 @@ class StaticFallback:
         bundle: Returns the widget's MIME bundle and metadata, or None if it can't be displayed.
         render: Returns the fallback for the widget's current state, as HTML.
         is_question: Whether the widget is a question's card, rather than a view.
+        text: Returns the current state as plain text, if that differs from the bundle's text.
+        saved_input: What the learner has entered, which the notebook keeps in the cell's metadata.
     """
 
     views_shown: ClassVar[int] = 0
@@ -59,13 +62,16 @@ class StaticFallback:
         render: Callable[[], str],
         *,
         is_question: bool = False,
+        text: Callable[[], str] | None = None,
+        saved_input: SavedInput | None = None,
     ) -> None:
+        self._current_text, self._saved_input = text, saved_input
         self._is_question = is_question
         self._bundle = bundle
         self._render = render
         self._shown: list[Any] = []
-        self._text: dict[str, str] = {}
-        self._update: dict[str, str] = {}
+        self._text = ""
+        self._update: Bundle | None = None
 
     def show(self) -> None:
         """Display the widget and its fallback in the running cell's output."""
@@ -77,22 +83,22 @@ class StaticFallback:
             data, metadata = bundle
             StaticFallback.views_shown += not self._is_question
             # Attach the text to the fallback. Otherwise an untrusted notebook would show both.
-            self._text = {"text/plain": data.pop("text/plain", "")}
+            self._text = data.pop("text/plain", "")
             # Draw first, so that no progress line can come between the widget and its fallback.
-            still = self._html()
+            still, entered = self._still()
             publish(data, metadata=metadata, raw=True)
             name = uuid4().hex
-            handle = publish(still, metadata={_ID_KEY: name}, raw=True, display_id=name)
+            handle = publish(still, metadata={**entered, _ID_KEY: name}, raw=True, display_id=name)
             if handle is not None:
                 self._shown.append(handle)
-                self._update = {}
+                self._update = None
 
     def refresh(self) -> None:
         """Update the fallback to the current state."""
-        html = self._html() if self._shown else {}
+        still = self._still() if self._shown else None
         with self._lock:
-            if html != self._update:
-                self._update = html
+            if still != self._update:
+                self._update = still
                 self._updated.add(self)
                 self._send_update()
 
@@ -104,13 +110,18 @@ class StaticFallback:
                 fallback._send_update()
 
     def _send_update(self) -> None:
+        if self._update is None:
+            return
+        still, entered = self._update
         with suppress(Exception):  # don't delay a kernel that is shutting down
-            for handle in self._shown if self._update else ():
-                handle.update(self._update, metadata={_ID_KEY: handle.display_id}, raw=True)
+            for handle in self._shown:
+                handle.update(still, metadata={**entered, _ID_KEY: handle.display_id}, raw=True)
 
-    def _html(self) -> dict[str, str]:
+    def _still(self) -> Bundle:
         html = f'<div class="cl-still">{TOGGLE_CSS}{self._render()}</div>'
-        return {**self._text, "text/html": html}
+        text = self._current_text() if self._current_text else self._text
+        entered = self._saved_input.metadata() if self._saved_input else {}
+        return {"text/plain": text, "text/html": html}, entered
 
 
 def is_attended() -> bool:

@@ -7,6 +7,7 @@ from typing import Any
 import ipywidgets as widgets
 
 from clusterlab.views.fallback import StaticFallback
+from clusterlab.views.saved_input import SavedInput
 
 
 class SavedPanel(widgets.VBox):  # type: ignore[misc]
@@ -16,11 +17,18 @@ class SavedPanel(widgets.VBox):  # type: ignore[misc]
     the widget's traits.
     """
 
-    def __init__(self, children: Sequence[widgets.Widget], summary: str) -> None:
+    def __init__(
+        self,
+        children: Sequence[widgets.Widget],
+        summary: str,
+        saved_input: SavedInput | None = None,
+    ) -> None:
         self._summary = summary
         super().__init__(children)
         self.add_class("cl-saved")
-        self._fallback = StaticFallback(lambda: (self._repr_mimebundle_(), {}), self._static_html)
+        self._fallback = StaticFallback(
+            lambda: (self._repr_mimebundle_(), {}), self._static_html, saved_input=saved_input
+        )
 
     def __repr__(self) -> str:
         return self._summary

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 from html import unescape
+from pathlib import Path
 
 import nbformat.v4 as notebooks
 import pytest
@@ -15,6 +16,7 @@ from playwright.sync_api import Locator, expect
 from tests.browser import wait_for_frames, wait_until
 from tests.labs.game_controls import GameControls
 from tests.labs.jupyter import browser_page, lab_server, run_all
+from tests.labs.jupyter import choose as choose_in_menu
 from tests.labs.walkthrough import FEW_FRAMES
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
@@ -27,15 +29,6 @@ from clusterlab.protocols.load_balancing import Server, Users
 cluster = Cluster(Raft.group(5))
 """
 LABELS = ("linearizable", "sequential", "causal", "eventual")
-PATIENT_RESTORE = """{
-  const set = setTimeout;
-  window.setTimeout = (call, ms, ...rest) =>
-    set(call, String(call).includes("Control comm did not respond") ? 80_000 : ms, ...rest);
-}"""
-"""JavaScript that makes JupyterLab wait for the widgets' state for longer than its usual 4 s.
-
-On a busy machine, it would fall back to a method that can lose widgets.
-"""
 
 
 def press(output: Locator, name: str) -> None:
@@ -139,18 +132,28 @@ WIDGETS = {
 }
 
 
-def test_the_file_and_the_grade_agree_with_the_screen_after_a_reload(tmp_path):
-    path = tmp_path / "my-labs" / "12_cap" / "ada.ipynb"
-    handed_in = tmp_path / "ada.ipynb"
+def write_notebook(folder: Path, *sources: str) -> Path:
+    path = folder / "my-labs" / "12_cap" / "ada.ipynb"
     path.parent.mkdir(parents=True)
     kernel = {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"}
-    cells = [notebooks.new_code_cell(source) for source in (SETUP, *WIDGETS)]
+    cells = [notebooks.new_code_cell(source) for source in sources]
     notebook = notebooks.new_notebook(cells=cells, metadata={"kernelspec": kernel})
     path.write_text(notebooks.writes(notebook), encoding="utf-8")
+    return path
+
+
+def passes(path: Path) -> bool:
+    command = [sys.executable, "-m", "clusterlab", "grade", path, "--lab", "12", "--json"]
+    graded = subprocess.run(command, cwd=path.parent, capture_output=True, check=False)
+    (student,) = json.loads(graded.stdout)
+    return student["tasks"]["12/histories"]["passed"]
+
+
+def test_the_file_and_the_grade_agree_with_the_screen_after_a_reload(tmp_path):
+    path, handed_in = write_notebook(tmp_path, SETUP, *WIDGETS), tmp_path / "ada.ipynb"
     server = lab_server(tmp_path, "12", CLUSTERLAB_ENGINE="sim")
     with server as (url, _), browser_page() as page:
         page.add_init_script(FEW_FRAMES)
-        page.add_init_script(PATIENT_RESTORE)
         page.on("dialog", lambda dialog: dialog.accept())
         outputs = page.locator(".jp-Cell-outputArea")
 
@@ -190,9 +193,47 @@ def test_the_file_and_the_grade_agree_with_the_screen_after_a_reload(tmp_path):
         save(unsaved)
         save(use_all(1))
         expect(outputs.nth(2).locator(".cl-labelstatus")).to_contain_text("passed")
-        shown(outputs.nth(4), "Running the cell again resets the board")
 
-    command = [sys.executable, "-m", "clusterlab", "grade", handed_in, "--lab", "12", "--json"]
-    graded = subprocess.run(command, cwd=tmp_path, capture_output=True, check=False)
-    (student,) = json.loads(graded.stdout)
-    assert student["tasks"]["12/histories"]["passed"]
+    assert passes(handed_in)
+
+
+def test_input_outlasts_a_restart_and_cleared_outputs(tmp_path):
+    board = 'analyze("raft", "1 1 2", "1 1", "1")'
+    path = write_notebook(
+        tmp_path, "from clusterlab import *", 'check_exercise("12/histories", {})', board
+    )
+    handed_in, progress = tmp_path / "ada.ipynb", tmp_path / "progress.jsonl"
+    with (
+        lab_server(tmp_path, "12", CLUSTERLAB_PROGRESS=str(progress)) as (url, _),
+        browser_page() as page,
+    ):
+        card, editor = (page.locator(".jp-Cell-outputArea").nth(at) for at in (1, 2))
+        text, reset = editor.locator("textarea"), editor.get_by_text("Discard my edits")
+
+        def is_saved_without_outputs() -> bool:
+            page.keyboard.press("Control+s")
+            wait_for_frames(page, 5)
+            saved = shutil.copy(path, handed_in).read_text(encoding="utf-8")
+            return "Oslo" in saved and "output_type" not in saved and saved.endswith("}\n")
+
+        page.goto(url)
+        expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()
+        run_all(page)
+        classify(card, 0)
+        classify(card, 1)
+        given = text.input_value()
+        text.fill("Oslo: 1 4\nLima: 1")
+        expect(reset).to_be_visible()
+        choose_in_menu(page, "Edit", "Clear Outputs of All Cells")
+        wait_until(page, is_saved_without_outputs, "the saved notebook")
+
+        progress.unlink()  # as on another computer
+        choose_in_menu(page, "Kernel", "Restart Kernel and Run All Cells…")
+        page.locator(".jp-Dialog .jp-mod-accept").click()
+        expect(card.locator(".cl-labelstatus")).to_contain_text("passed")
+        expect(text).to_have_value("Oslo: 1 4\nLima: 1")
+        reset.click()
+        expect(text).to_have_value(given)
+        expect(reset).to_be_hidden()
+
+    assert passes(handed_in)

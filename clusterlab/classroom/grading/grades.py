@@ -47,6 +47,8 @@ class StudentWork(NamedTuple):
     """The answers in each file, by its path in the download."""
     has_unread_files: bool = False
     """Whether a file that may have answers is damaged or exceeds a limit."""
+    cleared: frozenset[str] = frozenset()
+    """The exercises whose clicked answers may have been cleared with the outputs."""
 
     @property
     def student(self) -> Student:

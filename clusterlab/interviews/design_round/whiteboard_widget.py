@@ -70,5 +70,5 @@ class WhiteboardWidget(ResponsiveWidget):
 
     def _keep(self, code: str | None) -> None:
         if code is not None and code != self._code:
+            self._save(code)  # first, because the next line updates the saved notebook
             self._code = code
-            self._save(code)

@@ -9,7 +9,7 @@ import ipywidgets as widgets
 import traitlets
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.design import Scorecard, WrongResult
+from clusterlab.design import Design, Scorecard, WrongResult
 from clusterlab.design.scoring.scorecard import card_view
 from clusterlab.interviews.design_round.files import ProgramFile, file_stem
 from clusterlab.interviews.design_round.pushback import ReviewSession
@@ -28,7 +28,12 @@ from clusterlab.interviews.design_round.screens import (
     Reply,
     as_html,
 )
-from clusterlab.interviews.design_round.sketching import SketchSession, brief_html, hints_of
+from clusterlab.interviews.design_round.sketching import (
+    SketchSession,
+    brief_html,
+    hints_of,
+    open_program,
+)
 from clusterlab.interviews.design_round.whiteboard import Whiteboard
 from clusterlab.interviews.design_round.whiteboard_widget import WhiteboardWidget
 from clusterlab.interviews.design_round.whole import DesignInterview
@@ -38,6 +43,7 @@ from clusterlab.views.page import script, style
 from clusterlab.views.page_frames import folded
 from clusterlab.views.panel import SavedPanel
 from clusterlab.views.replay_slot import ReplaySlot
+from clusterlab.views.saved_input import SavedInput
 from clusterlab.workspace.progress import save_pending
 
 POINTS_MAX = 8
@@ -61,8 +67,9 @@ class Panel:
         self,
         session: DesignInterview | ReviewSession | SketchSession,
         file: ProgramFile | None = None,
+        edits: SavedInput | None = None,
     ) -> None:
-        self.session, self._file = session, file
+        self.session, self._file, self._edits = session, file, edits
         if isinstance(session, DesignInterview):
             self._file = ProgramFile(Path(f"{file_stem(session.challenge.name)}.py"))
         self._is_sketch = isinstance(session, SketchSession)
@@ -87,6 +94,7 @@ class Panel:
         self.box = SavedPanel(
             [head, self.brief, self.board, self.status, self.page, self.controls, self.replay],
             "The design editor." if self._is_sketch else "A design interview.",
+            edits,
         )
         self.box.add_class("clusterlab-studio").add_class("clusterlab-round")
         self._step(lambda: None, takes_focus=False)
@@ -228,6 +236,8 @@ class Panel:
 
     def _save(self, code: str) -> None:
         """Keep the program in a file, in case the kernel is restarted."""
+        if self._edits is not None:
+            self._edits.keep({"code": code})
         if self._file is None:
             return
         try:
@@ -236,6 +246,16 @@ class Panel:
             self.status.value = as_html(Aside(str(error)))
         else:
             self.status.value = as_html(Aside(f"Saved in {self._file.path}."))
+
+
+def design_editor(what: str | Path | Design | None) -> Panel:
+    """Return the editor for the argument of `interview.draw`, with its earlier edits."""
+    bench, file = open_program(what)
+    # Every other argument names the file that has the edits.
+    edits = SavedInput.of_edits("design", repr(what)) if isinstance(what, Design) else None
+    if edits and edits.fields and "code" in edits.fields:
+        bench.code = edits.fields["code"]
+    return Panel(SketchSession(bench), file, edits)
 
 
 def _replying(reply: Reply) -> Callable[[], Reply]:

@@ -4,10 +4,12 @@
 import { html, pushButton } from "./dom.js";
 import { guardNotebook } from "./focus.js";
 import { connectToKernel } from "./kernel_connection.js";
+import { canSaveInput } from "./saved_output.js";
 
 const TYPING_MS = 200; // the pause after which the text is analyzed
 const REVEAL_MS = 10000; // a view that takes longer to appear is no longer scrolled to
 const PLAY = "Play on from here";
+const UNTIL_RESTART = " This editor keeps your edits only until the kernel restarts.";
 
 export class Board {
   // `ask` gets {do: "show", protocol, text} or {do: "open", run}. The reply to the first goes to `receive`.
@@ -211,10 +213,23 @@ function render({ model, el }) {
     model.send(request);
     if (request.do === "open") revealBelow(el, el.nextElementSibling, performance.now() + REVEAL_MS);
   });
+  const { protocol, ...texts } = model.get("_edits");
+  if (protocol && texts[protocol] !== board.text.value) board.load(protocol, texts[protocol]); // it has a mistake
+  Object.assign(board.drafts, texts);
+
+  const given = model.get("_given");
+  const reset = pushButton({ text: "Discard my edits", onclick: () => board.load(...given) });
+  const offerReset = () => {
+    const isEdited = board.protocol !== given[0] || board.text.value !== given[1];
+    if (!isEdited && document.activeElement === reset) board.text.focus();
+    if (!isEdited) board.status.replaceChildren();
+    else if (!board.status.contains(reset)) board.status.append(reset, canSaveInput(model) ? "" : UNTIL_RESTART);
+  };
   model.on("msg:custom", (state) => {
     board.receive(state);
-    board.status.textContent = `Running the cell again resets the board. To keep this position, put its text into the cell: analyze("${board.protocol}", """…""").`;
+    offerReset();
   });
+  offerReset();
   el.append(board.element);
 }
 

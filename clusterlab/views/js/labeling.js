@@ -3,6 +3,10 @@
 import { html, pushButton, put, putText } from "./dom.js";
 import { guardNotebook } from "./focus.js";
 import { connectToKernel } from "./kernel_connection.js";
+import { canSaveInput } from "./saved_output.js";
+
+const ONLY_IN_OUTPUT =
+  "This editor saves your answers only in this cell's output, so hand in the notebook with its outputs.";
 
 function render({ model, el }) {
   connectToKernel(model);
@@ -33,6 +37,7 @@ function render({ model, el }) {
       html("div", { role: "group", "aria-label": "your answer" }, ...labels, next),
       feedback,
       figure,
+      canSaveInput(model) ? "" : html("p", { text: ONLY_IN_OUTPUT }),
     ),
   );
   const draw = () => {

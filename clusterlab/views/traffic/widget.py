@@ -21,7 +21,7 @@ class TrafficView(ResponsiveWidget):
         super().__init__()
         self._run = run
         self._messages = self._messages_class(run, lambda content: self.send(content))  # noqa: PLW0108
-        self._fallback = StaticFallback(self._bundle, run.html)
+        self._fallback = StaticFallback(self._repr_mimebundle_, run.html, text=run.__repr__)
         self._forget_cell = when_run_again(self.close)
         run.redraw = self._redraw
         self.on_msg(lambda _, content, __: self.receive(content))
@@ -46,10 +46,6 @@ class TrafficView(ResponsiveWidget):
     def _redraw(self) -> None:
         self._messages.send_scene()
         self._fallback.refresh()
-
-    def _bundle(self) -> tuple[dict[str, Any], dict[str, Any]] | None:
-        bundle = self._repr_mimebundle_()
-        return bundle and ({**bundle[0], "text/plain": repr(self._run)}, bundle[1])
 
 
 class BreakableRun(CuttableRun, Protocol):

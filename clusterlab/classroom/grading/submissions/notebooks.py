@@ -3,18 +3,22 @@
 import json
 import re
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from html import unescape
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
+from clusterlab.core.files.cell_input import input_in
+from clusterlab.exercises.exercise import Exercise, Quiz
 from clusterlab.exercises.labeling import SAVED_ANSWER
 from clusterlab.exercises.source.answer_code import Attempt, Shapes, TooMuchCodeError, find_attempts
 
 _CODE = re.compile(r"^(class \w+.*:|def \w+\(|(\w+\.)?check_exercise\(|\w+ = )", re.MULTILINE)
 _FENCED = re.compile(r"^ *```.*\n((?:.*\n)*?) *```", re.MULTILINE)
 _SAVED_ANSWER = re.compile(SAVED_ANSWER.format("([^<]*)"))
+_EMPTY = re.compile(r"(\w+=(\{\}|dict\(\)|[a-z_]\w*))?")
+"""A line, without spaces, that assigns an empty dict or a variable."""
 _TEXT_MAX = 50_000
 """The length of the longest text cell that is searched for code."""
 
@@ -22,6 +26,10 @@ _TEXT_MAX = 50_000
 class _Cell(NamedTuple):
     kind: str
     source: str
+    inputs: Collection[str]
+    """The names under which the cell's metadata has input."""
+    has_widget: bool
+    """Whether the cell's output has a widget's static fallback."""
 
 
 class UnreadableError(Exception):
@@ -65,7 +73,7 @@ def _cells(text: str) -> list[_Cell]:
         notebook = json.loads(text)
         sheets = notebook.get("worksheets") or [notebook]
         return [
-            _Cell(cell["cell_type"], _source_of(cell))
+            _read_cell(cell)
             for sheet in sheets
             for cell in sheet["cells"]
             if cell.get("cell_type") in ("code", "markdown", "raw")
@@ -74,11 +82,40 @@ def _cells(text: str) -> list[_Cell]:
         raise UnreadableError(f"is not a valid notebook, or is incomplete ({error})") from error
 
 
-def _source_of(cell: dict[str, Any]) -> str:
-    """A cell's text, followed by the answers that the student clicked in the cell's output."""
-    pages = (output.get("data", {}).get("text/html", "") for output in cell.get("outputs") or ())
-    clicked = (unescape(code) for page in pages for code in _SAVED_ANSWER.findall("".join(page)))
-    return "\n".join(["".join(cell.get("source", cell.get("input")) or ""), *clicked])
+def _read_cell(cell: dict[str, Any]) -> _Cell:
+    """Read a cell. Its source is followed by a check of the answers that were clicked in it.
+
+    They are in its metadata, or only in its output if the editor couldn't change the metadata.
+    """
+    outputs = cell.get("outputs") or ()
+    html = "".join("".join(output.get("data", {}).get("text/html", "")) for output in outputs)
+    inputs = input_in(cell.get("metadata") or {})
+    clicked = [
+        f"check_exercise({name!r}, {answers!r})"
+        for name, answers in inputs.items()
+        if "/" in name and answers  # only an exercise has a slash in its name
+    ]
+    clicked += map(unescape, _SAVED_ANSWER.findall(html))
+    source = "".join(cell.get("source", cell.get("input")) or "")
+    lines = "\n".join([source, *dict.fromkeys(clicked)])
+    return _Cell(cell["cell_type"], lines, inputs.keys(), 'class="cl-still"' in html)
+
+
+def is_empty(attempt: Attempt) -> bool:
+    """Whether an answer is a dict without entries, which is what displays a card."""
+    lines = (line for _, text in attempt.source.sources for line in text.splitlines())
+    return all(_EMPTY.fullmatch(line.partition("#")[0].replace(" ", "")) for line in lines)
+
+
+def lost_clicks(name: str, text: str, exercises: Iterable[Exercise | Quiz]) -> set[str]:
+    """The clickable exercises for which a readable notebook doesn't say what was clicked."""
+    clickable = {one.name for one in exercises if isinstance(one, Quiz) and one.is_clickable}
+    cells = _cells(text) if clickable and PurePath(name).suffix.lower() != ".py" else []
+    return {
+        exercise
+        for exercise in (clickable if cells else ())
+        if not any(exercise in c.inputs or (c.has_widget and exercise in c.source) for c in cells)
+    }
 
 
 def _code_cells(text: str) -> list[tuple[str, str]]:

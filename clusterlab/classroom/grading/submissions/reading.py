@@ -27,6 +27,7 @@ from clusterlab.classroom.grading.submissions.layouts import Student, Upload, or
 from clusterlab.classroom.grading.submissions.notebooks import (
     UnreadableError,
     attempts_in,
+    lost_clicks,
     misplaced_answers,
     modules_beside,
 )
@@ -174,6 +175,7 @@ def read_work(
     skipped: list[str] = []
     progress = ""
     misplaced: dict[str, str] = {}
+    cleared: set[str] = set()
     timestamps = [file for file in files if nbgrader.is_timestamp(file)]
     files = [file for file in files if not nbgrader.is_timestamp(file)] or files
     files = _without_starter_files(files) if needs(PROJECT_FILE) else files
@@ -202,6 +204,7 @@ def read_work(
             found.setdefault(name, [])
             misplaced.setdefault(name, printable(message))
         by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
+        cleared |= lost_clicks(file.entry.parts[-1], text, [known[name] for name in by_file[file]])
     skipped += (f"{p} (answers no exercise)" for p in _unused_files(by_file) if not needs(p))
     answers = _own_answers(by_file, problems)
     if not answers and not task_files and not problems:
@@ -227,6 +230,7 @@ def read_work(
         authors=upload.students if upload.platform == "Gradescope" else (),
         moodle_upload=upload.students[0] if is_from_moodle else None,
         misplaced={} if ambiguity else misplaced,
+        cleared=frozenset(cleared),
         answers_by_file={file.entry.path: found for file, found in by_file.items()},
         has_unread_files=has_unread_files,
     )

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.submissions.notebooks import is_empty
 from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
 from clusterlab.exercises.catalog import MOVED_EXERCISES, find_exercise, lab_of, labs
@@ -54,10 +55,15 @@ class ExerciseTask(Task):
         return [*self._answers_by_file(work)]
 
     def doubt(self, work: StudentWork) -> str:
-        """Whether the answer needs a missing package, or the student's lab lacks the exercise."""
+        """Whether the answer needs a missing package or was cleared, or the lab lacks the task."""
         attempts = work.answers.get(self.name, ())
         if lacking := dict.fromkeys(name for attempt in attempts for name in attempt.lacking):
             return describe_lacking(lacking)
+        if self.name in work.cleared.difference(work.misplaced) and all(map(is_empty, attempts)):
+            return (
+                "Either its cell was never run, or its clicked answers were cleared with the "
+                "outputs. The student can run the cell and submit again."
+            )
         is_newer_than_lab = self.name in SUCCESSORS or self.name in MOVED_EXERCISES
         has_lab = lab_of(self.name) in map(lab_of, work.answers)
         if is_newer_than_lab and has_lab and self.name not in work.answers:
