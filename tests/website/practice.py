@@ -8,6 +8,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from clusterlab._entrances import LEARN, PREPARE
 from clusterlab.workspace.progress import parse_records
+from tests.website.server import refusing
 
 FORGET = "for (const key of ['practice', 'designs']) delete localStorage[`clusterlab-${key}`]"
 ENDLESS = "design = None\nwhile True:\n    pass"
@@ -160,6 +161,18 @@ def _repeat_steps_of_an_interview(page: Page) -> None:
     expect(page.get_by_text("restored exactly")).to_be_visible()
     _go_to_the_editor(page)
     expect(page.locator(".cm-content")).to_contain_text("my own design")
+
+
+def check_restored_progress(page: Page, address: str) -> None:
+    """Find a restored backup's results on the overview, with and without Python."""
+    with refusing("/practice.zip"):
+        page.goto(f"{address}/{PREPARE.page}")
+        expect(page.locator('[data-solved-by="passed 22/short-links"]')).to_have_text("Solved")
+        expect(page.locator('[data-solved-by="passed 22/tickets"]')).to_have_text("Unsolved")
+        expect(page.locator('[data-solved-by="incident half-fail"]')).to_have_text("Solved")
+        expect(page.locator('[data-standing="design"]')).to_contain_text("your progress")
+    page.reload()
+    expect(page.locator('[data-standing="design"]')).to_have_text("1 of 6 designs pass")
 
 
 CHECKS = (check_practice,)

@@ -24,6 +24,7 @@ from tests.browser import ARGUMENTS, find_browser, one_playwright
 from tests.labs.notebooks import critical_path_example
 from tests.labs.shop_steps import buy_tickets
 from tests.website import board, game, lite, navigation, practice
+from tests.website.backup_page import STORED
 from tests.website.server import Handler, refusing, served
 from website.lab_pages import NEEDS_PROCESSES
 
@@ -415,6 +416,26 @@ def check_saved_work(page: Page, address: str) -> None:
     assert "my-labs/progress.jsonl" in files
 
 
+def check_restore(page: Page, address: str) -> None:
+    """Restore a backup in a browser in which no lab has run, and continue its work."""
+    page.goto(f"{address}/{COURSE_MAP}")
+    page.locator("#restore").set_input_files(STORED)
+    expect(page.locator("#backup-status")).to_contain_text("has been restored")
+    practice.check_restored_progress(page, address)
+    page.goto(f"{address}/{LAB_14}")
+    open_lab(page, "14_paxos")
+    expect(page.locator(NOTEBOOK)).to_contain_text(f"if {RIGHT}:")
+    cell = run_in_new_cell(page, "from clusterlab import progress\nprint(progress())")
+    expect(cell.get_by_text(re.compile(r"lab 14 .* 1 of 3"))).to_be_visible(timeout=LIMIT_MS)
+    expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
+    page.goto(f"{address}/{COURSE_MAP}")
+    page.locator("#restore").set_input_files(STORED)
+    page.get_by_role("link", name="14_paxos-older.ipynb").click()
+    open_lab(page, "14_paxos-older")
+    notebook = saved_work(page, address)["my-labs/14_paxos/14_paxos.ipynb"]
+    assert "print(progress())" in json.dumps(notebook), "the restore has replaced newer work"
+
+
 def check_two_tabs(page: Page, address: str) -> None:
     """Save the same lab in two tabs, and check that the second asks before it overwrites.
 
@@ -546,6 +567,8 @@ def visit(site: Path, labs: Sequence[str]) -> None:
     checks += [check_full_disk, check_without_service_worker, check_blocked_storage]
     whole_labs = [partial(run_whole_lab, lab=lab) for lab in labs]
     run_checks(site, whole_labs or checks, keep_going=bool(labs))
+    if not labs:
+        run_checks(site, [check_restore])  # in a new browser
 
 
 def smoke_test(site: Path) -> None:
@@ -568,6 +591,7 @@ def extra_test(site: Path) -> None:
     """Run the slow checks that `smoke_test` leaves out, and the whole of lab 00."""
     lab_00 = partial(run_whole_lab, lab="00_start_here")
     run_checks(site, [*EXTRA_CHECKS, check_recovery, check_graphs, lab_00])
+    run_checks(site, [check_restore])  # in a new browser
 
 
 def run_checks(site: Path, checks: Sequence[Check], *, keep_going: bool = False) -> None:

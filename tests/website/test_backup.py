@@ -1,0 +1,90 @@
+"""Restoring a backup loses neither the browser's work nor the backup's."""
+
+import json
+
+import pytest
+
+from tests.browser import browser
+from tests.website.backup_page import STORED, backup_page
+
+pytestmark = [pytest.mark.browser, pytest.mark.long]
+
+NOTEBOOK, COPY = (f"my-labs/14_paxos/14_paxos{end}.ipynb" for end in ("", "-older"))
+PROGRESS, PRACTICE = "my-labs/progress.jsonl", "my-labs/progress-practice.jsonl"
+DESIGNS, GAME = "practice-designs.json", "break-the-cluster.json"
+RECORD = '{"at": "2099-01-01T00:00:00", "did": "passed", "name": "15/step-down", "value": null}\n'
+
+
+@pytest.fixture(scope="module")
+def chromium():
+    with browser() as running:
+        yield running
+
+
+@pytest.fixture
+def site(chromium):
+    with backup_page(chromium) as page:
+        yield page
+
+
+def older_work():
+    return json.loads(STORED.read_text("utf-8"))
+
+
+def newer_work():
+    """The stored backup after more work of each kind, and without its records."""
+    files = older_work()
+    files[NOTEBOOK]["content"]["cells"][0]["source"] = "my newer edit"
+    files[NOTEBOOK]["last_modified"] = "2099-01-01T00:00:00.000Z"
+    files[PROGRESS] |= {"content": RECORD, "format": "text"}
+    files[PRACTICE]["content"] = RECORD
+    files[DESIGNS]["content"] = {"short-links": "# my newer design"}
+    files[GAME]["content"] = {"another": {"moves": 3, "fixed": False}}
+    return files
+
+
+@pytest.mark.parametrize("order", [(newer_work, older_work), (older_work, newer_work)])
+def test_both_versions_of_everything_are_kept(site, order):
+    own, backup = (work() for work in order)
+    site.restore(own)
+    report = site.restore(backup)
+    files = site.download()
+    assert files[NOTEBOOK]["content"] == newer_work()[NOTEBOOK]["content"]
+    assert files[COPY]["content"] == older_work()[NOTEBOOK]["content"]
+    for path in (PROGRESS, PRACTICE):
+        assert site.text_of(files[path]) == site.text_of(older_work()[path]) + RECORD
+    assert files[GAME]["content"] == own[GAME]["content"] | backup[GAME]["content"]
+    assert files[DESIGNS]["content"] == own[DESIGNS]["content"]
+    design = "design-short-links-from-backup.py"
+    assert files[f"my-labs/{design}"]["content"] == backup[DESIGNS]["content"]["short-links"]
+    assert all(words in report for words in ("14_paxos-older.ipynb", design, "progress record"))
+    assert "added" not in site.restore(backup)
+    assert site.download().keys() == files.keys()
+
+
+def test_a_copy_never_replaces_another_copy(site):
+    third = older_work()
+    third[NOTEBOOK]["content"]["cells"] = []
+    for files in (newer_work(), older_work(), third):
+        site.restore(files)
+    files = site.download()
+    assert files[COPY]["content"] == older_work()[NOTEBOOK]["content"]
+    assert files[COPY.replace("older", "older-2")]["content"]["cells"] == []
+
+
+def test_an_unfinished_session_keeps_the_progress_that_it_started_with(site):
+    key = "clusterlab-session:interview"
+    site.restore(newer_work())
+    session = json.dumps({"lengths": [len(RECORD), 0], "steps": [{}]})
+    site.page.evaluate("([key, text]) => localStorage.setItem(key, text)", [key, session])
+    site.restore(older_work())
+    stored = site.page.evaluate("(key) => JSON.parse(localStorage[key])", key)
+    assert stored["progress"] == [RECORD, ""]
+
+
+def test_a_database_that_jupyterlite_has_only_begun_is_completed(site):
+    site.page.evaluate(
+        "new Promise((done) => indexedDB.open('clusterlab').onsuccess = () => done())"
+    )
+    site.restore(older_work())
+    assert NOTEBOOK in site.download()
