@@ -76,7 +76,8 @@ LATE_NAMES: dict[str, str] = {
         "late_every_ms mutinies",
     "clusterlab.fuzz.report.FuzzReport":
         "broadcast_runs counterexample diagnose effort met models names never_met not_covered "
-        "places require situation_runs table trials unchecked unrun untested violation work_s",
+        "places require restart_runs situation_runs table trials unchecked unrun untested "
+        "violation work_s",
     "clusterlab.fuzz.report.ReportBuilder":
         "not_covered trials",
     "clusterlab.fuzz.run.SeedResult":
@@ -97,7 +98,7 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.histories.models.TextStore":
         "state_key",
     "clusterlab.histories.recorded.fields.Fields":
-        "report_unused",
+        "name_of report_unused",
     "clusterlab.histories.verdict.Verdict":
         "guarantee in_short is_correctable notes ok violation",
     "clusterlab.histories.versions.Versions":
@@ -165,7 +166,7 @@ LATE_NAMES: dict[str, str] = {
     "clusterlab.replay.reconstruct.Reconstruction":
         "alone copy lives recap",
     "clusterlab.sim.recording.Recording":
-        "outline rare_events told",
+        "count_kept outline rare_events told",
     "clusterlab.sim.simulation.Simulation":
         "advance arrive cluster_time fire_timer host in_flight is_idle last_note_seq lose "
         "pause_when_idle rewind_to_event slow_motion submit_at",
