@@ -50,7 +50,7 @@ _EXIT_CODES = (
     "The exit code is 0 if the result is valid, 1 if it is invalid, 2 if it is unknown, 254 for "
     "bad arguments, and 255 if a node crashes or doesn't start."
 )
-_STRICT = "let the strict verdict set the exit code"
+_STRICT = "let the strict verdict set the exit code (default), or only Maelstrom's verdict"
 _MAELSTROM_FLAGS: tuple[tuple[str, Any, str, str], ...] = (
     ("--node-count", int, "N", "run the nodes n0, n1, ... (default: n1 to n5)"),
     ("--nodes", str, "NAMES", "the names of the nodes, separated by commas"),
@@ -78,7 +78,14 @@ _OWN_FLAGS: tuple[tuple[str, Any, str, str], ...] = (
 )
 
 _PATH_FLAGS = ("--bin", "--class", "--store", "--nodes-file")
-_SWITCHES = ("--strict", "--shrink", "--log-stderr", "--log-net-send", "--log-net-recv")
+_SWITCHES = (
+    "--strict",
+    "--no-strict",
+    "--shrink",
+    "--log-stderr",
+    "--log-net-send",
+    "--log-net-recv",
+)
 
 
 class _Parser(argparse.ArgumentParser):
@@ -138,7 +145,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     rerun = action("rerun", "repeat the operations and faults of a saved test", _EXIT_CODES)
     _add_saved_test_arguments(rerun)
     _add_test_count(rerun)
-    rerun.add_argument("--strict", action="store_true", help=_STRICT)
+    rerun.add_argument(
+        "--strict", action=argparse.BooleanOptionalAction, default=True, help=_STRICT
+    )
     shrink = action(
         "shrink",
         "reduce a failed test to a few operations and faults",
@@ -215,7 +224,9 @@ def _add_check_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="MODELS",
         help="the models to check transactions against (default: strict-serializable)",
     )
-    parser.add_argument("--strict", action="store_true", help=_STRICT)
+    parser.add_argument(
+        "--strict", action=argparse.BooleanOptionalAction, default=True, help=_STRICT
+    )
 
 
 def _add_test_arguments(parser: argparse.ArgumentParser) -> None:

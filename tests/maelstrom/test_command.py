@@ -49,10 +49,10 @@ def test_the_files_are_where_maelstrom_puts_them(run, tmp_path):
     assert "Gossip(message=0" in (folder / "replay.html").read_text(encoding="utf-8")
 
 
-def test_strict_lets_the_second_verdict_set_the_exit_code(run, command):
-    output = run("kafka", "forgetful")
+def test_the_strict_verdict_sets_the_exit_code_by_default(run, command):
+    output = run("kafka", "forgetful", "--no-strict")
     assert "listed 999999 as the committed offset" in output
-    command("maelstrom", "check", "-w", "kafka", "--strict", "store/latest/history.edn", code=1)
+    command("maelstrom", "check", "-w", "kafka", "store/latest/history.edn", code=1)
 
 
 @pytest.mark.parametrize(
