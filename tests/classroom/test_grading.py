@@ -166,6 +166,11 @@ def test_a_lab_is_exported_for_nbgrader_and_otter(form, tmp_path, capsys):
     assert main(["copy", "14", "--for", form, "--to", str(tmp_path)]) == 2  # overwrites no file
 
 
+def test_an_exported_lab_has_no_test_that_would_fail_clicked_answers(tmp_path):
+    assert main(["copy", "12", "--for", "otter", "--to", str(tmp_path)]) == 0
+    assert [path.stem for path in tmp_path.glob("*/tests/*.py")] == ["lab_12_merge"]
+
+
 @pytest.mark.long
 def test_a_predicate_runs_in_the_sandbox():
     """It gets the nodes of a state, and the messages only if it reads them."""

@@ -73,6 +73,7 @@ class Tracker:
 
     __slots__ = (
         "_avoidable_cost",
+        "_class",
         "_compared",
         "_patches_left",
         "_search_cost",
@@ -84,6 +85,7 @@ class Tracker:
 
     def __init__(self, node: Any) -> None:
         self.node = node
+        self._class: type = type(node)
         self.saved: dict[str, Any] = node.saved()
         """A private copy of each durable field, as it was last saved."""
         # For each field that has a large container, the number of patches until its next full save.
@@ -146,11 +148,7 @@ class Tracker:
     def _track_if_large(self, name: str) -> None:
         """If a field contains a large container, save its next changes as patches."""
         size = _largest_size(self.saved[name], set())
-        if (
-            size
-            and not bypasses_tracking(type(self.node))
-            and not has_shared_parts(self.saved[name])
-        ):
+        if size and not bypasses_tracking(self._class) and not has_shared_parts(self.saved[name]):
             self.saved[name] = copy_value(self.saved[name])
             self._patches_left[name] = size
             self._avoidable_cost += size * MUTABLE_ITEM_COST

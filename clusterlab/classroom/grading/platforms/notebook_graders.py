@@ -14,6 +14,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.workspace.my_labs import find_lab, labs_folder
 
 _CHECK = re.compile(r'^check_exercise\("([^"]+)", (\w+)\)', re.MULTILINE)
+_BY_CLICKING = "to answer by clicking"
+"""Marks the cell of an exercise whose answers these tools can't see, so it gets no test."""
 
 
 def export_lab(lab: str, form: str, folder: Path) -> Path:
@@ -57,7 +59,9 @@ def export_lab(lab: str, form: str, folder: Path) -> Path:
 
 
 def _checks(cell: dict[str, Any]) -> list[tuple[str, str]]:
-    return _CHECK.findall("".join(cell["source"])) if cell["cell_type"] == "code" else []
+    source = "".join(cell["source"])
+    is_tested = cell["cell_type"] == "code" and _BY_CLICKING not in source
+    return _CHECK.findall(source) if is_tested else []
 
 
 def _slug(exercise: str) -> str:
