@@ -3,7 +3,8 @@
 A trace is a list of events, and it is the only input to the views, checkers and exporters.
 `trace_events.py` defines the kinds of events and their data. A trace is saved in the JSON Lines
 format, with a header followed by one event per line. The header's `origins` say where the class of
-each value was defined. `trace_format.py` upgrades the files of earlier versions.
+each value was defined, and its `events`, if present, is the number of events that were saved.
+`trace_format.py` upgrades the files of earlier versions.
 
 `at_ms` is cluster time, which is virtual time in the simulator and real time multiplied by `speed`
 in a live cluster. If the events were scheduled explicitly (`meta["by_hand"]`), `at_ms` only spaces
@@ -277,10 +278,13 @@ class Trace:
 
     def lines(self) -> Iterator[str]:
         """Yield the trace as JSON Lines: a header, followed by one line per event."""
+        return self._lines({})
+
+    def _lines(self, extra: Mapping[str, Any]) -> Iterator[str]:
         drawings = drawings_of(self) if self.nodes else self.drawings
         origins: Origins | None = {} if self.has_origins else None
         lines = [json.dumps(event.to_json(origins), ensure_ascii=False) for event in self.events]
-        yield json.dumps(new_header(self.meta, origins, drawings), sort_keys=True)
+        yield json.dumps({**new_header(self.meta, origins, drawings), **extra}, sort_keys=True)
         yield from lines
 
     def digest(self) -> str:
@@ -293,6 +297,8 @@ class Trace:
     def save(self, path: str | Path) -> Path:
         """Save the trace as JSON Lines, replacing any existing file atomically.
 
+        If the name ends in `.gz`, the file is compressed with gzip.
+
         Returns:
             The file's path.
 
@@ -300,7 +306,10 @@ class Trace:
             TraceError: The file can't be written, or a value is nested hundreds of levels deep.
         """
         try:
-            return save_text("the trace", path, (line + "\n" for line in self.lines()), TraceError)
+            lines = (line + "\n" for line in self._lines({"events": len(self)}))
+            return save_text(
+                "the trace", path, lines, TraceError, compress=str(path).endswith(".gz")
+            )
         except RecursionError:
             raise TraceError(
                 f"Cannot write the trace to {path}, because a value is nested too deeply. Keep "
@@ -309,7 +318,7 @@ class Trace:
 
     @classmethod
     def load(cls, path: str | Path) -> Trace:
-        """Load a trace that `save` wrote. If you compressed it with gzip, the limit is 250 MB.
+        """Load a trace that `save` wrote. If it is compressed with gzip, the limit is 250 MB.
 
         Loading never imports your modules. Values of classes that aren't defined yet load as
         placeholders, which is enough for the views. Lambdas and objects from other libraries always
@@ -354,6 +363,7 @@ class Trace:
             builtin.__name__: builtin for builtin in (Splice, Packed, Patch, Edit)
         }
         origins = upgrade = None
+        saved_count = 0
         trace = cls()
         for number, line in enumerate(lines, 1):
             if not line.strip():
@@ -364,7 +374,7 @@ class Trace:
                     upgrade = upgrade_for(record, name)
                     header = upgrade.header(record)
                     trace.meta, trace.drawings = header["meta"], header.get("drawings")
-                    origins = header["origins"]
+                    origins, saved_count = header["origins"], int(header.get("events", 0))
                     trace.has_origins = origins is not None
                     if vocabulary is None:
                         classes = TraceClasses(trace.meta.get("classes", {}).values())
@@ -386,6 +396,12 @@ class Trace:
                 ) from error
         if upgrade is None:
             raise TraceError(f"Cannot read {name}, because it is empty. Record the run again.")
+        if len(trace) < saved_count:
+            raise TraceError(
+                f"Cannot read {name}, because it is truncated: it has {len(trace):,} of its "
+                f"{saved_count:,} events. Copy or save it again. If you shortened it on purpose, "
+                'remove "events" from its first line.'
+            )
         return trace
 
 

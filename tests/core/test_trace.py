@@ -124,6 +124,7 @@ def test_a_trace_round_trips_with_one_line_per_event(tmp_path: Path) -> None:
     assert len(lines) == 13
     assert json.loads(lines[0]) == {
         "clusterlab_trace": 1,
+        "events": 11,
         "meta": {"engine": "sim", "seed": 1},
         "origins": {"Hello": f"{__name__}:Hello"},
     }
@@ -185,6 +186,36 @@ def test_a_damaged_file_error_names_the_line(
     with pytest.raises(TraceError) as error:
         Trace.load(path)
     assert str(error.value).replace(str(path), "FILE").startswith(message)
+
+
+def test_a_file_that_is_cut_between_lines_is_refused(tmp_path: Path) -> None:
+    path = conversation().save(tmp_path / "run.jsonl")
+    path.write_bytes(b"".join(path.read_bytes().splitlines(keepends=True)[:6]))
+    with pytest.raises(TraceError, match="truncated: it has 5 of its 11 events"):
+        Trace.load(path)
+    path.write_bytes(path.read_bytes().replace(b'"events": 11, ', b""))
+    assert len(Trace.load(path)) == 5
+
+
+def test_a_name_with_gz_gives_a_compressed_file_that_loads(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path = conversation().save(tmp_path / "run.jsonl.gz")
+    assert path.read_bytes().startswith(b"\x1f\x8b")
+    with monkeypatch.context() as patch:
+        patch.setattr("clusterlab.core.files.text.MAX_FILE_MB", 0)
+        with pytest.raises(TraceError, match="Choose a name without"):
+            Trace().save(path)
+    assert Trace.load(path).events == conversation().events
+
+
+@pytest.mark.parametrize(("name", "attribute"), [("list", "x"), ("global", "x"), ("Box", "$x")])
+def test_a_reserved_name_is_not_saved(name: str, attribute: str, tmp_path: Path) -> None:
+    trace, value = Trace(), type(name, (), {})()
+    setattr(value, attribute, 1)
+    trace.append(0, "n1", "note", {"name": "value", "data": value})
+    with pytest.raises(TraceError, match="reserves the name"):
+        trace.save(tmp_path / "run.jsonl")
 
 
 def test_an_empty_trace_loads(tmp_path: Path) -> None:

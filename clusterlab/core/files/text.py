@@ -93,6 +93,8 @@ def save_text(
     text: Iterable[str],
     error: type[ClusterlabError] = ScenarioError,
     encoding: str = "utf-8",
+    *,
+    compress: bool = False,
 ) -> Path:
     """Write a text file atomically, so that a failed write leaves any existing file intact.
 
@@ -105,6 +107,7 @@ def save_text(
         text: The strings to write.
         error: The exception class to raise if writing fails.
         encoding: The text encoding.
+        compress: Use gzip. Text that is too large for `read_text` is then refused.
 
     Returns:
         The file's path.
@@ -114,10 +117,19 @@ def save_text(
     temporary = target.with_name(f"{target.name}.part") if is_regular_file else target
     with explain_write_errors(description, target, error):
         try:
-            with temporary.open(
-                "w", encoding=encoding, errors="backslashreplace", newline=""
-            ) as file:
-                file.writelines(text)
+            if compress:
+                raw = "".join(text).encode(encoding, "backslashreplace")
+                if len(raw) > MAX_FILE_MB * 1_000_000:
+                    raise error(
+                        f"Cannot write {description} to {target}, because a compressed file is "
+                        f"limited to {MAX_FILE_MB} MB of text. Choose a name without .gz."
+                    )
+                temporary.write_bytes(gzip.compress(raw, compresslevel=6, mtime=0))
+            else:
+                with temporary.open(
+                    "w", encoding=encoding, errors="backslashreplace", newline=""
+                ) as file:
+                    file.writelines(text)
             if is_regular_file:
                 temporary.replace(target)
         finally:

@@ -134,6 +134,8 @@ class _Encoder:
             return str.__str__(value)
         else:
             members = {"_reduced": reduced(value)}
+        if origins is not None:
+            _check_names(cls, members)
         data = _type_tag(cls, origins) | {name: self.encode(part) for name, part in members.items()}
         if origins is not None and shape == "frozen" and (location := constant_name(value)):
             data["$constant"] = ":".join(location)
@@ -162,6 +164,18 @@ class _Encoder:
         if self._origins is not None and "<" not in getattr(factory, "__qualname__", "<"):
             data["factory"] = self.encode(factory)
         return data
+
+
+def _check_names(cls: type, members: Mapping[str, Any]) -> None:
+    """Reject an object that `decode` would mistake for one of the format's own records."""
+    names = [name for name in members if name[:1] == "$"]
+    if cls.__name__ in ("list", "dict", "set", "deque", "defaultdict", "bytes", "global"):
+        names.append(cls.__name__)
+    if names:
+        raise TraceError(
+            f"Cannot record an object of the class {cls.__qualname__}, because the trace format "
+            f"reserves the name {names[0]!r}. Rename that class or attribute."
+        )
 
 
 def _type_tag(cls: type, origins: Origins | None) -> dict[str, JSON]:
