@@ -13,6 +13,7 @@ from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
 from clusterlab.core.trace import no_garbage_collection
+from clusterlab.histories.causes import cause_of
 from clusterlab.histories.convergence import check_final_reads
 from clusterlab.histories.isolation.checker import (
     LISTS,
@@ -36,6 +37,7 @@ from clusterlab.histories.models import (
 from clusterlab.histories.recorded.edn import read_edn
 from clusterlab.histories.recorded.initial import (
     UNKNOWN,
+    before_first_write,
     initial_of,
     unwritten_value,
     with_initial_state,
@@ -178,7 +180,11 @@ def check_file(
         verdict = _check_with_ambiguous_reads(verdict, history, settings, report)
     if verdict.violation:
         verdict = replace(verdict, message=verdict.message + _hint(verdict, settings, report))
-    notes = report.lines(operations, uses_real_time=check not in ("sequential", "ids"))
+    notes = report.lines(
+        operations,
+        uses_real_time=check not in ("sequential", "ids"),
+        unknown_reads=sum(op.outcome == "info" and _is_read(op) for op in operations),
+    )
     return replace(verdict, notes=tuple(notes))
 
 
@@ -253,7 +259,7 @@ def _with_readable_times(history: History, report: Report, *, has_bound: bool) -
 
 def _is_read(operation: Operation) -> bool:
     call = operation.call.call if isinstance(operation.call, OnKey) else operation.call
-    return isinstance(call, (Read, Get, ReadSet))
+    return isinstance(call, (Read, Get, GetVersion, ReadSet))
 
 
 def _with_only_final_reads(history: History, report: Report) -> History:
@@ -354,8 +360,11 @@ def _check_object(history: History, settings: _Settings) -> Verdict:
         else:
             history = with_setup_operations(history, spec, before)
     verdict = _run_checker(check, history, spec, settings.bounds, settings.states_max)
+    if check == "linearizable" and verdict.violation and verdict.failing_operation:
+        cause = cause_of(verdict.failing_operation, history, starts_empty=initial is None)
+        verdict = replace(verdict, message=f"{verdict.message} {cause}".rstrip())
     if verdict.violation and initial is None and spec is not None and check != "final-reads":
-        return _with_initial_value_hint(verdict, history, spec)
+        return _with_initial_value_hint(verdict, history, spec, check)
     return verdict if history.ok() or not verdict.ok else replace(verdict, valid=None)
 
 
@@ -373,8 +382,10 @@ def _hint(verdict: Verdict, settings: _Settings, report: Report) -> str:
     return ""
 
 
-def _with_initial_value_hint(verdict: Verdict, history: History, spec: Spec) -> Verdict:
+def _with_initial_value_hint(verdict: Verdict, history: History, spec: Spec, check: str) -> Verdict:
     """Add a hint to the verdict if the object seems to have had a value before recording began."""
+    if check == "linearizable" and isinstance(spec, (Register, TextStore)):
+        history = before_first_write(history, spec, verdict.part)
     before = unwritten_value(history, spec)
     if before is None:
         return verdict

@@ -28,8 +28,9 @@ from clusterlab.histories.recorded.fields import (
     Fields,
 )
 from clusterlab.histories.recorded.formats import Entry, normalize_name, normalized
+from clusterlab.histories.recorded.lookalikes import check_key_types
 from clusterlab.histories.recorded.models import TRANSACTION_OPERATIONS
-from clusterlab.histories.recorded.normalization import keys_as_text, values_by_text
+from clusterlab.histories.recorded.normalization import values_by_text
 from clusterlab.histories.recorded.plausibility import (
     check_outcomes,
     denies_success,
@@ -349,23 +350,22 @@ def _parse_list(value: Any, op: Any, where: str) -> tuple[Any, ...]:
 def _normalize_values(
     transactions: Sequence[Transaction], report: Report, *, empty_is_nil: bool
 ) -> None:
-    """Match `5` with `"5"` in keys and results, by the same rules as for other histories."""
-    keys, written, read = set[Any](), set[Any](), set[Any]()
+    """Match `5` with `"5"` in results, by the same rules as for other histories."""
+    check_key_types((key, txn.where) for txn in transactions for _, key, _ in txn.ops)
+    written, read = set[Any](), set[Any]()
     for txn in transactions:
-        for f, key, value in txn.ops:
-            keys.add(key)
+        for f, _, value in txn.ops:
             if type(value) is tuple:
                 read.update(value)
             else:
                 (read if f == "r" else written).add(value)
-    renamed_keys = keys_as_text(keys)
     by_text = values_by_text(written) or {}
     renamed = {
         value: by_text[str(value)] for value in read - written - {None} if str(value) in by_text
     }
     if empty_is_nil and "" in read - written:
         report.meanings["an empty string = no value"] = renamed[""] = None
-    if not renamed_keys and not renamed:
+    if not renamed:
         return
 
     def unified(f: str, key: Any, value: Any) -> Op:
@@ -374,7 +374,7 @@ def _normalize_values(
             value = (
                 tuple(renamed.get(v, v) for v in value) if is_list else renamed.get(value, value)
             )
-        return f, renamed_keys.get(key, key), value
+        return f, key, value
 
     for txn in transactions:
         txn.ops = tuple(unified(*op) for op in txn.ops)

@@ -40,6 +40,7 @@ from clusterlab.histories.recorded.fields import (
     Fields,
 )
 from clusterlab.histories.recorded.formats import normalize_name
+from clusterlab.histories.recorded.lookalikes import check_cells, check_key_types
 from clusterlab.histories.recorded.models import MODELS, NS_PER_MS, SYNONYMS
 from clusterlab.histories.recorded.normalization import normalize_values, without_empty
 from clusterlab.histories.recorded.plausibility import (
@@ -87,14 +88,25 @@ class OperationConverter:
 
     def operations(self, *, empty: bool) -> list[Operation]:
         """Convert all operations. `empty` means that the object initially had no value."""
+        if self._records[0].request.entry.cells:
+            has_appends = "append" in self._names.values()
+            check_cells(
+                self._reads, self._writes, has_appends=has_appends, is_set=self._model == "set"
+            )
         check_reads_have_results(self._reads)
         check_outcomes(self._writes)
         keys, operations = self.convert_each()
         check_values(self._records, operations, empty=empty)
+        check_key_types(
+            (key, record.request.entry.where)
+            for key, record in zip(
+                keys or [getattr(op.call, "key", None) for op in operations],
+                self._records,
+                strict=True,
+            )
+        )
         operations = normalize_values(operations)
         if keys:
-            texts = {key for key in keys if type(key) is str}
-            keys = [str(key) if str(key) in texts else key for key in keys]
             return [
                 replace(op, call=OnKey(k, op.call)) for k, op in zip(keys, operations, strict=True)
             ]

@@ -121,13 +121,14 @@ def read_line_maps(text: str) -> list[tuple[int, dict[Any, Any]]] | None:
     """Parse text that has one map per line, as most large histories do. Otherwise return None.
 
     This is several times as fast as `read_edn`, because most lines can be translated to JSON.
-    Vectors may therefore become lists, and keywords strings. Each map comes with its line number.
+    Vectors may therefore become lists, and keywords become strings if the text has no other
+    strings. Each map comes with its line number.
     """
     if text[:1] + text[-100:].rstrip()[-1:] in ("[]", "()"):
         text = text.rstrip()[1:-1]
     if "\n" not in text.strip():
         return None
-    maps = []
+    maps, has_strings = [], '"' in text
     for number, line in enumerate(text.split("\n"), 1):
         entry = _simple_map(line)
         if entry is None:
@@ -139,8 +140,16 @@ def read_line_maps(text: str) -> list[tuple[int, dict[Any, Any]]] | None:
                 continue
             if len(forms) > 1 or not isinstance(entry := forms[0], dict):
                 return None
+        elif has_strings:
+            entry = {name: _with_keywords(value) for name, value in entry.items()}
         maps.append((number, entry))
     return maps if len(maps) > 1 else None
+
+
+def _with_keywords(value: Any) -> Any:
+    if type(value) is list:
+        return [*map(_with_keywords, value)]
+    return _atom(f":{value}") if type(value) is str else value
 
 
 def _simple_map(line: str) -> dict[Any, Any] | None:

@@ -49,7 +49,7 @@ _OPERATIONS = ("operations", "ops", "history", "events", "entries", "records")
 
 _COMMON_FIELDS = frozenset(("index", "time", "type", "process", "f", "value", "name"))
 
-_FENCE = re.compile(r"\A\s*```\w*\n|\n```\s*\Z")
+_FENCE = re.compile(r"\A\s*```\w*\r?\n|\n```\s*\Z")
 """Matches Markdown code fences that were copied along with the history."""
 
 
@@ -58,6 +58,8 @@ class _Located(NamedTuple):
     fields: Mapping[str, Any]
     part: int = 0
     """The number of the list or table that the entry belongs to."""
+    cells: Mapping[str, str] = MappingProxyType({})
+    """For a row of a table, the text from which each field was parsed."""
 
 
 class Entry(_Located):
@@ -78,7 +80,7 @@ class Entry(_Located):
 
         The copy shares `report` with the rest of the file.
         """
-        entry = Entry(self.where, fields, self.part)
+        entry = Entry(self.where, fields, self.part, self.cells)
         entry.report, entry.ignored = report, ignored
         return entry
 
@@ -89,18 +91,25 @@ class Entry(_Located):
 
 def entries_of(text: str, name: str, report: Report | None = None) -> list[Entry]:
     """Split text in any supported format into entries, and tell `report` how names are spelled."""
+    exact = _unwrapped(text)
     text = _cleaned(text)
+    has_keywords = False
     if parser := _parser(text):
+        has_keywords = parser is _parse_edn
         forms = list(parser(text, name))
     elif any(_LOG.search(line) for line in text.splitlines() if ":" in line):
+        has_keywords = True
         forms = list(_parse_log(text, name))
-    elif (table := read_table(text, name)) is not None:
-        forms = [Entry(f"line {line} of {name}", fields, part) for line, part, fields in table]
+    elif (table := read_table(exact, name)) is not None:
+        forms = [
+            Entry(f"line {row.line} of {name}", row.fields, row.part, row.cells) for row in table
+        ]
     else:
         raise unknown_format_error(text, name)
     if len(forms) == 1:
         forms = list(_unpack(forms[0], name))
     if report is not None:
+        report.has_keywords_and_strings = has_keywords and '"' in text
         written = dict.fromkeys(chain.from_iterable(form.fields for form in forms))
         report.spellings = {normalize_name(key): str(key).removeprefix(":") for key in written}
     return [normalized(form) for form in forms]
@@ -121,7 +130,11 @@ def sample_of(file: IO[str], size: int) -> str:
 
 
 def _cleaned(text: str) -> str:
-    text = _COLOR.sub("", text.removeprefix("\ufeff").replace("\n\ufeff", "\n"))
+    return _unwrapped(_COLOR.sub("", text.replace("\r\n", "\n").replace("\r", "\n")))
+
+
+def _unwrapped(text: str) -> str:
+    text = text.removeprefix("\ufeff").replace("\n\ufeff", "\n")
     return _FENCE.sub("\n", text) if "```" in text else text
 
 
@@ -147,7 +160,8 @@ def normalized(form: Entry) -> Entry:
             if [normalize_name(name) for name in names].count(normalize_name(k)) > 1
         )
         raise form.error(f"has the field `{twice}` twice, spelled differently", "remove one")
-    return Entry(form.where, fields, form.part)
+    cells = {normalize_name(k): v for k, v in form.cells.items()} if form.cells else form.cells
+    return Entry(form.where, fields, form.part, cells)
 
 
 def _unpack(only: Entry, name: str) -> Iterable[Entry]:

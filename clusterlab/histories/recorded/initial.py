@@ -118,6 +118,14 @@ def unwritten_value(history: History, spec: Spec) -> Any:
     return None
 
 
+def before_first_write(history: History, spec: Spec, part: Hashable) -> History:
+    """Return a part's operations, without those that began after a write to it had returned."""
+    operations = [op for op in history if spec.part(op.call) == part]
+    writes = (op for op in operations if op.outcome == "ok" and isinstance(op.call, (Put, Write)))
+    over_ms = min((op.returned_ms or 0.0 for op in writes), default=float("inf"))
+    return History([op for op in operations if op.invoked_ms <= over_ms or written(op.call)])
+
+
 def _parse_state(spec: Spec, option: Any) -> Any:
     """Convert the value of `--initial` to a state of the spec."""
     if isinstance(spec, Lock):

@@ -14,12 +14,11 @@ from clusterlab.histories.models import AddElement, GenerateId, GetVersion, PutV
 
 
 def normalize_values(operations: Sequence[Operation]) -> list[Operation]:
-    """Return the operations with each key and value in one consistent representation.
+    """Return the operations with each value in one consistent representation.
 
     Many stores return numbers as strings, so a read of `"5"` matches a write of `5`. If the history
     writes both `5` and `"5"`, they are treated as different values.
     """
-    operations = _normalize_keys(operations)
     written = {v for op in operations for v in _written_value(op) if type(v) in (int, float, str)}
     ids = any(isinstance(op.call, GenerateId) for op in operations)
     by_text = {str(value): value for value in written} if ids else values_by_text(written)
@@ -55,21 +54,6 @@ def values_by_text(written: AbstractSet[Any]) -> dict[str, Any] | None:
     """Map the text of each written value to the value. Return None if two have the same text."""
     by_text = {str(value): value for value in written}
     return by_text if len(by_text) == len(written) else None
-
-
-def keys_as_text(keys: AbstractSet[Any]) -> dict[int, str]:
-    """Map each key that occurs both as a number and as a string to the string."""
-    return {key: str(key) for key in keys if type(key) is int and str(key) in keys}
-
-
-def _normalize_keys(operations: Sequence[Operation]) -> Sequence[Operation]:
-    as_text = keys_as_text({getattr(op.call, "key", None) for op in operations})
-    return [
-        replace(op, call=type(op.call)(**{**vars(op.call), "key": as_text[vars(op.call)["key"]]}))
-        if as_text and vars(op.call).get("key") in as_text
-        else op
-        for op in operations
-    ]
 
 
 def _written_value(operation: Operation) -> Iterator[Any]:

@@ -35,7 +35,9 @@ treated as unknown, as in Knossos.
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from io import TextIOWrapper
 from pathlib import Path
+from typing import cast
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import open_text
@@ -59,6 +61,7 @@ from clusterlab.histories.recorded.events import (
 )
 from clusterlab.histories.recorded.fields import CLIENT
 from clusterlab.histories.recorded.formats import Entry, entries_of, normalize_name, sample_of
+from clusterlab.histories.recorded.lookalikes import check_keywords
 from clusterlab.histories.recorded.models import MODELS, Model
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.telemetry import spans_to_entries
@@ -170,6 +173,7 @@ class Reader:
         """
         try:
             with open_text(path, "backslashreplace", unlimited_start=FILE_START) as file:
+                cast("TextIOWrapper", file).reconfigure(newline="")  # a cell may contain "\r"
                 head = file.read(LARGE_CHARS)
                 if head.startswith("PK\x03\x04"):
                     raise TraceError(
@@ -215,6 +219,8 @@ class Reader:
         if not entries:
             return []
         _check_one_run(entries)
+        if self.report.has_keywords_and_strings:
+            check_keywords(entries)
         if _are_timed(entries):
             return read_timed(entries, self._ignored, transactions=self._request_of is not None)
         return pair_events(entries, self._request_of)

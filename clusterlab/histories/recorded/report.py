@@ -54,6 +54,8 @@ class Report:
     """Why the order of each process's transactions is unknown."""
     spellings: dict[str, str] = field(default_factory=dict, init=False, repr=False, compare=False)
     """The file's own spelling of each normalized field name."""
+    has_keywords_and_strings: bool = field(default=False, init=False, repr=False, compare=False)
+    """Whether the file is EDN that may have both."""
 
     def respelled(self, text: str) -> str:
         """Spell the field names that a text quotes as the file does: `startms` is `start_ms`."""
@@ -80,13 +82,18 @@ class Report:
                 raise
             self.lacks_real_time(str(error))
 
-    def lines(self, operations: Sequence[Operation], *, uses_real_time: bool) -> list[str]:
+    def lines(
+        self, operations: Sequence[Operation], *, uses_real_time: bool, unknown_reads: int = 0
+    ) -> list[str]:
         """Describe what was read, one sentence per line."""
         outcomes = Counter(operation.outcome for operation in operations)
         summary = (
             f"Read {pluralize(len(operations), 'operation')}: {outcomes['ok']} succeeded, "
             f"{outcomes['fail']} failed, {outcomes['info']} with an unknown outcome."
         )
+        if unknown_reads:
+            reads = pluralize(unknown_reads, "read")
+            summary += f" The check skips the {reads} with an unknown outcome."
         roles = [
             f"`{name}` = {role}" for name, role in self.fields if name not in _OBVIOUS.get(role, ())
         ]

@@ -6,9 +6,10 @@ import io
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator
-from itertools import islice
-from typing import Any
+from collections.abc import Iterable, Iterator
+from itertools import islice, repeat
+from operator import add
+from typing import Any, NamedTuple
 
 from clusterlab.core.errors import TraceError
 from clusterlab.histories.recorded.edn import (
@@ -39,16 +40,28 @@ _SPREADSHEET_ERROR = re.compile(r"#(N/A|[A-Z/0]{3,}[!?])")
 _DECIMAL = re.compile(r"-?\d+([.,])\d+")
 
 
-def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | None:
-    """Parse CSV into (line number, table number, cells by column) tuples.
+class Row(NamedTuple):
+    """A row of a table."""
 
-    Return None if the text isn't CSV.
+    line: int
+    part: int
+    """The number of the table within the file."""
+    fields: dict[str, Any]
+    """The parsed cells, by column."""
+    cells: dict[str, str]
+    """The text of the cells, by column."""
+
+
+def read_table(text: str, name: str) -> list[Row] | None:
+    """Parse CSV. Return None if the text isn't CSV.
 
     The delimiter is detected automatically. Rows above the header, empty rows and comments are
     skipped. A repeated header, as in concatenated files, starts a new table.
     """
-    delimiter = max(";,\t|", key=lambda sign: _width(list(islice(_rows(text, sign), 50))))
-    rows = list(_rows(text, delimiter, name))
+    lines = list(io.StringIO(text, newline=""))
+    delimiter = max(";,\t|", key=lambda sign: _width(_trimmed(islice(_rows(lines, sign), 50))))
+    exact = dict(_rows(lines, delimiter, name))
+    rows = _trimmed(exact.items())
     start = next((at for at, (_, cells) in enumerate(rows) if _is_header(cells)), None)
     if start is None:
         if _width(rows[:1]) < NAMES_MIN:
@@ -62,6 +75,7 @@ def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | 
     if twice is not None:
         raise TraceError(f"{name} has two columns named {twice!r}: rename one of them.")
     body = _without_comments(rows[start + 1 :], len(names))
+    _remove_padding([exact[line] for line, _ in (rows[start], *body)])
     _remove_thousands_separators(names, body)
     _check_numbers(names, body, name)
     parsed, part = [], 0
@@ -79,27 +93,45 @@ def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | 
             for column, cell in zip(names, cells, strict=False)
             if column and not column.startswith("Unnamed")
         }
-        parsed.append((line, part, fields))
+        parsed.append(Row(line, part, fields, dict(zip(names, exact[line], strict=False))))
     return parsed
 
 
-def _rows(text: str, sign: str, name: str | None = None) -> Iterator[tuple[int, list[str]]]:
-    """Yield the line number and the cells of each nonempty row.
+def _rows(lines: list[str], sign: str, name: str | None = None) -> Iterator[tuple[int, list[str]]]:
+    """Yield the line number and the untrimmed cells of each nonempty row.
 
     If `name` is given, invalid CSV raises TraceError. Otherwise, parsing stops silently at the
     error.
     """
-    reader = csv.reader(io.StringIO(text, newline=""), delimiter=sign, skipinitialspace=True)
+    reader = csv.reader(lines, delimiter=sign, skipinitialspace=True)
+    # The reader has to skip spaces to find an opening quote. This pattern recovers them.
+    indents = re.compile(rf'( *)(?:"[^"]*")*[^{sign}]*[{sign}]?')
+    first = 0
     try:
         for row in reader:
-            if any(cells := [cell.strip() for cell in row]):
-                yield reader.line_num, cells
+            source, first = "".join(lines[first : reader.line_num]), reader.line_num
+            if any(map(str.strip, row)):
+                spaces = indents.findall(source) if " " in source else repeat("")
+                yield reader.line_num, [*map(add, spaces, row)]
     except csv.Error as error:
         if name is not None:
             raise TraceError(
                 f"line {reader.line_num} of {name} cannot be read as CSV ({error}): check for an "
                 "unclosed quote, or use JSON for values that are too long for a cell."
             ) from None
+
+
+def _trimmed(rows: Iterable[tuple[int, list[str]]]) -> list[tuple[int, list[str]]]:
+    return [(line, [*map(str.strip, cells)]) for line, cells in rows]
+
+
+def _remove_padding(rows: list[list[str]]) -> None:
+    """Remove the space after the delimiter from each column that has it in every row."""
+    for column in range(len(rows[0])):
+        filled = [cells for cells in rows if column < len(cells) and cells[column]]
+        if all(cells[column][0] == " " for cells in filled):
+            for cells in filled:
+                cells[column] = cells[column][1:]
 
 
 def _is_comment(cells: list[str]) -> bool:
@@ -183,13 +215,19 @@ def _value(cell: str, where: str) -> Any:
 
 def parse_collection(cell: str, where: str) -> Any:
     """Parse a list or set in JSON, Python or EDN syntax. Return any other text unchanged."""
-    for read in (json.loads, ast.literal_eval, lambda text: next(read_edn(text, where))):
+    for read in (json.loads, ast.literal_eval, lambda text: _only_form(text, where)):
         try:
             return hashable(read(cell))
         except (RecursionError, MemoryError):
             raise oversized_error(where, TOO_DEEP) from None
         except OversizedValueError as error:
             raise oversized_error(where, str(error)) from None
-        except (ValueError, TypeError, SyntaxError, TraceError, StopIteration):
+        except (ValueError, TypeError, SyntaxError, TraceError):
             continue
     return cell
+
+
+def _only_form(text: str, where: str) -> Any:
+    """Parse EDN. Raise ValueError unless the text is exactly one form."""
+    (form,) = read_edn(text, where)
+    return form
