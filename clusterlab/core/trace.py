@@ -306,7 +306,8 @@ class Trace:
             TraceError: The file can't be written, or a value is nested hundreds of levels deep.
         """
         try:
-            lines = (line + "\n" for line in self._lines({"events": len(self)}))
+            count = {"events": len(self)} if self.has_origins else {}
+            lines = (line + "\n" for line in self._lines(count))
             return save_text(
                 "the trace", path, lines, TraceError, compress=str(path).endswith(".gz")
             )
