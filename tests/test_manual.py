@@ -1,11 +1,6 @@
 """The manual is accurate: what it names exists, and its examples print what it shows."""
 
-import os
 import re
-import shlex
-import subprocess
-import sys
-from collections.abc import Iterator
 from functools import cache
 from importlib import import_module
 from inspect import getsource
@@ -14,21 +9,18 @@ from pathlib import Path
 import pytest
 
 from clusterlab._authoring.release import unlisted
-from clusterlab.cli import parser
 from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.exercises.catalog import asked_in, challenges, exercises, questions
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.raft import Raft
+from tests import pages
+from tests.pages import BLOCK
 
 ROOT = Path(__file__).parent.parent
 PAGES = [ROOT / "README.md", ROOT / "labs" / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 ELSEWHERE = ("/opt/", "dist/", "graded/", ".site/", "my-labs", "~", "site/")
 ELSEWHERE += ("students/", "teachers/")
 """Beginnings of paths that are not in the repository."""
-
-
-PARSER = parser()
 
 
 def _id(page: Path) -> str:
@@ -36,22 +28,11 @@ def _id(page: Path) -> str:
 
 
 def _blocks(page: Path, language: str) -> list[str]:
-    found = BLOCK.findall(page.read_text(encoding="utf-8"))
-    return [text for kind, text in found if kind == language]
+    return pages.blocks(page.read_text(encoding="utf-8"), language)
 
 
 def _inline(page: Path) -> list[str]:
-    return re.findall(r"`([^`\n]+)`", BLOCK.sub("", page.read_text(encoding="utf-8")))
-
-
-def _commands(page: Path) -> Iterator[list[str]]:
-    """The commands on a page, each as a list of words."""
-    lines = [line for block in _blocks(page, "sh") for line in block.splitlines()]
-    for line in [*lines, *_inline(page)]:
-        for command in line.split(" && "):
-            if re.match(r"(\S*/)?(clusterlab|make)( |$)", command):
-                words = shlex.split(command, comments=True)
-                yield [Path(words[0]).name, *words[1:]]
+    return pages.inline_code(page.read_text(encoding="utf-8"))
 
 
 @cache
@@ -75,24 +56,12 @@ def test_links_and_images_exist(page: Path) -> None:
 @pytest.mark.parametrize("page", PAGES, ids=_id)
 def test_commands_flags_and_targets_exist(page: Path) -> None:
     targets = re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)
-    for program, *words in _commands(page):
+    for program, *words in pages.commands(page.read_text(encoding="utf-8")):
         if program == "make":
             named = [word for word in words if "=" not in word]
             assert set(named) <= set(targets), words
-        elif words and "..." not in words:
-            needs = {
-                "run": ["x"],
-                "check": ["x"],
-                "debug": ["x", "--seed", "0"],
-                "judge": ["x"],
-                "grade": ["x"],
-                "check-history": ["x"],
-                "export": ["x", "--to", "x"],
-            }
-            try:
-                PARSER.parse_args(words if len(words) > 1 else words + needs.get(words[0], []))
-            except SystemExit as end:
-                assert end.code == 0, words  # noqa: PT017 - --help exits too
+        else:
+            assert pages.is_accepted(words), words
 
 
 @pytest.mark.parametrize("page", PAGES, ids=_id)
@@ -108,7 +77,7 @@ def test_paths_modules_and_experiments_exist(page: Path) -> None:
         elif re.fullmatch(r"clusterlab(\.\w+)+", name):
             module, _, last = name.rpartition(".")
             assert hasattr(import_module(module), last) or import_module(name), name
-    for program, *words in _commands(page):
+    for program, *words in pages.commands(page.read_text(encoding="utf-8")):
         named = (
             words[1] if program == "clusterlab" and words[:1] == ["run"] and words[1:] else "all"
         )
@@ -181,45 +150,10 @@ def test_every_setting_is_in_the_manual_and_in_the_code() -> None:
 WITH_CODE = [page for page in PAGES if _blocks(page, "python")]
 
 
-END_OF_BLOCK = "\x1e"
-SEQUELS = {"own-store.md": "tutorial.md"}
-"""Pages whose code continues the code of another page."""
-
-
 @pytest.mark.every_case
 @pytest.mark.parametrize("page", WITH_CODE, ids=_id)
 def test_examples_run_and_print_what_the_page_shows(page: Path, tmp_path: Path, golden) -> None:
     """An `output` block must match what the Python block before it prints (see `make golden`)."""
-    for block in _blocks(page, "toml"):  # a block that starts with a file name is that file
-        if named := re.match(r"# (\w+\.toml)\n", block):
-            (tmp_path / named[1]).write_text(block, encoding="utf-8")
-    earlier = _blocks(page.with_name(SEQUELS[page.name]), "python") if page.name in SEQUELS else []
-    program = "".join(
-        f"{code}\nprint({END_OF_BLOCK!r}, end='')\n" for code in earlier + _blocks(page, "python")
-    )
-    (tmp_path / "example.py").write_text(program, encoding="utf-8")
-    settings = {"CLUSTERLAB_ENGINE": "sim", "PYTHONPATH": str(ROOT), "PYTHONUTF8": "1"}
-    done = subprocess.run(
-        [sys.executable, "-W", "error", "example.py"],
-        env=os.environ | settings,
-        cwd=tmp_path,
-        capture_output=True,
-        encoding="utf-8",
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
-    outputs, latest = iter(done.stdout.split(END_OF_BLOCK)[len(earlier) :]), ""
-
-    def with_real_output(block: re.Match[str]) -> str:
-        nonlocal latest
-        if block[1] == "python":
-            latest = next(outputs)
-        elif block[1] == "output" and _without_timings(block[2]) != _without_timings(latest):
-            return f"```output\n{latest}```"
-        return block[0]
-
-    golden(page, BLOCK.sub(with_real_output, page.read_text(encoding="utf-8")))
-
-
-def _without_timings(output: str) -> str:
-    return re.sub(r"\d[\d.,]* s\b.*", "", output)
+    prequel = pages.SEQUELS.get(page.name)
+    earlier = page.with_name(prequel).read_text(encoding="utf-8") if prequel else ""
+    golden(page, pages.with_real_output(page.read_text(encoding="utf-8"), tmp_path, earlier))
