@@ -22,6 +22,11 @@ HTML = """
 NO_MAP = "export function showProgress() {}"
 
 
+def released_lab(path: str) -> Path:
+    """The lab that the site offers under a path in my-labs."""
+    return ROOT / "labs" / path.rpartition("my-labs/")[2]
+
+
 class BackupPage:
     """Restores and downloads backups, each of which maps paths to files."""
 
@@ -64,5 +69,6 @@ def backup_page(chromium: Browser) -> Iterator[BackupPage]:
         page.route(
             "**/progress.js", lambda r: r.fulfill(body=NO_MAP, content_type="text/javascript")
         )
+        page.route("**/run/files/**", lambda r: r.fulfill(path=released_lab(r.request.url)))
         page.goto(URL)
         yield BackupPage(page)

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.browser import browser
-from tests.website.backup_page import STORED, backup_page
+from tests.website.backup_page import STORED, backup_page, released_lab
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 
@@ -60,6 +60,19 @@ def test_both_versions_of_everything_are_kept(site, order):
     assert all(words in report for words in ("14_paxos-older.ipynb", design, "progress record"))
     assert "added" not in site.restore(backup)
     assert site.download().keys() == files.keys()
+
+
+def unedited_lab():
+    files = newer_work()
+    files[NOTEBOOK]["content"] = json.loads(released_lab(NOTEBOOK).read_text("utf-8"))
+    return files
+
+
+@pytest.mark.parametrize("order", [(unedited_lab, older_work), (older_work, unedited_lab)])
+def test_a_lab_that_was_only_opened_never_displaces_work(site, order):
+    for work in order:
+        site.restore(work())
+    assert site.download()[NOTEBOOK]["content"] == older_work()[NOTEBOOK]["content"]
 
 
 def test_a_copy_never_replaces_another_copy(site):

@@ -14,7 +14,7 @@ const UNTIL_RESTART = " This editor keeps your edits only until the kernel resta
 export class Board {
   // `ask` gets {do: "show", protocol, text} or {do: "open", run}. The reply to the first goes to `receive`.
   constructor(state, ask) {
-    Object.assign(this, { ask, protocol: state.protocol, drafts: {} });
+    Object.assign(this, { ask, protocol: state.protocol, drafts: {}, own: {} });
     this.tabs = html("div", { class: "cl-boardrow" });
     this.grid = html("div", { class: "cl-boardgrid" });
     this.tools = html("div", { class: "cl-boardrow" });
@@ -47,6 +47,12 @@ export class Board {
     this.drawTabs();
     this.typed(0);
     this.clearOutdated();
+  }
+
+  // Show an example, and offer the position that it replaces among the examples.
+  loadExample(text) {
+    if (!Object.values(this.kind.presets).includes(this.text.value)) this.own[this.protocol] = this.text.value;
+    this.load(this.protocol, text);
   }
 
   // Remove the cells and the answers of an earlier position, which could be mistaken for those of the text.
@@ -87,8 +93,9 @@ export class Board {
         onclick: () =>
           name !== this.protocol && this.load(name, this.drafts[name] ?? Object.values(kinds[name].presets)[0]),
       });
-    const examples = Object.entries(this.kind.presets).map(([text, rows]) =>
-      pushButton({ text, onclick: () => this.load(this.protocol, rows) }),
+    const own = this.own[this.protocol];
+    const examples = Object.entries({ ...this.kind.presets, ...(own && { "My position": own }) }).map(([text, rows]) =>
+      pushButton({ text, onclick: () => this.loadExample(rows) }),
     );
     const tabs = html("div", { class: "cl-segments" }, ...Object.keys(kinds).map(tab));
     keepingFocus(this.tabs, [tabs, html("span", { class: "cl-boardnote", text: "Examples:" }), ...examples]);

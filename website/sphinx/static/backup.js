@@ -38,8 +38,9 @@ document.querySelector("#backup").addEventListener("click", async () => {
     if (Object.keys(content).length) files[path] = { path, content };
   if (storage.practiceProgress()) files[storage.PRACTICE_FILE] = storage.practiceFile();
   if (!Object.keys(files).length) return showStatus("This browser has no saved work yet. Run a lab first.");
-  storage.download("my-labs.json", JSON.stringify(files));
-  showStatus(`Downloaded my-labs.json. Files in the backup: ${Object.keys(files).length}.`);
+  const name = `my-labs-${new Date().toLocaleDateString("sv")}.json`; // Swedish dates are year-month-day
+  storage.download(name, JSON.stringify(files));
+  showStatus(`Downloaded ${name}. Files in the backup: ${Object.keys(files).length}.`);
 });
 
 // Returns the backup's files by path, or null if the text isn't a backup.
@@ -57,14 +58,13 @@ document.querySelector("#restore").addEventListener("change", async ({ target })
   if (!target.files.length) return;
   const files = parseBackup(await target.files[0].text());
   target.value = ""; // so that choosing the same file again is a change
-  if (!files)
-    return showStatus("This file isn't a backup from this site. Choose the my-labs.json that you downloaded.");
+  if (!files) return showStatus("This file isn't a backup from this site. Choose a my-labs file that you downloaded.");
   try {
     showReport(await restore(files));
     await showProgress();
   } catch (error) {
     showStatus(
-      `The browser could not store the whole backup (${error?.name}). Nothing was lost. Free some disk space and try again.`,
+      `The browser could not store the whole backup (${error?.name}). Nothing was lost. Check your connection and disk space, and try again.`,
     );
   }
 });

@@ -1,5 +1,6 @@
 // Adds a backup to the work in this browser. Records and stars are merged, and nothing else is ever discarded: of two
-// versions of a file, the newer one has the file's name, and the other one becomes a copy beside it.
+// versions of a file, the newer one has the file's name, and the other one becomes a copy beside it. A lab that was
+// only opened counts as older than one that was edited.
 
 import * as storage from "./storage.js";
 
@@ -8,6 +9,25 @@ export const DESIGNS_FILE = "practice-designs.json";
 
 const isSame = (a, b) => JSON.stringify(a.content) === JSON.stringify(b.content);
 const countRecords = (text) => storage.recordsIn(text).length;
+
+// What a learner can change in a notebook: the text of the cells, and what was clicked or typed into their widgets.
+const workIn = (notebook) =>
+  JSON.stringify(
+    notebook?.cells?.map(({ source, metadata }) => [
+      [source].flat().join(""),
+      Object.values(metadata?.clusterlab_input ?? {}).flatMap(Object.values),
+    ]),
+  );
+
+// Returns the site's own version of each of these notebooks that is a lab, by path.
+async function releasedLabs(paths) {
+  const labs = new Map();
+  for (const path of paths.filter((path) => /^my-labs\/(\w+)\/\1\.ipynb$/.test(path))) {
+    const response = await fetch(`run/files/${path}`);
+    if (response.ok) labs.set(path, await response.json());
+  }
+  return labs;
+}
 
 // JupyterLite's files during one transaction.
 class Files {
@@ -30,17 +50,19 @@ class Files {
     }
   }
 
-  reconcile(path, file) {
+  reconcile(path, file, released) {
     const own = this.stored.get(path);
     if ((own.type === "directory" && file.type === "directory") || isSame(own, file)) return;
     if (storage.isProgressFile(path)) return this.addRecords(path, storage.textOf(own), storage.textOf(file));
-    const isNewer = Date.parse(file.last_modified) > Date.parse(own.last_modified);
+    const isEdited = ({ content }) => !released || workIn(content) !== workIn(released);
+    const isLater = Date.parse(file.last_modified) > Date.parse(own.last_modified);
+    const isNewer = isEdited(file) === isEdited(own) ? isLater : isEdited(file);
     const takesName = own.type !== "directory" && (isNewer || file.type === "directory"); // a folder can't move
     const copy = this.putCopy(path, "older", takesName ? own : file);
     if (takesName) this.put(path, file);
     const reason = takesName
-      ? `The backup has a newer ${path}. This browser's version is now`
-      : `This browser has a newer ${path}, which was kept. The backup's version is`;
+      ? `The backup has newer work in ${path}. This browser's version is now`
+      : `This browser has newer work in ${path}, which was kept. The backup's version is`;
     this.report.copies.push({ reason, path: copy });
   }
 
@@ -65,6 +87,7 @@ export async function restore(backup) {
   const { [GAME_FILE]: game, [DESIGNS_FILE]: designs, [storage.PRACTICE_FILE]: practice, ...labFiles } = backup;
   const own = storage.designs();
   const programs = Object.entries(designs?.content ?? {}).filter(([, code]) => typeof code === "string");
+  const released = await releasedLabs(Object.keys(labFiles));
   await storage.pinSessions();
   await storage.createFiles();
   await storage.withFiles("readwrite", async (store) => {
@@ -76,7 +99,7 @@ export async function restore(backup) {
       if (storage.isProgressFile(path)) report.records += countRecords(storage.textOf(file));
       else if (file.type !== "directory") report.files++;
     }
-    for (const [path, file] of shared) files.reconcile(path, file);
+    for (const [path, file] of shared) files.reconcile(path, file, released.get(path));
     for (const [key, code] of programs)
       if (Object.hasOwn(own, key) && own[key] !== code) files.addOtherDesign(key, code);
   });
