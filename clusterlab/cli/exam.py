@@ -145,16 +145,20 @@ def _repeated_reasoning(exam: Exam) -> Iterator[str]:
 def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
     from clusterlab.core.display.words import pluralize
     from clusterlab.core.naming.pasted import pasted_hint
+    from clusterlab.problems.exams.exam import Pool
     from clusterlab.problems.exams.folder import EXAM_FILE, STUDENTS, TEACHERS
     from clusterlab.problems.kinds import EDITION
 
     plan, folder = exam.plan, options.folder
     minutes = sum(problem.minutes for problem in plan.problems)
+    points = sum(item.points for item in exam.items)
+    online = points - sum(item.shares[-1] for item in exam.items if isinstance(item, Pool))
+    difference = f" Online, reasoning earns nothing, so the quizzes are worth {online}."
     yield (
         f"Wrote {pluralize(plan.variants, 'variant')} with "
         f"{pluralize(len(plan.problems), 'problem')} each, worth "
-        f"{pluralize(sum(item.points for item in exam.items), 'point')} and estimated at "
-        f"{pluralize(minutes, 'minute')}.\n"
+        f"{pluralize(points, 'point')} and estimated at "
+        f"{pluralize(minutes, 'minute')}.{difference if online != points else ''}\n"
         f"Open the exams in {folder / STUDENTS} in a browser, and print them.\n"
         f"Keep {folder / TEACHERS} secret. It has the answer keys, the seed and the quizzes for "
         "Moodle and Canvas. Moodle imports no settings, so set the quiz's review options to show "

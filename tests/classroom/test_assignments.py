@@ -48,13 +48,13 @@ def write(folder, files):
         (folder / name).write_text(text, encoding="utf-8")
 
 
-def gradebook(homework, folder, files, roster):
+def gradebook(homework, folder, files, roster, code=0):
     """Grade the files, and return the rows of the roster with the grades."""
     write(folder / "in", files)
     write(folder, {"roster.csv": roster})
     options = ["--assignment", homework, "--class", folder / "roster.csv"]
     options += ["--csv", folder / "out.csv", "--out", homework.with_name("graded")]
-    assert main(["grade", *map(str, (folder / "in", *options))]) == 0
+    assert main(["grade", *map(str, (folder / "in", *options))]) == code
     return list(csv.reader((folder / "out.csv").read_text("utf-8-sig").splitlines()))
 
 
@@ -133,12 +133,13 @@ def test_moodles_worksheet_gets_grades_problems_and_late_marks(homework, tmp_pat
         'Participant 1,Ann Lee,,10.00,"Friday, 1 February 2030, 12:05 AM",-\n'
         'Participant 2,=Ben,,10.00,"Thursday, 31 January 2030, 11:00 PM",-\n'
         "Participant 3,Cy,,10.00,-,-\nParticipant 4,Di,,10.00,-,-\n",
+        code=3,
     )
     columns = dict(zip(header, zip(*rows, strict=True), strict=True))
-    assert columns["Grade"] == ("10", "0", "0", "")
+    assert columns["Grade"] == ("10", "0", "", "")
     assert columns["Full name"] == ("Ann Lee", "'=Ben", "Cy", "Di")
     assert columns["late"] == ("late", "", "", "")
-    assert [problem[-9:] for problem in columns["problems"]] == ["", "", "is empty.", ""]
+    assert ["is empty." in text for text in columns["problems"]] == [False, False, True, False]
     assert "15/step-down" not in columns
 
 

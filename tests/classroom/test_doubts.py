@@ -2,6 +2,7 @@
 
 import csv
 import json
+import re
 import shutil
 import zipfile
 from dataclasses import asdict
@@ -14,7 +15,7 @@ from clusterlab.classroom.grading.platforms.gradescope import grade_submission
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
-from clusterlab.classroom.grading.submissions.reading import read_class
+from clusterlab.classroom.grading.submissions.reading import exercise_shapes, read_class
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.classroom.grading.tasks.hunt import HuntTask
@@ -23,6 +24,7 @@ from clusterlab.classroom.grading.tasks.project import ProjectTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import exercises_of
+from clusterlab.exercises.courses import added
 from clusterlab.project import ProjectResult
 from clusterlab.workspace.my_labs import labs_in
 from tests.own_course import (
@@ -107,6 +109,52 @@ def test_an_older_lab_and_a_damaged_file_leave_the_grade_blank(tmp_path):
     assert [row["points"] for row in rows.values()] == ["", "", "0"]
     assert "may be an older version" in rows["ann"]["problems"]
     assert "a file that couldn't be read" in rows["ben"]["problems"]
+
+
+def test_a_file_that_may_hold_the_answer_leaves_the_grade_blank(tmp_path):
+    unread = {"ann/hw.ipynb": "", "ben/hw.7z": "7z", "cem/hw.html": "<p>", "dee/hw.py.txt": "x = 1"}
+    unread |= {"eve/photo.png": "PNG", "fay/hw.rar": "Rar!", "gus/hw.txt": "class Mine(Node):"}
+    harmless = {"hal/photo.png": "PNG", "hal/notes.txt": "Sorry", "hal/tools/__init__.py": ""}
+    untouched = {f"{name}/lab.ipynb": TEMPLATES["04"] for name in ("fay", "gus", "hal")}
+    rows = grade(tmp_path, unread | harmless | untouched, "--lab", "04", code=3)
+    for path in unread:
+        assert rows[path[:3]]["points"] == ""
+        assert f"couldn't be read: {path}" in rows[path[:3]]["problems"]
+    assert (rows["hal"]["points"], rows["hal"]["problems"]) == ("0", "")
+
+
+def test_problems_name_what_may_hide_an_answer(homework, tmp_path):
+    (task,) = [task for task in read_assignment(homework).tasks if task.name == EXERCISE]
+    base, methods = exercise_shapes()[EXERCISE]
+    body = "".join(f"    def {name}(self): return 1\n" for name in methods)
+    answer = f"class Mine({base}):\n{body}check_exercise({EXERCISE!r}, Mine)"
+    files = {
+        "ann/hw.ipynb": notebook(f"{answer}\nthis was hard!"),
+        "ben/hw.ipynb": notebook(answer),
+        "cem/hw.ipynb": notebook(answer, f"class Better({base}):\n{body}"),
+        f"dee/{added()[-1].package}/__init__.py": "",
+        "eve/hw.ipynb": submission(CORRECT),
+    }
+    works = read_class(write(tmp_path / "in", files)).works
+    *found, nothing = (" ".join(task.overlooked(work)) for work in works)
+    causes = ("can't parse", f"`{base}`, which no", "`Better` in", "copy of the course's package")
+    assert all(cause in text for cause, text in zip(causes, found, strict=True))
+    assert not nothing
+
+
+def test_the_verdicts_in_an_older_reports_folder_become_private(tmp_path, capsys):
+    files, out = {"ann.ipynb": TEMPLATES["04"]}, tmp_path / "out"
+    grade(tmp_path, files, "--lab", "04")
+    (out / "private/verdicts").rename(out / "verdicts")
+    grade(tmp_path, files | {"ben.ipynb": TEMPLATES["04"]}, "--lab", "04")
+    assert not [*out.glob("verdicts"), *out.glob("grades-old*")]
+    assert f"never {out / 'private'}" in capsys.readouterr().out
+
+
+def test_an_exam_tells_its_online_total(tmp_path, capsys):
+    assert main(["exam", str(tmp_path / "exam"), "--variants=1", "--minutes=15", "--seed=a"]) == 0
+    paper, online = re.findall(r"worth (\d+)", capsys.readouterr().out)
+    assert int(paper) > int(online) > 0
 
 
 MODULES = {

@@ -110,7 +110,9 @@ def test_the_gradebook_keeps_the_old_grade(reason, tmp_path, monkeypatch, capsys
     assert [reason in problem for problem in grade["problems"]] == [True] * 3
     assert (tmp_path / "out.csv").read_text("utf-8-sig").split() == ["name,Lab", "Ann", "Lee,5"]
     assert "Not graded." in (tmp_path / "graded" / "Ann-Lee.html").read_text()
-    assert {path.suffix for path in (tmp_path / "graded" / "verdicts").iterdir()} == {".written"}
+    assert {path.suffix for path in (tmp_path / "graded/private/verdicts").iterdir()} == {
+        ".written"
+    }
 
 
 def test_gradescope_gets_no_score(reason, tmp_path):

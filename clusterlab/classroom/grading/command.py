@@ -19,7 +19,7 @@ from clusterlab.classroom.grading.quizzes import batch, marks
 from clusterlab.classroom.grading.reports import class_summary, pages, tables
 from clusterlab.classroom.grading.rosters.roster import Roster
 from clusterlab.classroom.grading.scoring import course_digests, grade_class
-from clusterlab.classroom.grading.submissions.archives import VERDICTS
+from clusterlab.classroom.grading.submissions.archives import OLD_VERDICTS, PRIVATE, VERDICTS
 from clusterlab.classroom.grading.submissions.deadlines import mark_late
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.reading import ClassWork, read_class
@@ -107,8 +107,7 @@ def run(options: argparse.Namespace) -> int:
         return _practice(options, console)
     class_, tasks, roster = _prepare(options)
     class_.warnings.extend(_check_quiz(tasks, quiz_marks, options))
-    with explain_write_errors("the reports", options.out, alternative="a folder"):
-        (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
+    _make_folders(options.out)
     if options.together:
         for warning in landlock.warnings():
             console.print(f"Warning: {warning}")
@@ -149,7 +148,9 @@ def run(options: argparse.Namespace) -> int:
         return 130
     console.print(
         f"The reports are in {options.out}: index.html lists the grades, and class.html summarizes "
-        f"predictions and common mistakes.{feedback}"
+        f"predictions and common mistakes.{feedback}\n"
+        f"Give students only their own page, and never {options.out / PRIVATE}, which reveals "
+        "hidden tests."
     )
     if failures:
         console.print(
@@ -160,6 +161,16 @@ def run(options: argparse.Namespace) -> int:
     return (
         0 if options.quiz is None else _write_quizzes(class_.works, tasks, roster, options, console)
     )
+
+
+def _make_folders(out: Path) -> None:
+    """Create the reports folder, and move the verdicts of earlier releases to its private part."""
+    with explain_write_errors("the reports", out, alternative="a folder"):
+        (out / VERDICTS).mkdir(parents=True, exist_ok=True)
+        for path in [*(out / OLD_VERDICTS).glob(f"{'[0-9a-f]' * 32}*")]:
+            path.replace(out / VERDICTS / path.name)
+    with suppress(OSError):
+        (out / OLD_VERDICTS).rmdir()
 
 
 def _read_marks(options: argparse.Namespace) -> list[marks.Entry]:

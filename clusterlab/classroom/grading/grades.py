@@ -45,8 +45,10 @@ class StudentWork(NamedTuple):
     """For each exercise whose answer is in a Markdown or raw cell, a message that says so."""
     answers_by_file: Mapping[str, Mapping[str, Sequence[Attempt]]] = {}
     """The answers in each file, by its path in the download."""
-    has_unread_files: bool = False
-    """Whether a file that may have answers is damaged or exceeds a limit."""
+    unread: tuple[str, ...] = ()
+    """The files that may have answers, but are empty, damaged, too large or in another format."""
+    overlooked: Mapping[str, Sequence[str]] = {}
+    """For each exercise, messages about code that may answer it, but that isn't run."""
     cleared: frozenset[str] = frozenset()
     """The exercises whose clicked answers may have been cleared with the outputs."""
 

@@ -221,6 +221,8 @@ def grade_of(
             problems += (f"{name}: {text}" for text in _remarks(task, work, outcome))
         elif name in work.misplaced:
             feedback[name] = Feedback(name, False, "The answer isn't in a code cell.")
+        if not verdict["passed"] and not work.is_ambiguous:
+            problems += (printable(f"{name}: {text}") for text in task.overlooked(work))
         if name in passed_in_notebook and not feedback.get(name) and not work.is_ambiguous:
             problems.append(
                 f"The progress file says that {name} was passed, but no submitted answer passes."

@@ -150,7 +150,7 @@ def grade_submission(
     grade = grade_until(deadline_s, work, assignment.tasks, cache)
     grade = grade._replace(ungraded=(*grade.ungraded, *doubts))
     results = _results(receipt, grade, assignment.tasks, visibility)
-    save_text("the results", cache.with_name("results.json"), [json.dumps(results, indent=2)])
+    save_text("the results", folder / "results" / "results.json", [json.dumps(results, indent=2)])
     # Only the teacher sees the standard output.
     reasons = [f"{name} is not graded. {doubt}" for name, doubt in doubts.items()]
     reasons = [*dict.fromkeys([*grade.work.problems, *reasons])] if grade.ungraded else []

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from clusterlab.classroom.grading.grades import Grade
 from clusterlab.classroom.grading.reports.tables import grade_rows
+from clusterlab.classroom.grading.submissions.archives import PRIVATE
 from clusterlab.core.display.document import html_document
 from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.feedback import Feedback
@@ -21,8 +22,6 @@ table { border-collapse: collapse; } td, th { padding: 4px 10px; text-align: lef
 td.n { text-align: right; } iframe { width: 100%; height: 46em; border: 0; margin: 8px 0 24px; }
 """
 _FILE_NAME_BYTES = 120
-PRIVATE = "private"
-"""The folder of the reports that describe hidden tests."""
 
 
 def save_pages(

@@ -32,8 +32,12 @@ MEMBERS_MAX = 50_000
 The limit is high because the zip file may contain a virtual environment.
 """
 NESTING_MAX = 3
-VERDICTS = "verdicts"
-"""The folder for cached verdicts, which is inside the reports folder."""
+PRIVATE = "private"
+"""The folder, inside the reports folder, for everything that describes hidden tests."""
+VERDICTS = f"{PRIVATE}/verdicts"
+"""The folder for cached verdicts."""
+OLD_VERDICTS = "verdicts"
+"""Where the reports folders of earlier releases have their verdicts."""
 
 GRADED = (".ipynb", ".py", ".jsonl", ".ipynb.txt", ".ipynb.json")
 """The extensions of the files that are read. Browsers and mail programs produce the last two."""
@@ -116,7 +120,8 @@ def _walk(folder: Path) -> Iterator[ArchiveEntry]:
 
     errors: list[OSError] = []
     for directory, subdirectories, files in os.walk(folder, onerror=errors.append):
-        if VERDICTS in subdirectories and "index.html" in files and parts_of(directory):
+        has_verdicts = OLD_VERDICTS in subdirectories or os.path.isdir(Path(directory, VERDICTS))  # noqa: PTH112 - never raises
+        if has_verdicts and "index.html" in files and parts_of(directory):
             subdirectories.clear()
             yield ArchiveEntry(parts_of(directory), ignored="reports of an earlier run")
             continue

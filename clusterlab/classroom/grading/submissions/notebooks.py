@@ -49,13 +49,17 @@ def attempts_in(
     """
     if not text.strip():
         raise UnreadableError("is empty")
-    is_notebook = PurePath(name).suffix.lower() != ".py"
     try:
-        return find_attempts(_code_cells(text) if is_notebook else [(name, text)], shapes, modules)
+        return find_attempts(code_in(name, text), shapes, modules)
     except TooMuchCodeError as error:
         raise UnreadableError(str(error)) from error
     except (RecursionError, MemoryError, SyntaxError, ValueError) as error:
         raise UnreadableError(f"has code that can't be analyzed ({error})") from error
+
+
+def code_in(name: str, text: str) -> list[tuple[str, str]]:
+    """The name and the source of each code cell. A Python file is a single cell."""
+    return [(name, text)] if PurePath(name).suffix.lower() == ".py" else _code_cells(text)
 
 
 def modules_beside(path: str, files: Mapping[str, str]) -> dict[str, str]:

@@ -27,9 +27,15 @@ from clusterlab.classroom.grading.submissions.layouts import Student, Upload, or
 from clusterlab.classroom.grading.submissions.notebooks import (
     UnreadableError,
     attempts_in,
+    code_in,
     lost_clicks,
     misplaced_answers,
     modules_beside,
+)
+from clusterlab.classroom.grading.submissions.overlooked import (
+    course_copies,
+    may_hold_answer,
+    unchecked_classes,
 )
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
@@ -180,13 +186,14 @@ def read_work(
     files = [file for file in files if not nbgrader.is_timestamp(file)] or files
     files = _without_starter_files(files) if needs(PROJECT_FILE) else files
     by_file: dict[SubmittedFile, dict[str, list[Attempt]]] = {}
-    texts = list(_texts(files, problems, skipped, needs))
+    unread: list[str] = []
+    texts = list(_texts(files, problems, skipped, unread, needs))
     by_path = {"/".join(_submitted_parts(file)): text for file, text in reversed(texts)}
-    has_unread_files = bool(problems)
     task_files = _task_files(texts, needs, problems)
     for file, text in texts:
         path = file.entry.path
-        if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
+        is_marker = file.entry.parts[-1] == "__init__.py" and not text.strip()
+        if is_marker or (not path.lower().endswith(GRADED) and '"nbformat"' not in text):
             continue
         if path.lower().endswith(".jsonl"):
             progress = f"{progress}{text}\n"[:PROGRESS_MAX]
@@ -195,12 +202,11 @@ def read_work(
         try:
             found = attempts_in(file.entry.parts[-1], text, shapes, modules)
         except UnreadableError as error:
-            has_unread_files |= bool(text.strip()) and not needs(path)
+            unread += [] if needs(path) and text.strip() else [path]
             problems += [] if needs(path) else [printable(f"{path} {error}.")]
             continue
-        for name, message in misplaced_answers(
-            _submitted_parts(file)[-1], text, shapes, found, modules
-        ).items():
+        in_text = misplaced_answers(_submitted_parts(file)[-1], text, shapes, found, modules)
+        for name, message in in_text.items():
             found.setdefault(name, [])
             misplaced.setdefault(name, printable(message))
         by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
@@ -211,9 +217,7 @@ def read_work(
         problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
     ambiguity = "" if is_known else _ambiguity(student, by_file)
     upload = files[0].upload if files else Upload((student,))
-    is_from_moodle = upload.platform == "Moodle" and upload.students[0].id
     relevant = [f for f in files if needs(f.entry.path) or by_file.get(f, {}).keys() & graded]
-    submitted = nbgrader.submission_time(timestamps, relevant)
     return StudentWork(
         label,
         late=any(file.upload.late for file in files),
@@ -224,16 +228,41 @@ def read_work(
         skipped=tuple(skipped),
         is_ambiguous=bool(ambiguity),
         files={} if ambiguity else task_files,
-        submitted=submitted or _parse_time(max((file.upload.time for file in files), default="")),
+        submitted=nbgrader.submission_time(timestamps, relevant) or _upload_time(files),
         other_ids=student.other_ids,
         platform=upload.platform,
         authors=upload.students if upload.platform == "Gradescope" else (),
-        moodle_upload=upload.students[0] if is_from_moodle else None,
+        moodle_upload=_moodle_upload(upload),
         misplaced={} if ambiguity else misplaced,
         cleared=frozenset(cleared),
         answers_by_file={file.entry.path: found for file, found in by_file.items()},
-        has_unread_files=has_unread_files,
+        unread=tuple(map(printable, unread if texts else (file.entry.path for file in files))),
+        overlooked=_overlooked(files, dict(texts), by_file, shapes),
     )
+
+
+def _moodle_upload(upload: Upload) -> Student | None:
+    return upload.students[0] if upload.platform == "Moodle" and upload.students[0].id else None
+
+
+def _overlooked(
+    files: list[SubmittedFile],
+    texts: Mapping[SubmittedFile, str],
+    by_file: Mapping[SubmittedFile, Mapping[str, list[Attempt]]],
+    shapes: Shapes,
+) -> dict[str, list[str]]:
+    """For each exercise, messages about code that may answer it, but that isn't run."""
+    copies = [*course_copies(file.entry for file in files)]
+    messages = {name: [*copies] for name in exercises()}
+    for file, found in by_file.items():
+        path = file.entry.path
+        for name, unchecked in unchecked_classes(code_in(path, texts[file]), shapes, found):
+            if not any(re.search(rf"class {unchecked}\b", lab) for lab in _lab_texts(name)):
+                messages[name].append(
+                    f"The class `{unchecked}` in {path} isn't graded, because it is never passed "
+                    "to check_exercise."
+                )
+    return {name: found for name, found in messages.items() if found}
 
 
 def _task_files(
@@ -290,8 +319,9 @@ def _starter() -> list[str]:
     return [*names, PROGRESS_FILE, "__pycache__", ".pytest_cache", ".ipynb_checkpoints"]
 
 
-def _parse_time(text: str) -> datetime | None:
-    """Parse an `Upload.time`. Platforms write the local time, without a time zone."""
+def _upload_time(files: list[SubmittedFile]) -> datetime | None:
+    """The latest `Upload.time`. Platforms write the local time, without a time zone."""
+    text = max((file.upload.time for file in files), default="")
     try:
         return datetime.strptime(re.sub(r"\D", "", text), "%Y%m%d%H%M%S")  # noqa: DTZ007
     except ValueError:
@@ -314,15 +344,24 @@ def _provided(lab: str) -> set[Attempt]:
     }
 
 
+@cache
+def _lab_texts(exercise: str) -> list[str]:
+    """The notebooks that come with an exercise, whose classes aren't the student's."""
+    paths = (path for lab in notebooks_of(exercise) for path in labs_in(labs_folder(), lab))
+    return [path.read_text(encoding="utf-8") for path in paths]
+
+
 def _texts(
     files: list[SubmittedFile],
     problems: list[str],
     skipped: list[str],
+    unread: list[str],
     needs: Callable[[str], bool],
 ) -> Iterator[tuple[SubmittedFile, str]]:
     """Read as many of a student's files as the limits allow.
 
-    The remaining files are listed in `problems` or `skipped`.
+    The remaining files are listed in `problems` or `skipped`, and in `unread` if they may have
+    answers.
     """
     latest: dict[tuple[str, ...], SubmittedFile] = {}
     for file in sorted(files, key=lambda file: file.upload.time):
@@ -340,16 +379,20 @@ def _texts(
             skipped.append(f"{entry.path} (replaced by a later attempt, {last.entry.path})")
         elif entry.problem:
             problems.append(printable(f"{entry.path} {entry.problem}."))
+            unread.append(entry.path)
         elif not is_graded and (not may_be_notebook or entry.size > FILE_MIB << 20):
             skipped.append(f"{entry.path} (not a notebook)")
+            unread += [entry.path] if may_hold_answer(entry.path) else []
         elif entry.size > FILE_MIB << 20:
             problems.append(f"{entry.path} is larger than {FILE_MIB} MB.")
+            unread.append(entry.path)
         elif (
             size + entry.size > SUBMISSION_MIB << 20
             or count >= SUBMISSION_FILES
             or time.process_time() > deadline
         ):
             skipped.append(f"{entry.path} (over the limit)")
+            unread.append(entry.path)
             if _OVER_THE_LIMIT not in problems:
                 problems.append(_OVER_THE_LIMIT)
         else:
@@ -358,11 +401,13 @@ def _texts(
                 text = decode_text(entry.read(), "replace")
             except Exception as error:  # noqa: BLE001 - zipfile raises many kinds of errors
                 problems.append(printable(f"{entry.path} can't be read ({error})."))
+                unread.append(entry.path)
                 continue
             if is_graded or '"nbformat"' in text:
                 yield file, text
             else:
                 skipped.append(f"{entry.path} (not a notebook)")
+                unread += [entry.path] if may_hold_answer(entry.path, text) else []
 
 
 _OVER_THE_LIMIT = (

@@ -10,6 +10,7 @@ from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.submissions.notebooks import is_empty
 from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
+from clusterlab.core.display.words import join_with_and
 from clusterlab.exercises.catalog import MOVED_EXERCISES, find_exercise, lab_of, labs
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.source.answer_code import Attempt
@@ -77,6 +78,19 @@ class ExerciseTask(Task):
             not attempt.error and _empty_functions(attempt).isdisjoint(methods)
             for attempt in work.answers.get(self.name, ())
         )
+
+    def overlooked(self, work: StudentWork) -> list[str]:
+        """Cells that can't be parsed, names that no cell defines, and code that isn't checked."""
+        attempts = work.answers.get(self.name, ())
+        messages = [attempt.error for attempt in attempts if attempt.error]
+        for attempt in attempts:
+            imported = {binding[-1] for binding in attempt.source.imports}
+            if names := [f"`{name}`" for name in attempt.undefined if name not in imported]:
+                messages.append(
+                    f"The answer uses {join_with_and(names)}, which no code cell defines or "
+                    "imports. A cell may be missing, or have a syntax error."
+                )
+        return [*dict.fromkeys([*messages, *work.overlooked.get(self.name, ())])]
 
     def problems(self, work: StudentWork) -> list[str]:
         """A message if the answer is in a cell that isn't a code cell."""

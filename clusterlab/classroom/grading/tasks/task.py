@@ -78,9 +78,14 @@ class Task(ABC):
 
     def doubt(self, work: StudentWork) -> str:
         """Why it may be wrong to give no points, or "". This runs none of the student's code."""
-        if work.has_unread_files and not self.candidates(work):
-            return "The answer may be in a file that couldn't be read."
-        return ""
+        if not work.unread or self.has_answer(work):
+            return ""
+        more = f" and {len(work.unread) - 1} more" if work.unread[1:] else ""
+        return f"The answer may be in a file that couldn't be read: {work.unread[0]}{more}."
+
+    def overlooked(self, work: StudentWork) -> list[str]:  # noqa: ARG002 - for subclasses
+        """Why a right answer may have been missed. This is reported if no answer passes."""
+        return []
 
     def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
         """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this.
