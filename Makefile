@@ -83,7 +83,7 @@ bundle: setup  ## rebuild the views' JavaScript bundles after a change in cluste
 	@$(PY) -m tests.views.bundle $(ARGS)
 
 golden: setup  ## regenerate the expected output of the golden scenarios and of the manual's examples
-	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py tests/test_renamed.py tests/releases/test_own_names.py $(ARGS)
+	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py $(ARGS)
 	@git --no-pager diff --stat; git status --short tests/scenarios
 
 labs: setup  ## generate labs/ from solutions/

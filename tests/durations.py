@@ -32,7 +32,6 @@ SLOW_MARKS = frozenset(
 )
 
 OTHER_PLACES = {
-    "clusterlab/_compat": "tests/releases/",
     "clusterlab/_api.py": "tests/test_public_api.py",
     "clusterlab/cluster.py": "tests/engines/",
     "README.md": "tests/test_manual.py",

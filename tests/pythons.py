@@ -30,7 +30,6 @@ USES_DEPENDENCIES = (
     "tests/workspace/test_updates.py",
     "tests/views/test_charts.py",
     "tests/views/test_cluster_view.py",
-    "tests/views/test_state_space.py",
     "tests/classroom/test_class_lists.py",
     "tests/classroom/test_lectures.py",
     "tests/classroom/test_sharing.py",

@@ -14,13 +14,14 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from tests.bench.machine import ROOT
 from tests.bench.results import Section
-from tests.releases.__main__ import checkout
 from tests.releases.versions import RELEASES
 
 OURS, RELEASE = "ours", RELEASES[-1]
@@ -38,6 +39,15 @@ def versions(section: Section, release: str = RELEASE) -> Iterator[dict[str, str
         return
     with checkout(release, "clusterlab", "labs") as folder:
         yield {OURS: str(ROOT), release: os.pathsep.join([str(folder), str(ROOT)])}
+
+
+@contextmanager
+def checkout(release: str, *folders: str) -> Iterator[Path]:
+    """Extract these folders of a commit into a temporary directory."""
+    archive = subprocess.check_output(["git", "archive", release, *folders], cwd=ROOT)
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+        yield Path(folder)
 
 
 def is_in_history(release: str) -> bool:

@@ -12,8 +12,7 @@ import yaml
 from clusterlab.cli import parser
 from tests import durations
 from tests.ci.installed_wheel import SESSIONS
-from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, RELEASES, ROOT, SUITES
-from tests.releases.__main__ import NOTEBOOKS
+from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, ROOT, SUITES
 
 MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
 PREREQUISITES = {
@@ -77,11 +76,6 @@ def test_the_tests_that_have_their_own_steps_are_where_those_steps_look() -> Non
     assert files
     for path in files:
         assert any(str(path.relative_to(ROOT)) in step.script for step in CI), path
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_old_labs_need_no_git_history(release: str) -> None:
-    assert (ROOT / "tests/releases" / release / NOTEBOOKS).is_file()
 
 
 @pytest.mark.parametrize("suite", SUITES)

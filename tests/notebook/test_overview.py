@@ -12,7 +12,7 @@ from clusterlab.exercises import catalog
 from clusterlab.notebook import overview
 from clusterlab.workspace import lab_list, my_labs, progress
 from tests.learner import closing_link, finish, work_on
-from tests.releases.__main__ import solutions_of
+from tests.releases.archives import files_of
 from tests.releases.versions import RELEASES
 
 
@@ -110,13 +110,12 @@ def test_every_lab_that_was_done_in_an_earlier_release_stays_done(release):
     if RELEASES.index(release) >= RELEASES.index("a40201ad"):
         for challenge in ("19/on-call", "19/second-page", "34/by-hand"):
             progress.add_record("passed", challenge)
-    with solutions_of(release) as notebooks:
-        for path in notebooks:
-            text = path.read_text(encoding="utf-8")
-            for name in re.findall(r'predict\(\\"([^"\\]+)', text):
-                progress.add_record("guessed", name, "any")
-            for name in catalog.exercises(path.name[:2]):
-                progress.add_record("passed", name)
+    notebooks = files_of(release, "solutions")
+    for file_name, text in notebooks.items():
+        for name in re.findall(r'predict\(\\"([^"\\]+)', text):
+            progress.add_record("guessed", name, "any")
+        for name in catalog.exercises(file_name[:2]):
+            progress.add_record("passed", name)
     assert shown().count("✓ done") == len(notebooks)
 
 

@@ -1,1 +1,1 @@
-collect_ignore_glob = ["*/*.py"]  # programs of users: `test_kept.py` runs them
+collect_ignore_glob = ["*/*.py"]  # stored files of users

@@ -1,4 +1,4 @@
-"""Programs that were written for each release still run, and files that it saved still open.
+"""The traces, scenarios and progress files that the first releases saved still open.
 
 The files in the release directories must never be updated to match today's package.
 """
@@ -14,10 +14,10 @@ from clusterlab.check.invariants import raft
 from clusterlab.core.trace import Trace
 from clusterlab.experiments import CATALOGUE
 from clusterlab.fuzz.scenario import play_scenario
+from clusterlab.notebook.overview import progress as course_map
 from clusterlab.replay.replay import replay
 from clusterlab.runner.codec import ClassInfo, placeholder
 from clusterlab.workspace import progress
-from tests.releases.old_labs import errors_in
 
 HERE = Path(__file__).parent
 
@@ -27,15 +27,6 @@ def kept(pattern):
     found = sorted(HERE.glob(f"*/{pattern}"))
     assert found, f"no release has {pattern}"
     return pytest.mark.parametrize("path", found, ids=lambda path: str(path.relative_to(HERE)))
-
-
-@pytest.mark.every_case
-@kept("*.py")
-def test_a_program_runs(path, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
-    monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
-    runpy.run_path(str(path), run_name="__main__")
 
 
 @kept("*-*.jsonl")
@@ -56,12 +47,6 @@ def test_a_scenario_reproduces_its_violation(path):
     assert lines[0].startswith(f"# {played.violation.property}:")
 
 
-@kept("*.ipynb")
-@pytest.mark.extra
-def test_a_solution_notebook_runs(path):
-    assert errors_in(path) == []
-
-
 def test_a_tampered_trace_of_an_older_protocol_version_is_still_rejected(tmp_path):
     recorded = (HERE / "213a389" / "split-brain-naive.jsonl").read_text("utf-8")
     tampered = tmp_path / "tampered.jsonl"
@@ -72,7 +57,7 @@ def test_a_tampered_trace_of_an_older_protocol_version_is_still_rejected(tmp_pat
 @kept("progress.jsonl")
 def test_progress_is_counted(path, tmp_path, monkeypatch):
     monkeypatch.setenv(progress.VARIABLE, str(shutil.copy(path, tmp_path)))
-    row = progress.progress().rows["lab 14"]
+    row = course_map().rows["lab 14"]
     assert row["guessed"].startswith("2 of ")
     assert row["exercises passed"].startswith("1 of ")
 

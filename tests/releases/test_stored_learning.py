@@ -20,8 +20,7 @@ from tests.classroom.pages import Tab
 from tests.game.player import local_game, new_player
 from tests.own_course import forgetting_courses
 from tests.releases import readings
-from tests.releases.__main__ import solutions_of
-from tests.releases.old_labs import code_of
+from tests.releases.archives import files_of
 from tests.releases.test_kept import kept
 from tests.website.backup_page import backup_page
 from website.game import build_page
@@ -90,9 +89,10 @@ def test_predictions_and_passed_exercises_still_count(path):
 @kept("practice/finished.jsonl")
 def test_finished_labs_stay_done_and_their_copies_find_their_questions(path):
     shutil.copy(path, progress.progress_path())
-    with solutions_of(path.parents[1].name) as notebooks:
-        assert course_map()._repr_mimebundle_()["text/html"].count("✓ done") == len(notebooks)
-        code = "\n".join(cell for notebook in notebooks for cell in code_of(notebook))
+    notebooks = files_of(path.parents[1].name, "solutions").values()
+    assert course_map()._repr_mimebundle_()["text/html"].count("✓ done") == len(notebooks)
+    cells = [cell for notebook in notebooks for cell in json.loads(notebook)["cells"]]
+    code = "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
     names = re.findall(r'predict\("([^"]+)', code)
     assert len(names) > len(notebooks)
     assert all(map(find_question, names))

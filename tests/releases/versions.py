@@ -1,9 +1,4 @@
-"""The releases in order, their recorded results, and the excuses for today's differences."""
-
-import json
-import tomllib
-from functools import cache
-from pathlib import Path
+"""The releases whose stored files are kept here, each in a folder of that name."""
 
 RELEASES = (
     "b9e1d39",
@@ -15,16 +10,6 @@ RELEASES = (
     "a40201ad",
     "6e78503c",
     "99084435",
+    "003345263",
 )
 """Oldest first. Add each new release at the end."""
-EXCUSES = tomllib.loads(Path(__file__).with_name("excused.toml").read_text("utf-8"))["excused"]
-
-
-@cache
-def results_of(release):
-    return json.loads((Path(__file__).parent / release / "results.json").read_text("utf-8"))
-
-
-def excused(release, kind):
-    """Everything of one kind that `excused.toml` lists for a release."""
-    return [item for one in EXCUSES if release in one["releases"] for item in one.get(kind, ())]

@@ -8,13 +8,11 @@ import pytest
 from plotly.offline import get_plotlyjs
 
 from clusterlab import Trace, charts
-from clusterlab._compat.state_space import state_space
 from clusterlab.core.display.tables import Table
 from clusterlab.views.charts.chart import MIME
 from clusterlab.views.charts.image import _Image
 from tests.views.conftest import TraceBuilder
 from tests.views.test_chart_summaries import CASES, ROWS
-from tests.views.test_state_space import lamps
 
 SVG = "image/svg+xml"
 
@@ -46,7 +44,7 @@ def examples() -> dict[str, object]:
         for number, (chart, _) in enumerate(cases())
     }
     found["grouped bars"] = charts.bars(Table(ROWS), ["speed", "cost"], ["cost"])
-    return found | {"state space": state_space(lamps("red", "green", forbidden="green"))}
+    return found
 
 
 def words_of(svg: str) -> str:

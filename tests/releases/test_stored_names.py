@@ -1,0 +1,68 @@
+"""Traces and progress files that contain names which have since changed."""
+
+import json
+
+import pytest
+
+from clusterlab import predict
+from clusterlab._compat.content_names import NEW_QUESTION_NAMES
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
+from clusterlab.core.trace import Trace
+from clusterlab.exercises.catalog import questions
+from clusterlab.protocols.membership import Swim
+from clusterlab.protocols.primary_backup import PrimaryBackup
+from clusterlab.replay.replay import replay
+from clusterlab.sim import Simulation
+from clusterlab.workspace import progress
+
+
+@pytest.mark.parametrize(
+    ("make", "renamed"),
+    [
+        (lambda: Swim.group(3), {"News": "MemberUpdate", "AnswerLate": "PingTimeout"}),
+        (PrimaryBackup.pair, {"Copy": "Replicate", "Copied": "ReplicateAck"}),
+    ],
+)
+def test_a_trace_with_old_message_names_replays(make, renamed):
+    sim = Simulation(make())
+    sim.run(300)
+    sim.kill(sim.servers[0])
+    sim.run(1500)
+    text = "\n".join(sim.trace.lines())
+    for old, new in renamed.items():
+        assert NEW_CLASS_NAMES[old] == new
+        assert f'"{new}"' in text
+        text = text.replace(f'"{new}"', f'"{old}"')
+    assert replay(Trace.parse(text.split("\n")), make()).ok
+
+
+def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatch):
+    record = {"at": "2026-12-25T12:00:00", "did": "guessed", "name": "slow-accuser", "value": 1}
+    (path := tmp_path / "progress.jsonl").write_text(json.dumps(record) + "\n")
+    monkeypatch.setenv(progress.VARIABLE, str(path))
+    assert progress.chosen_options("guessed") == {"slow-detector": "one-or-two"}
+    assert predict("slow-accuser").chosen == predict("slow-detector").chosen >= 0
+
+
+def test_every_old_question_name_leads_to_a_question_and_is_no_longer_in_use():
+    listed = list(questions())
+    assert set(NEW_QUESTION_NAMES.values()) <= set(listed)
+    assert not NEW_QUESTION_NAMES.keys() & set(listed)
+    assert questions("13")["13/mended"] is questions("13")["13/after-healing"]
+
+
+def test_progress_on_a_renamed_question_still_counts(tmp_path, monkeypatch):
+    options = questions("14")["14/second-proposal"].option_names
+    records = [
+        {"did": "guessed", "name": "14/second-wish", "value": options[1]},
+        {"did": "saw", "name": "13/mended", "value": 0},  # an older release stored positions
+        {"did": "answered", "name": "poisonous-request", "value": [2, 3]},
+    ]
+    (path := tmp_path / "progress.jsonl").write_text("".join(json.dumps(r) + "\n" for r in records))
+    monkeypatch.setenv(progress.VARIABLE, str(path))
+    assert progress.chosen_options("guessed") == {"14/second-proposal": options[1]}
+    assert list(progress.chosen_options("saw")) == ["13/after-healing"]
+    assert predict("14/second-wish").chosen == predict("14/second-proposal").chosen >= 0
+    # This interview question has the old name of an experiment, and Anki knows it by that name.
+    assert progress.latest_values("answered") == {"poisonous-request": [2, 3]}
+    assert progress.latest_value("answered", "poisonous-request") == [2, 3]
