@@ -51,7 +51,7 @@ STYLES = (
 )
 OPENINGS = 8
 """How many first frames are precomputed for a route that the overview links to."""
-WHEELS = ("fsrs", "typing-extensions")
+WHEELS = ("fsrs", "lazy-loader", "typing-extensions")
 LIST_FILES = """
 import json, sys
 from pathlib import Path
