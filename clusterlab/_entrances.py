@@ -17,5 +17,5 @@ class Entrance(NamedTuple):
 PLAY = Entrance("Play", "clusterlab play", "index.html")
 LEARN = Entrance("Learn", "clusterlab lab", "course.html")
 PREPARE = Entrance("Prepare for an interview", "clusterlab interview", "practice.html", "Interview")
-TEACH = Entrance("Teach", "clusterlab share raft-failover", "teach.html")
+TEACH = Entrance("Teach", "clusterlab lecture raft", "teach.html")
 ENTRANCES = (PLAY, LEARN, PREPARE, TEACH)
