@@ -156,12 +156,6 @@ shared-server: setup  ## measure memory per student and test their isolation (ne
 machines: setup  ## kill and partition emulated machines under a live cluster (needs root; ARGS="--times 10")
 	@$(PY) -m tests.machines $(ARGS)
 
-record-release: setup  ## record a release's public API and notebooks for the compatibility tests (RELEASE=its tag or commit)
-	@$(PY) -m tests.releases $(RELEASE)
-
-old-labs: setup  ## run a release's solution notebooks against this version, in the simulator (RELEASE=its tag or commit; ARGS="09 14" selects labs)
-	@$(PY) -m tests.releases.old_labs $(RELEASE) $(ARGS)
-
 set-urls: setup  ## write the project's URLs into README.md and the package (OWNER=the account that publishes it, or account/repository)
 	@$(PY) -m website.publishing $(OWNER)
 
@@ -182,20 +176,6 @@ clean:  ## remove .venv and build artifacts, but keep your labs and progress
 	@rm -rf .venv 2>/dev/null || [ -z "$$(ls -A .venv)" ]  # in the dev container, it is a mount point
 	@rm -rf .pythons .site .binder .pytest_cache .mypy_cache .ruff_cache .hypothesis build dist
 	@find . -name __pycache__ -type d -prune -exec rm -rf {} +
-
-# The names that earlier releases had for these targets.
-class: shared-server
-jars: lock-jars
-kept: record-release
-oldlabs: old-labs
-pictures: screenshots
-planted: project-bugs
-publishing: set-urls
-scripts: lint-js
-storms: fuzz
-stray: cell-order
-theory: queueing
-zoo: planted-bugs
 
 # A .venv stops working when its folder moves or its Python changes, and a copy of it imports the
 # original folder's code. This check imports no package. It also accepts a link to a working .venv.

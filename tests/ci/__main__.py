@@ -26,7 +26,7 @@ def main(suite: str, arguments: list[str]) -> int:
         description="Run every step, even after a failure, and print a summary.",
     )
     parser.add_argument(
-        "steps", nargs="*", help="names, or patterns such as 'old-*' (default: all)"
+        "steps", nargs="*", help="names, or patterns such as 'python-*' (default: all)"
     )
     parser.add_argument("--skip", action="append", default=[], metavar="STEP", help="leave it out")
     parser.add_argument(

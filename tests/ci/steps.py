@@ -10,7 +10,6 @@ two lanes: those that depend on real time, and beside them, with a lower priorit
 
 import math
 from dataclasses import replace
-from itertools import cycle
 from pathlib import Path
 
 from tests import pythons
@@ -34,7 +33,6 @@ from tests.ci.requirements import (
 from tests.ci.runner import Step
 
 ROOT = Path(__file__).parents[2]
-RELEASES = sorted(path.parent.name for path in ROOT.glob("tests/releases/*/offer.json"))
 OTHER_PYTHONS = [version for version in pythons.named() if version != pythons.OURS]
 BINDER_PYTHON = (ROOT / "binder/runtime.txt").read_text("utf-8").strip().removeprefix("python-")
 HOURS = 60
@@ -49,10 +47,6 @@ SLOWEST_LAB = "31_testing"
 CORE_LABS = "00_ or 01_ or 05_ or 09_ or 12_ or 14_ or 15_ or 16_ or 33_"
 EXTRA_LABS = f"{SLOWEST_LAB} or (no_label and not ({CORE_LABS}))"
 """The `-k` expression for what `.ci/run` leaves out: one lab, and the electives' view limits."""
-OLD_LABS = [
-    f"make old-labs RELEASE={release} ARGS={lab}"
-    for release, lab in zip(RELEASES, cycle(("09", "14", "00")))
-]
 VERSION_SENSITIVE = ("cli", "core", "engines", "exercises", "programs", "releases", "replay")
 VERSION_SENSITIVE += ("runner", "runtime")
 """The packages that depend most on Python's internals and standard library."""
@@ -92,7 +86,6 @@ COMPUTING = (
     Step(
         "content-tools",
         script(
-            OLD_LABS[0],
             "make project ARGS=1",  # the tests try a seed in every stage
             "make answers ARGS=14/acceptor",
             "make planted-bugs ARGS=R1",
@@ -144,11 +137,6 @@ CI = (
             "make game ARGS=split-brain",  # the long tests confirm every level
             "make golden ARGS='-k scenario'",
             "git diff --exit-code",
-            "mkdir -p tests/releases/HEAD/programs",
-            "echo 'print(1 + 1)' > tests/releases/HEAD/programs/add.py",
-            "touch tests/releases/HEAD/results.json",  # the long tests already run every experiment
-            "make record-release RELEASE=HEAD",
-            "grep -qx 2 tests/releases/HEAD/programs/add.out",
             "make lock",
             "make set-urls OWNER=someone",
             "make clean",
@@ -226,12 +214,6 @@ EXTRA = (
         budget_minutes=4,
         concerns=folders(*VERSION_SENSITIVE),
     ),
-    Step(
-        "old-labs",
-        script(*OLD_LABS[1:]),
-        budget_minutes=2,
-        concerns=folders("course", "exercises", "notebook", "protocols", "releases", "views"),
-    ),
 )
 
 ON_ONE_CORE = (
@@ -243,10 +225,6 @@ ON_ONE_CORE = (
     Step("queueing", "make queueing", (), 2 * HOURS),
     Step("cell-order", "make cell-order", (), 3 * HOURS),
     Step("stray-clicks", "make cell-order ARGS='--stray 50 --seeds 1 2 3'", (), 2 * HOURS),
-    *(
-        Step(f"old-labs-{name}", f"make old-labs RELEASE={name}", (), 2 * HOURS)
-        for name in RELEASES
-    ),
 )
 """The steps of `make release-check` that use one core and don't depend on real time."""
 

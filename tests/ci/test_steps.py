@@ -44,13 +44,6 @@ def test_ci_runs_every_make_target_that_a_release_check_does_not() -> None:
         assert text in (ROOT / path).read_text(encoding="utf-8")
 
 
-def test_a_target_without_a_description_is_only_an_old_name() -> None:
-    for target in PREREQUISITES.keys() - DOCUMENTED:
-        [current] = PREREQUISITES[target]
-        assert current in DOCUMENTED - {"setup"}, f"add a description and a step for {target}"
-        assert f"\n{target}: {current}\n\t" not in MAKEFILE
-
-
 def commands(parent: argparse.ArgumentParser) -> Iterator[list[str]]:
     """The words that select each command or subcommand, without aliases."""
     groups = [one for one in parent._actions if isinstance(one, argparse._SubParsersAction)]
