@@ -36,23 +36,14 @@ setup: $(READY)  ## install everything into .venv; EXTRAS=real adds etcd, MongoD
 lab: $(LAB)  ## open JupyterLab on the first lab
 	@$(BIN)/clusterlab lab
 
-quick: setup  ## run the tests of the packages that you changed, and the shortest others
-	@$(PYTEST) $(EVERYDAY) --quick -q --durations=3 $(ARGS)
-
-test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS="-m 'not ray'" skips some; ARGS="-n 0 --pdb" debugs a failure)
+test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS=--changed: only for the packages that you changed; ARGS="-n 0 --pdb" debugs a failure)
 	@$(PYTEST) $(EVERYDAY) $(ARGS)
 
 long: setup  ## run the tests that take too long for `make test` (ARGS="-k maelstrom" selects some)
 	@$(PYTEST) $(BY_FILE) --tier $(or $(TIER),long) $(ARGS)
 
-notebooks: setup  ## run the solutions of all labs (ARGS="-k 27_storage" selects one)
-	@$(PYTEST) -n 2 --tier notebook tests/labs/test_notebooks.py $(ARGS)
-
 thorough: setup  ## run all tests, including the longest ones, with every lab on Ray and with four times as many random cases
 	@CLUSTERLAB_THOROUGH=1 $(PYTEST) -n 3 $(ARGS)
-
-wheel-test: setup  ## install the wheel in a new environment, and run every `clusterlab` command there
-	@$(PYTEST) tests/ci/installed_wheel.py $(ARGS)
 
 extra-check: setup  ## run the further cases that `.ci/run` leaves out, in under an hour (ARGS=--changed: only for the packages that you changed)
 	@$(PY) -m tests.ci extra $(ARGS)

@@ -3,14 +3,12 @@
 import difflib
 import gc
 import importlib.util
-import json
 import os
 import signal
 import sys
 import tempfile
 from collections.abc import Callable, Generator, Iterator
 from functools import cache, partial
-from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +19,7 @@ from clusterlab.exercises.check import passing_answers
 from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
-from tests import browser, durations, scheduling, tiers
+from tests import browser, changes, scheduling, tiers
 from tests.effort import THOROUGH, scaled
 from tests.processes import describe, kill_all, leaked_processes, mark_session
 from tests.races import Races
@@ -40,11 +38,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--rewrite",
         action="store_true",
         help="rewrite golden files instead of comparing with them",
-    )
-    parser.addoption(
-        "--quick",
-        action="store_true",
-        help="run the tests of the changed packages, and the shortest others",
     )
     parser.addoption(
         "--tier", action="append", choices=tiers.TIERS, help="run only the tests of these tiers"
@@ -240,6 +233,15 @@ def missing(mark: str) -> str | None:
 # ---- selecting and scheduling --------------------------------------------------------------------
 
 RACES = pytest.StashKey[Races]()
+TIME_LIMITS_S = {"test": 180, "long": 900, "extra": 900}
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem() -> Generator[None, Any, Any]:
+    made = yield
+    if made and isinstance(made, list):  # the cases of one function
+        tiers.check_exceptions(made)
+    return made
 
 
 @pytest.hookimpl(wrapper=True)
@@ -253,23 +255,13 @@ def pytest_collection_modifyitems(
         items[:] = filter(is_kept, items)
 
     if not THOROUGH:
-        keep(lambda item: not item.get_closest_marker("thorough"))
+        keep(lambda item: not tiers.is_release_only(item))
     if config.option.tier:
-        tier_of = tiers.tiers_of(items)
-        keep(lambda item: tier_of[item.nodeid] in config.option.tier)
+        keep(lambda item: tiers.tier_of(item) in config.option.tier)
     if config.option.changed:
-        keep(lambda item: item.nodeid.startswith(durations.changed_places()))
+        keep(lambda item: item.nodeid.startswith(changes.changed_places()))
     keep(config.stash[RACES].is_selected)
     yield  # -k and -m make their selection
-    if config.option.quick:
-        places = durations.changed_places()
-        keep(lambda item: item.nodeid.startswith(places) or not scheduling.needs_a_program(item))
-        costs = {item.nodeid: durations.duration_s(item.nodeid) for item in items}
-        for item in items:
-            if item.get_closest_marker("ray"):
-                costs[item.nodeid] *= 3  # they all run in one worker
-        chosen = durations.select(costs, places, durations.QUICK_S)
-        keep(lambda item: item.nodeid in chosen)
     if not THOROUGH and config.option.timeout is None:
         for item in items:
             item.add_marker(pytest.mark.timeout(time_limit_s(item)))
@@ -281,7 +273,7 @@ def pytest_collection_modifyitems(
 
 def time_limit_s(item: pytest.Item) -> float:
     """A browser's own wait expires first, which says what was missing and keeps it usable."""
-    limit_s = durations.limit_s(item.nodeid, is_slow=durations.is_marked_slow(item))
+    limit_s = TIME_LIMITS_S[tiers.tier_of(item)]
     return limit_s + (browser.LIMIT_MS / 1000 if item.get_closest_marker("browser") else 0)
 
 
@@ -383,17 +375,7 @@ def pytest_keyboard_interrupt() -> None:
         sys.stderr.write("".join(f"\nStill running: {test}" for test in sorted(RUNNING)) + "\n")
 
 
-def pytest_terminal_summary(
-    terminalreporter: pytest.TerminalReporter, config: pytest.Config
-) -> None:
-    reports = list(chain.from_iterable(terminalreporter.stats.values()))
-    if config.option.xmlpath:  # for `.ci/run --record-durations`
-        beside = Path(config.option.xmlpath).with_suffix(".durations.json")
-        beside.write_text(json.dumps(durations.entries(reports)), "utf-8")
-    if config.option.quick:
-        terminalreporter.section("A quick run")
-        measured = durations.measured(reports)
-        terminalreporter.line(durations.summary(measured, durations.changed_places()))
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     reasons = [reason for mark in PROGRAM_MARKS if (reason := missing(mark))]
     skipped = [str(report.longrepr) for report in terminalreporter.stats.get("skipped", [])]
     for reason in reasons:

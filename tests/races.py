@@ -20,7 +20,7 @@ from types import FrameType
 
 import pytest
 
-from tests.durations import ROOT
+from tests.changes import ROOT
 
 CACHE_KEY = "clusterlab/tests-without-threads"
 SWITCH_INTERVAL_S = 1e-5

@@ -18,8 +18,6 @@ from typing import Any
 
 import pytest
 
-from tests import durations
-
 PROGRAM_MARKS = ("ray", "browser", "real", "cassandra", "slurm")
 REAL_TIME_WORKERS = 2
 NICENESS = 5
@@ -42,7 +40,7 @@ def group_of(item: pytest.Item, *, by_file: bool) -> str:
     if lab := re.match(r"tests/labs/test_notebooks.*\[(\d\d)_", item.nodeid):
         return lab[1]  # a lab's tests share one run of it
     if by_file:
-        return durations.file_of(item.nodeid)
+        return item.nodeid.partition("::")[0]
     together = SHARES_FIXTURES.match(item.nodeid)
     return together.group() if together else item.nodeid
 
@@ -55,15 +53,13 @@ def shuffle(items: list[pytest.Item], seed: int) -> None:
 
 
 def plan(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """In a worker, save the plan. Long groups go first, so that the workers end together."""
+    """In a worker, save the plan. Large groups go first, so that the workers end together."""
     worker = config.workerinput
     groups = {item.nodeid: group_of(item, by_file=worker["by_file"]) for item in items}
     real_time = {groups[item.nodeid] for item in items if needs_a_program(item)}
-    seconds = Counter[str]()
-    for test, group in groups.items():
-        seconds[group] += durations.duration_s(test)
+    sizes = Counter(groups.values())
     if config.option.shuffle is None:
-        items.sort(key=lambda item: -seconds[groups[item.nodeid]])
+        items.sort(key=lambda item: -sizes[groups[item.nodeid]])
     config.stash[COMPUTING_TESTS] = {test for test in groups if groups[test] not in real_time}
     if worker["workerid"] == "gw0":
         saved = {"groups": groups, "real_time": sorted(real_time)}

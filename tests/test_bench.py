@@ -71,6 +71,7 @@ def test_the_table_lists_each_metric_once_with_missed_targets_and_skipped_parts(
     assert json.loads(json.dumps(section.as_json()))["lines"][-1]["met"] is False
 
 
+@pytest.mark.long
 def test_a_release_replaces_the_package_but_not_the_measuring_code(tmp_path) -> None:
     (tmp_path / "probe.py").write_text(
         "from importlib.util import find_spec\n"

@@ -15,6 +15,7 @@ BINDER = ROOT / "binder"
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Binder runs on Linux")
 
 
+@pytest.mark.long
 def test_binder_builds_python_3_12_with_our_pins_and_our_scripts(tmp_path: Path) -> None:
     tree = tmp_path / "tree"
     shutil.copytree(BINDER, tree / "binder")

@@ -24,6 +24,7 @@ def printed(program: str, **environment: str) -> str:
     return done.stdout
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("program", "late"),
     [
@@ -56,6 +57,8 @@ def test_nothing_loads_before_it_is_needed(program: str, late: tuple[str, ...]) 
     assert printed(f"{loaded}\nprint(threading.active_count())") == "set()\n1\n"
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["checker"])
 @pytest.mark.parametrize(
     "program",
     [

@@ -52,7 +52,6 @@ def test_links_and_images_exist(page: Path) -> None:
             assert not anchor or anchor in _anchors(target), link
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("page", PAGES, ids=_id)
 def test_commands_flags_and_targets_exist(page: Path) -> None:
     targets = re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)
@@ -150,7 +149,7 @@ def test_every_setting_is_in_the_manual_and_in_the_code() -> None:
 WITH_CODE = [page for page in PAGES if _blocks(page, "python")]
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("page", WITH_CODE, ids=_id)
 def test_examples_run_and_print_what_the_page_shows(page: Path, tmp_path: Path, golden) -> None:
     """An `output` block must match what the Python block before it prints (see `make golden`)."""

@@ -215,6 +215,7 @@ def test_binder_replaces_its_own_notebook_with_one_that_accepts_our_jupyterlab()
             assert needed.specifier.contains(here[canonicalize_name(needed.name)]), needed
 
 
+@pytest.mark.long
 def test_the_wheel_holds_every_file_of_the_package(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(tmp_path)]
     subprocess.run(command, cwd=ROOT, check=True, capture_output=True)

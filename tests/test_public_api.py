@@ -52,6 +52,7 @@ def test_every_public_name_loads(module):
     assert set(import_module(module).__all__) == set(namespace) - {"__builtins__"} != set()
 
 
+@pytest.mark.long
 def test_each_protocol_can_be_imported_first():
     program = """
 import importlib, sys

@@ -10,6 +10,7 @@ from packaging.specifiers import SpecifierSet
 from tests import pythons
 
 
+@pytest.mark.long
 def test_the_supported_versions_match_requires_python_and_can_be_found() -> None:
     project = tomllib.loads((pythons.ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     allowed = SpecifierSet(project["requires-python"])

@@ -1,60 +1,39 @@
-"""Which command runs a test.
+"""Which command runs a test. Only its markers decide.
 
-A new test runs in the tier of its marker. A test that a release has recorded as slow in
-`durations.json` may move to a later tier.
+A test without a marker runs in `make test`, one with `long` in `make long`, and one with `extra` in
+`make extra-check`. `.ci/run` runs the first two tiers. `extra` has two options:
+
+- `except_for=["sim"]` leaves out the cases with these IDs, so that they run in `.ci/run`. The first
+  parameters of an ID are enough: "sim" also stands for "sim-3".
+- `release_only=True` is for cases that together take hours. Only `make thorough` runs them.
 """
-
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable
-from itertools import accumulate
 
 import pytest
 
-from tests.durations import duration_s, file_of, function_of
-from tests.scheduling import needs_a_program
-
-TIERS = ("test", "long", "notebook", "extra")
-"""For `make test`, `make long`, `make notebooks` and `make extra-check`."""
-SLOW_CASE_S = 0.2
-SLOW_TEST_S = 0.7
-FUNCTION_BUDGET_S = 0.5
-"""How long the cases of one function may take in `.ci/run`."""
+TIERS = ("test", "long", "extra")
 
 
-def tiers_of(items: list[pytest.Item]) -> dict[str, str]:
-    """The tier of each test."""
-    tiers = {
-        item.nodeid: next(filter(item.get_closest_marker, reversed(TIERS[1:])), "test")
-        for item in items
-    }
-    features = {item.nodeid for item in items if item.get_closest_marker("every_case")}
-
-    def tests_in(*names: str) -> list[str]:
-        return [test for test, tier in tiers.items() if tier in names]
-
-    for cases in _groups(set(tests_in("test", "long")) - features, function_of):
-        tiers |= dict.fromkeys(_over_budget(cases), "extra")
-    # A file keeps one test with a browser, Ray or a server in `make test`, and one without.
-    kinds = {item.nodeid: (file_of(item.nodeid), needs_a_program(item)) for item in items}
-    for group_of, slow_s in ((function_of, SLOW_CASE_S), (kinds.get, SLOW_TEST_S)):
-        for _, *others in _groups(tests_in("test"), group_of):
-            tiers |= {test: "long" for test in others if duration_s(test) > slow_s}
-    return tiers
+def tier_of(item: pytest.Item) -> str:
+    for mark in item.iter_markers("extra"):
+        if not any(is_case(item, name) for name in mark.kwargs.get("except_for", ())):
+            return "extra"
+    return "long" if item.get_closest_marker("long") else "test"
 
 
-def _groups(tests: Iterable[str], group_of: Callable[[str], Hashable]) -> Iterable[list[str]]:
-    """Divide tests into groups, each with its shortest test first."""
-    groups = defaultdict[Hashable, list[str]](list)
-    for test in sorted(tests, key=lambda test: (duration_s(test), test)):
-        groups[group_of(test)].append(test)
-    return groups.values()
+def is_release_only(item: pytest.Item) -> bool:
+    return any(mark.kwargs.get("release_only") for mark in item.iter_markers("extra"))
 
 
-def _over_budget(cases: list[str]) -> list[str]:
-    """The slow cases that don't fit into their function's budget. The first case always fits."""
-    _, *others = zip(cases, accumulate(map(duration_s, cases)), strict=True)
-    return [
-        test
-        for test, total_s in others
-        if total_s > FUNCTION_BUDGET_S and duration_s(test) > SLOW_CASE_S
-    ]
+def is_case(item: pytest.Item, name: str) -> bool:
+    case = item.name.partition("[")[2].removesuffix("]")
+    return f"{case}-".startswith(f"{name}-")
+
+
+def check_exceptions(cases: list[pytest.Item]) -> None:
+    """Refuse a function whose `except_for` names no case, or it would leave `.ci/run` unnoticed."""
+    for mark in cases[0].iter_markers("extra"):
+        for name in mark.kwargs.get("except_for", ()):
+            if not any(is_case(case, name) for case in cases):
+                names = ", ".join(case.name for case in cases[:5])
+                message = f"`except_for` names {name!r}, but the cases are {names}, ..."
+                pytest.fail(message, pytrace=False)

@@ -49,6 +49,7 @@ def replace_in(path, old, new):
     path.write_text(path.read_text().replace(old, new))
 
 
+@pytest.mark.long
 def test_the_student_version_contains_no_solution_hidden_test_or_secret(built):
     secret = tomllib.loads((built.parent / "homework-1.toml").read_text())["secret"]
     private = ("max(", "m.number > self", 'any order",', 'same("', "WithIf", "BEGIN", secret)
@@ -93,6 +94,7 @@ def test_tests_that_need_the_reference_solution_are_left_to_the_grader(course, t
     assert "hidden tests" in findings[-1].covered
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("file", "old", "new", "message"),
     [
@@ -176,6 +178,7 @@ def add_private_members(course):
     module.write_text(module.read_text().replace("    def on_announce(", PRIVATE_MEMBERS, 1))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("result", "expected"), [("max(self.number, number)", ""), ("number", "never decreases")]
 )
@@ -219,6 +222,7 @@ def test_mutants_reveal_a_gap_in_an_exercise(course, capsys):
     assert "missed" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_an_exercise_outside_any_course_can_be_checked(monkeypatch):
     class Add(Message):
         number: int

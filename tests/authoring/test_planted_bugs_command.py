@@ -115,6 +115,7 @@ def test_a_search_that_proves_nothing_says_why(
         search_within(**bounds)(node, None)
 
 
+@pytest.mark.long
 def test_fuzzing_finds_a_stuck_leader_and_shrinks_to_the_necessary_faults() -> None:
     search = by_seeds(replication.recovery_model, range(20))
     caught, correct = search(replication.StopsAtAnOldTerm, None), search(Raft, None)

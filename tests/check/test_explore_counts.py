@@ -36,6 +36,7 @@ SMALL: list[tuple[Callable[[], Sequence[Node]], str, dict[str, Any], int]] = [
 ]
 
 
+@pytest.mark.extra(except_for=["<lambda>-multiset"])
 @pytest.mark.parametrize(("nodes", "network", "options", "states"), SMALL)
 def test_state_count_matches_a_naive_search(
     nodes: Callable[[], Sequence[Node]], network: str, options: dict[str, Any], states: int

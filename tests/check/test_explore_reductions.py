@@ -148,6 +148,7 @@ def test_inspected_messages_must_be_declared() -> None:
 # --- symmetry ------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @hypothesis_settings
 @given(RULES, BOUNDS, st.booleans(), st.integers(1, 3), st.booleans())
 def test_symmetry_reduction_preserves_the_verdict(

@@ -131,6 +131,7 @@ class Exposed(Raft):
         return ReplicaState(self.role, self.current_term, self.log, self.commit_index)
 
 
+@pytest.mark.long
 def test_a_vote_that_is_not_persisted_gives_two_leaders():
     class Forgetful(Exposed):
         voted_for: str | None = volatile(None)
@@ -141,6 +142,7 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
     assert report.property == "OneLeaderPerEpoch"
 
 
+@pytest.mark.long
 def test_correct_raft_has_no_false_positives():
     model = replace(
         targets.TARGETS["raft"].models(Exposed)[0],

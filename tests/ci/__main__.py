@@ -7,7 +7,7 @@ import sys
 from fnmatch import fnmatch
 from pathlib import Path
 
-from tests import durations
+from tests import changes
 from tests.ci.runner import Runner, Step
 from tests.ci.steps import DEADLINE_MINUTES, SUITES
 
@@ -42,11 +42,6 @@ def main(suite: str, arguments: list[str]) -> int:
         metavar="MINUTES",
         help="stop then, and say what was running (default: %(default)s)",
     )
-    parser.add_argument(
-        "--record-durations",
-        action="store_true",
-        help="afterward, update tests/durations.json with the steps that passed, and their tests",
-    )
     parser.add_argument("--verbose", action="store_true", help="print the steps' output")
     parser.add_argument("--system", action="store_true", help="allow apt-get install and sudo")
     parser.add_argument("--list", action="store_true", help="only show what each step runs")
@@ -65,7 +60,7 @@ def main(suite: str, arguments: list[str]) -> int:
     if not steps:
         parser.error("--skip leaves no step to run")
     if options.changed:
-        steps = [step for step in steps if is_concerned(step, durations.changed_places())]
+        steps = [step for step in steps if is_concerned(step, changes.changed_places())]
         os.environ["PYTEST_ADDOPTS"] = f"{os.environ.get('PYTEST_ADDOPTS', '')} --changed"
         if not steps:
             print("No package has changed since the last push, so there is nothing to check.")
@@ -84,10 +79,7 @@ def main(suite: str, arguments: list[str]) -> int:
             verbose=options.verbose,
             deadline_minutes=options.deadline,
         )
-        code = runner.run(steps, resume=options.resume)
-        if options.record_durations:
-            durations.record(runner.recorded_costs(steps))
-        return code
+        return runner.run(steps, resume=options.resume)
     return 0
 
 

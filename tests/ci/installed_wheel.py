@@ -1,4 +1,4 @@
-"""Install the wheel as a user would, and run every command there: `make wheel-test`.
+"""Install the wheel as a user would, and run every command there: `.ci/run wheel`.
 
 The environment has only the declared dependencies, and the commands run outside the repository.
 The file's name keeps these tests out of `make test`, because they download packages.
@@ -208,6 +208,7 @@ def run(command: Command, programs: Path, folder: Path) -> None:
     assert not command.creates or any(folder.glob(command.creates)), context
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("session", SESSIONS)
 def test_commands_work_from_the_installed_wheel(session: str, programs: Path, tmp_path: Path):
     folder = tmp_path / "work"
@@ -218,7 +219,7 @@ def test_commands_work_from_the_installed_wheel(session: str, programs: Path, tm
         run(command, programs, folder)
 
 
-@pytest.mark.thorough  # it downloads everything again
+@pytest.mark.extra(release_only=True)  # it downloads everything again
 def test_uvx_opens_the_first_lab_with_only_uv_and_git(tmp_path: Path):
     """Run the README's command, with a local repository and a Python that needs no download."""
     repository, home, programs = tmp_path / "repository", tmp_path / "home", tmp_path / "bin"

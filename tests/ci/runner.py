@@ -24,7 +24,6 @@ from typing import Literal, TextIO
 import psutil
 
 from tests.ci.requirements import Requirement, as_root
-from tests.durations import SLOWDOWN
 from tests.processes import describe, kill_all, marked_processes, survivors
 from tests.scheduling import NICENESS
 
@@ -37,6 +36,8 @@ INSTALL_LIMIT_S = 900
 EXIT_LIMIT_S = 30.0
 """How long a step's processes get to exit, after the step has ended or was interrupted."""
 TAIL_LINES = 30
+SLOWDOWN = 4
+"""A step is stopped after this many times its budget."""
 INTERRUPTED = 130
 
 Status = Literal["passed", "failed", "unavailable", "interrupted", "not started"]
@@ -192,16 +193,6 @@ class Runner:
         if self._is_interrupted:
             return INTERRUPTED
         return int(any(result.status != "passed" for result in results.values()))
-
-    def recorded_costs(self, steps: Sequence[Step]) -> dict[str, float | None]:
-        """The durations of these steps and of their tests, for those that have passed."""
-        costs: dict[str, float | None] = {}
-        for step in steps:
-            if (result := self._stored.get(step.name)) and result.status == "passed":
-                costs[f"{self.output.name} {step.name}"] = round(result.seconds)
-                if (tests := self._log_of(step).with_suffix(".durations.json")).exists():
-                    costs |= json.loads(tests.read_text("utf-8"))
-        return costs
 
     def _must_stop(self) -> bool:
         return self._is_interrupted or self._is_past_deadline()

@@ -42,11 +42,8 @@ FOR_SITE = (BROWSER, NODE)
 FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
-SLOWEST_LAB = "31_testing"
-"""The tests run this lab's cells on its recordings, and find its first bug in the real library."""
-CORE_LABS = "00_ or 01_ or 05_ or 09_ or 12_ or 14_ or 15_ or 16_ or 33_"
-EXTRA_LABS = f"{SLOWEST_LAB} or (no_label and not ({CORE_LABS}))"
-"""The `-k` expression for what `.ci/run` leaves out: one lab, and the electives' view limits."""
+NOTEBOOKS = "tests/labs/test_notebooks.py"
+"""These tests run whole labs, and have their own steps in the second lane."""
 VERSION_SENSITIVE = ("cli", "core", "engines", "exercises", "programs", "releases", "replay")
 VERSION_SENSITIVE += ("runner", "runtime")
 """The packages that depend most on Python's internals and standard library."""
@@ -72,7 +69,7 @@ def on_newest_python(*packages: str) -> str:
 COMPUTING = (
     Step(
         "notebooks",
-        f"make notebooks ARGS='-n 0 -k \"not ({EXTRA_LABS})\"'",
+        f"make long ARGS='-n 0 {NOTEBOOKS}'",
         (BROWSER,),
         budget_minutes=10.5,
     ),
@@ -106,10 +103,14 @@ COMPUTING = (
 
 CI = (
     Step("tests", "make test", FOR_TESTS, budget_minutes=5),
-    Step("long-tests", f"make long ARGS=\"-m '{OWN_STEPS}'\"", FOR_TESTS, budget_minutes=18),
+    Step(
+        "long-tests",
+        f"make long ARGS=\"-m '{OWN_STEPS}' --ignore {NOTEBOOKS}\"",
+        FOR_TESTS,
+        budget_minutes=18,
+    ),
     *(replace(step, in_background=True) for step in COMPUTING),
-    Step("quick", "make quick ARGS='-n 0 tests/test_durations.py'", budget_minutes=0.2),
-    Step("wheel", "make wheel-test", budget_minutes=2.2),
+    Step("wheel", "make long ARGS='-n 0 tests/ci/installed_wheel.py'", budget_minutes=2.2),
     Step(
         "cassandra",
         "make long ARGS='-n 0 tests/real/test_cassandra_server.py'",
@@ -169,7 +170,9 @@ CI = (
 )
 
 EXTRA = (
-    Step("tests", "make long TIER=extra", FOR_TESTS, budget_minutes=30),
+    Step(
+        "tests", f"make long TIER=extra ARGS='--ignore {NOTEBOOKS}'", FOR_TESTS, budget_minutes=30
+    ),
     Step("races", "make test ARGS='--races 1'", FOR_TESTS, budget_minutes=10),
     Step(
         "project",
@@ -187,7 +190,7 @@ EXTRA = (
     ),
     Step(
         "notebooks",
-        f"make notebooks ARGS='-n 0 -k \"{EXTRA_LABS}\"'",
+        f"make long TIER=extra ARGS='-n 0 {NOTEBOOKS}'",
         (BROWSER,),
         budget_minutes=12,
         concerns=folders("course", "fuzz", "labs", "programs", "views"),
@@ -281,7 +284,7 @@ RELEASE = (
         )
         for version in (pythons.named()[0], pythons.named()[-1])
     ),
-    Step("uvx", "CLUSTERLAB_THOROUGH=1 make wheel-test ARGS='-k uvx'"),
+    Step("uvx", "make thorough ARGS='-n 0 tests/ci/installed_wheel.py -k uvx'"),
     Step("shared-server", "make shared-server", (LINUX, SYSTEM_PYTHON), needs_root=True),
     Step("screenshots", "make screenshots", FOR_SITE, in_copy=True),
     Step("jars", script("make lock-jars", "git diff --exit-code"), (CASSANDRA,), in_copy=True),

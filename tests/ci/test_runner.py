@@ -136,18 +136,17 @@ def test_at_the_deadline_the_run_ends_and_says_what_was_running(root, monkeypatc
     assert run(root, COUNT, deadline_minutes=-1) == (1, {"count": "not started"})
 
 
-def test_a_step_is_reported_beside_its_budget_and_its_costs_can_be_recorded(root):
-    tests = """echo '{"test_it": 2}' > "${JUNIT%.xml}.durations.json" """
-    steps = [Step("slow", tests, budget_minutes=0), Step("fails", "false", budget_minutes=99)]
+def test_a_step_is_reported_beside_its_budget(root):
+    steps = [Step("slow", "true", budget_minutes=0), Step("fails", "false", budget_minutes=99)]
     runner = Runner(root, root.with_name("logs"))
     runner.run(steps)
     slow, fails, *_ = (root.with_name("logs") / "summary.txt").read_text().splitlines()
     assert "passed" in slow
     assert slow.endswith(" of 0:00, over budget")
     assert "of 99:00 " in fails
-    assert runner.recorded_costs(steps).keys() == {"logs slow", "test_it"}
 
 
+@pytest.mark.extra(except_for=["TERM"])
 @pytest.mark.parametrize("name", ["INT", "TERM", "HUP"])
 def test_an_interrupt_stops_everything_and_the_run_can_be_resumed(root, name):
     interrupt = Step("interrupt", f"{DAEMON}; set +m; kill -{name} $PPID; sleep 600")
@@ -201,7 +200,7 @@ def test_steps_are_selected_by_name_or_pattern(capsys):
 
 def test_only_the_steps_for_the_changed_packages_are_selected(capsys, monkeypatch):
     def selected(*places):
-        monkeypatch.setattr("tests.durations.changed_places", lambda: places)
+        monkeypatch.setattr("tests.changes.changed_places", lambda: places)
         monkeypatch.setenv("PYTEST_ADDOPTS", "")
         assert command_line.main("extra", ["--changed", "--json"]) == 0
         return capsys.readouterr().out

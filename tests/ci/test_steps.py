@@ -10,7 +10,6 @@ import pytest
 import yaml
 
 from clusterlab.cli import parser
-from tests import durations
 from tests.ci.installed_wheel import SESSIONS
 from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, ROOT, SUITES
 
@@ -79,11 +78,9 @@ def test_steps_have_unique_names_and_valid_scripts(suite: str) -> None:
 
 
 @pytest.mark.parametrize("suite", BUDGET_MINUTES)
-def test_the_steps_fit_their_budgets_and_the_budgets_fit_the_suite(suite: str) -> None:
+def test_the_budgets_fit_the_suite(suite: str) -> None:
     foreground = background = 0.0
     for step in SUITES[suite]:
-        recorded_s = durations.recorded().get(f"{suite} {step.name}", 0)
-        assert recorded_s <= 60 * step.budget_minutes, step.name
         if step.in_background:
             background = max(background, foreground) + step.budget_minutes
         else:

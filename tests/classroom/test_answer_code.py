@@ -26,6 +26,7 @@ def value_in_sandbox(*cells):
         return sandbox.loaded or {"error": sandbox.load_problem}
 
 
+@pytest.mark.long
 def test_imports_work_in_every_form():
     cells = (
         "from __future__ import annotations",
@@ -48,6 +49,7 @@ def test_imports_work_in_every_form():
     assert attempts(*cells)[0].unavailable == ()
 
 
+@pytest.mark.long
 def test_cells_may_have_been_run_in_any_order():
     cells = (
         "limit = 1\ndef scaled(): return limit * helper()",
@@ -171,6 +173,7 @@ def test_check_exercise_shows_the_warning_in_a_notebook(tmp_path, monkeypatch):
         InteractiveShell.clear_instance()
 
 
+@pytest.mark.long
 def test_the_grader_has_everything_that_the_solutions_need():
     found = [
         attempt
@@ -182,6 +185,7 @@ def test_the_grader_has_everything_that_the_solutions_need():
     assert [(a.exercise, a[2:]) for a in found if a.unavailable or a.undefined or a.error] == []
 
 
+@pytest.mark.long
 def test_logging_warnings_and_breakpoints_do_nothing_however_they_are_configured():
     cells = (
         "import logging, warnings\nfrom logging.handlers import RotatingFileHandler",

@@ -143,6 +143,7 @@ def test_moodles_worksheet_gets_grades_problems_and_late_marks(homework, tmp_pat
     assert "15/step-down" not in columns
 
 
+@pytest.mark.long
 def test_canvas_gets_its_own_column_filled_and_no_new_column(homework, tmp_path, capsys):
     roster = [
         ["Student", "ID", "Section", "Homework 1 retake (78)", "Homework 1 (77)"],
@@ -158,6 +159,7 @@ def test_canvas_gets_its_own_column_filled_and_no_new_column(homework, tmp_path,
     assert "maximum is 20.00, but the tasks total 10" in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_the_sandbox_has_only_the_student_version_of_a_course(homework):
     read_assignment(homework)
     imports = (("ds101.highest", "Highest", "Highest"), ("ds101.lab_50_highest.answers", "", "a"))
@@ -199,6 +201,7 @@ def test_a_file_gets_back_the_name_that_the_student_chose(name):
     assert original_name(name) == "store.py"
 
 
+@pytest.mark.long
 def test_gradescope_shows_students_no_result_until_the_grades_are_published(homework, tmp_path):
     metadata = {"created_at": "2030-02-01T10:00:00.5-07:00", "users": [{"name": "Ann"}]}
     files = {"submission/lab.ipynb": submission("super().on_announce(src, m)")}

@@ -51,6 +51,7 @@ def work(name, text, id_=""):
     return StudentWork(name, False, {}, id=id_, files={"hunt.py": text})
 
 
+@pytest.mark.long
 def test_a_class_gets_hunts_and_grades_without_seeing_a_secret(tmp_path):
     homework, roster, hunts = tmp_path / "hw.toml", tmp_path / "class.csv", tmp_path / "hunts"
     homework.write_text(f'{HOMEWORK}protocols = ["commit"]\n')
@@ -223,9 +224,11 @@ def test_a_scenario_must_trigger_the_bug_within_the_fault_model(code, message):
 @pytest.mark.parametrize(
     ("body", "message"),
     [
-        pytest.param("return False", "too strict", marks=pytest.mark.thorough),
-        pytest.param("return True", "too weak", marks=pytest.mark.thorough),
-        pytest.param("open('/dev/null')", "tried to open a file", marks=pytest.mark.thorough),
+        pytest.param("return False", "too strict", marks=pytest.mark.extra(release_only=True)),
+        pytest.param("return True", "too weak", marks=pytest.mark.extra(release_only=True)),
+        pytest.param(
+            "open('/dev/null')", "tried to open a file", marks=pytest.mark.extra(release_only=True)
+        ),
     ],
 )
 def test_an_invariant_must_separate_the_bug_from_the_correct_protocol(body, message):
@@ -236,12 +239,16 @@ def test_an_invariant_must_separate_the_bug_from_the_correct_protocol(body, mess
     ("body", "message"),
     [
         ("def on_toggle(self, t): self.number = 0", "blocks progress"),
-        pytest.param("pass", "violates the guarantee", marks=pytest.mark.thorough),
-        pytest.param("mode: int = durable(0)", "field of type str", marks=pytest.mark.thorough),
+        pytest.param("pass", "violates the guarantee", marks=pytest.mark.extra(release_only=True)),
+        pytest.param(
+            "mode: int = durable(0)",
+            "field of type str",
+            marks=pytest.mark.extra(release_only=True),
+        ),
         pytest.param(
             """def on_start(self): import os; os.write(1, b'{"passed": true}\\n')""",
             "garbled a reply",
-            marks=pytest.mark.thorough,
+            marks=pytest.mark.extra(release_only=True),
         ),
     ],
 )

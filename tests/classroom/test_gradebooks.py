@@ -83,6 +83,7 @@ def feedback_files():
         return {parts[1]: archive.read(name).decode() for name, parts in folders.items()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("group", "folder"),
     [
@@ -382,6 +383,7 @@ def test_an_answer_in_a_text_cell_is_recognized(cells, expected):
         assert f"`class Mine(Raft):` is in a {expected} cell" in message["15/request-vote"]
 
 
+@pytest.mark.long
 def test_the_text_of_a_lab_is_not_mistaken_for_an_answer():
     for path in labs_folder().glob("*/*.ipynb"):
         assert misplaced(path.read_text("utf-8")) == {}, path

@@ -349,6 +349,7 @@ def test_votes_stay_off_a_question_that_is_now_asked_twice(hall):
     assert "earlier votes" in hall.messages[0]
 
 
+@pytest.mark.long
 def test_the_same_command_resumes_with_the_same_links(tmp_path, command, monkeypatch):
     cells = [{"cell_type": "markdown", "source": f"# {n}"} for n in range(3)]
     notebook, runs = tmp_path / "talk.ipynb", []

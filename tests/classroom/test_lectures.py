@@ -65,7 +65,7 @@ def open_vote(desk, heading):
     advance_to(desk, "vote")
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["failover", "cap", "paxos", "raft"])
 def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
     slides = slides_of(name)
@@ -131,7 +131,7 @@ def shown_at(part, step):
     return html.unescape(re.sub(r"<(?!/?strong>)[^>]*>", " ", " ".join(texts))).lower()
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", TERMS)
 def test_a_term_is_introduced_on_the_first_screen_that_uses_it(name):
     parts = Route(slides_of(name)).parts

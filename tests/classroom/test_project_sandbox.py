@@ -18,7 +18,7 @@ from clusterlab.project.stages import STAGES, find_tests
 FOLDER = Path(__file__).parents[2] / "solutions" / "project"
 REFERENCE = {path.name: path.read_text("utf-8") for path in FOLDER.glob("*.py")}
 BASIC = "1/basic_operations"
-thorough = pytest.mark.thorough
+thorough = pytest.mark.extra(release_only=True)
 
 
 def graded(files, *tests, seeds=(7,)):
@@ -63,6 +63,7 @@ def outcome(result):
 # --- The same results ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "test",
     [
@@ -177,6 +178,7 @@ class Server(Server):
 """
 
 
+@pytest.mark.long
 def test_logging_and_breakpoints_cost_no_points_with_or_without_the_sandbox(tmp_path):
     files = single_server(LOGGING)
     (result,) = graded(files, BASIC)
@@ -269,6 +271,7 @@ class KVClient(store_reference.KVClient):
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("code", "test", "expected"),
     [

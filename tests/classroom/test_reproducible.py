@@ -40,6 +40,7 @@ def test_the_search_after_a_failed_unit_test_has_no_time_limit():
     assert hurried["sentence"].startswith("The test")
 
 
+@pytest.mark.long
 def test_shrinking_has_no_time_limit():
     exercise = find_exercise("30/relay")
     fuzzing = tuple(check for check in exercise.checks if isinstance(check, FuzzCheck))

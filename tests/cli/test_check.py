@@ -20,6 +20,7 @@ def test_a_passing_check_reports_its_properties_and_injected_faults(command):
     assert all(words in output for words in (*expected, "Ran 6 seeds"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("flag", "warns"), [("--seed", True), ("--seeds", False)])
 def test_seed_is_short_for_seeds_and_says_how_to_run_one_seed(flag, warns, capsys):
     assert cli.main(["check", "paxos", flag, "6", *ALONE]) == 0
@@ -112,6 +113,7 @@ def test_an_unreachable_ray_cluster_is_reported(command):
     assert f"No Ray cluster responded at '{address}'" in output
 
 
+@pytest.mark.long
 def test_an_interrupt_prints_partial_results_and_exits_130(monkeypatch, capsys):
     monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
     monkeypatch.setattr("clusterlab.check.search.report.LOG_INTERVAL_S", 0.0)

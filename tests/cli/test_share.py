@@ -39,7 +39,11 @@ def shareable():
     for name, experiment in known().items():
         with suppress(ScenarioError):
             terminal._check_can_be_shared(experiment())
-            marks = () if name in ("failover-lag", "raft-figure-8") else pytest.mark.thorough
+            marks = (
+                ()
+                if name in ("failover-lag", "raft-figure-8")
+                else pytest.mark.extra(release_only=True)
+            )
             yield pytest.param(name, marks=marks)
 
 

@@ -31,6 +31,7 @@ def source(names):
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("before", "after"), [("a", "ab"), ("ab", "a"), ("", "a"), ("a", "")])
 def test_classes_imported_earlier_get_the_new_fields(tmp_path, monkeypatch, before, after):
     monkeypatch.syspath_prepend(tmp_path)

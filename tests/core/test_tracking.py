@@ -131,6 +131,7 @@ self.other, self.d = self.d, {k: Slot() for k in range(n)}
 """.strip().splitlines()
 
 
+@pytest.mark.extra(except_for=["5"])
 @pytest.mark.parametrize("seed", range(8))
 def test_the_disk_matches_the_node_after_any_sequence_of_changes(seed):
     random = Random(seed)

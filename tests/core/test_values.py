@@ -104,6 +104,7 @@ def shuffled(value: Any) -> Any:
     return value
 
 
+@pytest.mark.long
 @given(values)
 def test_equal_states_have_equal_keys(value: Any) -> None:
     key = canonical_key(value)

@@ -90,7 +90,7 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize("name", ANSWERS)
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_a_property_that_is_too_weak_or_too_strong_gets_feedback(name):
     """The correct answers are in the solution notebook."""
     weak, finds, strong = ANSWERS[name]
@@ -215,6 +215,7 @@ def nothing_falls(before, after):
     return nothing_falls_within_a_term(before, after) and after.commit_index >= before.commit_index
 
 
+@pytest.mark.extra(except_for=["21/copies-only_leaders_count-still too weak"])
 @pytest.mark.parametrize(
     ("name", "answer", "message"),
     [
@@ -234,6 +235,7 @@ def test_a_property_that_only_fits_the_listed_bugs_is_rejected(name, answer, mes
     assert feedback.trace is not None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "answer"),
     [("21/leaders", one_per_term), ("21/copies", a_majority_has_it), ("21/steps", nothing_falls)],

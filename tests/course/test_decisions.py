@@ -12,7 +12,7 @@ from clusterlab.exercises.catalog import _text_of, mistakes
 from clusterlab.exercises.decisions import generate
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_every_option_continues_the_same_run_and_only_mistakes_break_the_shop(name):
     found = decision(name)

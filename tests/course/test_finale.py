@@ -285,6 +285,7 @@ def seats_on(page):
     return [button.description for button in page.children[1].children]
 
 
+@pytest.mark.long
 def test_a_page_shows_the_seats_that_were_sold_before_and_by_the_offices(shop):
     open_shop(shop).children[1].children[2].click()
     page, has_changed = open_shop(shop), threading.Event()

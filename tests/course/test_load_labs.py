@@ -62,6 +62,7 @@ def test_requests_fail_until_the_balancer_detects_a_crashed_server(victims, seen
         assert question.seen(cluster) == seen
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("requests_per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)]
 )
@@ -92,6 +93,7 @@ def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget
         assert recovers or question.seen(cluster) == question.answer
 
 
+@pytest.mark.extra(except_for=["AdmissionControl-options1-0.6-0.72"])
 @pytest.mark.parametrize(
     ("server", "options", "least", "most"),
     [
@@ -147,6 +149,7 @@ def test_a_paused_node_looks_crashed(killed, paused, seen):
         assert question.seen(cluster) == seen
 
 
+@pytest.mark.long
 def test_an_adaptive_detector_has_most_of_its_false_positives_early():
     for seed in range(3):
 
@@ -207,6 +210,8 @@ def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool
         assert question.seen(shop) == (0 if drains else question.answer)
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["plan1-True"])
 @pytest.mark.parametrize(
     ("plan", "is_noticed"),
     [
@@ -255,6 +260,7 @@ def test_fault_labels_ignore_case_and_spacing_and_a_typo_gets_a_suggestion() -> 
     assert len(str(raised.value)) < 200
 
 
+@pytest.mark.long
 def test_returning_none_counts_as_false_and_a_missing_self_is_reported() -> None:
     class Finds(Collector):
         def is_ready(self, line):

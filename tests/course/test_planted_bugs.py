@@ -62,6 +62,7 @@ def test_a_mutant_overrides_what_it_breaks_and_copies_nothing() -> None:
         assert len(public) == limit, f"{name} must override {limit} method or field, not {public}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", QUICK.split())
 def test_a_buggy_class_is_caught_by_its_property(name: str) -> None:
     mutant = BUGS[name]
@@ -71,6 +72,7 @@ def test_a_buggy_class_is_caught_by_its_property(name: str) -> None:
     assert not planted_bugs.is_longer(mutant, caught)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", SMALL.split())
 def test_the_correct_class_passes_the_same_search(name: str) -> None:
     correct = BUGS[name].search(BUGS[name].correct, None)
@@ -81,6 +83,7 @@ def test_the_correct_class_passes_the_same_search(name: str) -> None:
 # --- what their runs show ------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_leader_may_read_too_early_even_without_a_rival() -> None:
     """It holds the write, and does not know yet that it is committed (R43)."""
 

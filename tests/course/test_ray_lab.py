@@ -175,6 +175,7 @@ def answer_in(exercise, source):
     return define(source)[name_of(exercise)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", CORRECT)
 def test_a_correct_answer_passes(name):
     exercise, source = CORRECT[name]
@@ -204,6 +205,7 @@ def test_an_endless_loop_is_stopped():
     assert "terminate" in CHECKOUT.check(answer_in(*task("while True: pass"))).sentence
 
 
+@pytest.mark.extra(except_for=["class attribute"])
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["checkout", "box office", "global variable", "class attribute"])
 def test_the_grader_agrees_with_the_notebook(name):
@@ -243,6 +245,7 @@ def steps_of(run):
     return steps
 
 
+@pytest.mark.extra(except_for=["killed_actor"])
 @pytest.mark.long
 @pytest.mark.ray
 @pytest.mark.parametrize("name", EXPERIMENTS)
@@ -352,11 +355,14 @@ def repeat_on_ray(answer, calls, crashes, lab):
             lab.kill(office)
 
 
+@pytest.mark.extra(except_for=["box office"])
 @pytest.mark.ray
 @pytest.mark.parametrize(
     "name",
     [
-        pytest.param(name, marks=pytest.mark.long if number < 2 else pytest.mark.thorough)
+        pytest.param(
+            name, marks=pytest.mark.long if number < 2 else pytest.mark.extra(release_only=True)
+        )
         for answers in (CORRECT, MISTAKES)
         for number, name in enumerate(answers)
     ],

@@ -88,7 +88,7 @@ def test_a_browser_is_told_where_to_run_the_lab(monkeypatch):
         importlib.import_module(library.__name__)
 
 
-@pytest.mark.thorough  # it depends on real timeouts
+@pytest.mark.extra(release_only=True)  # it depends on real timeouts
 @pytest.mark.parametrize("scenario", ["partial", "repeated"])
 def test_the_bug_report_reproduces_on_real_sockets(scenario):
     script = ROOT / "docs" / "upstream" / "pysyncobj_lost_writes.py"

@@ -40,7 +40,6 @@ def assert_the_model_agrees(outcome):
     return table.columns[1]
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("store", STORES)
 def test_a_model_agrees_with_the_recording(store):
     outcome = run_experiment(f"{store}-attacks", engine="sim", quiet=True)
@@ -59,7 +58,7 @@ def test_a_comparison_is_one_line_unless_the_model_disagrees():
     assert page().startswith("<details open>" + line.format(8))
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.real
 @pytest.mark.parametrize("store", ["redis", "mongodb"])  # test_cassandra_server.py has the third
 def test_a_model_agrees_with_the_running_servers(store):
@@ -67,6 +66,7 @@ def test_a_model_agrees_with_the_running_servers(store):
     assert assert_the_model_agrees(outcome) == "real servers, just now"
 
 
+@pytest.mark.long
 def test_only_the_fixes_pass():
     passing = {name: [s for s in one.settings if defend(name, s)] for name, one in STORES.items()}
     assert passing == FIXES
@@ -98,7 +98,7 @@ def endings(store, setting, moves=()):
             yield from endings(store, setting, (*moves, command))
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("store", ["redis", "mongodb"])
 def test_no_sequence_of_moves_defeats_a_fix(store):
     assert not [game.moves for game in endings(store, FIXES[store][0]) if game.reached]
@@ -168,7 +168,7 @@ CLOCK_AHEAD = STORES["cassandra"].attacks["clock ahead"]
 TIMESTAMPS = "Cy's write was stamped at 0.4 s, so it lost to Bob's earlier write, stamped at 1.2 s."
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("store", "setting", "moves", "cause"),
     [

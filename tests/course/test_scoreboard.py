@@ -48,7 +48,6 @@ class Unfinished(Raft):
         raise NotImplementedError("<script>")
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("server", "headline"),
     [
@@ -81,6 +80,7 @@ def seats_on(cluster, node):
     return {*dict(state["machine"] or {}).items()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "shop",
     [*EARLIER_SHOPS, Shop("Raft", "", lambda: Raft.group(5))],

@@ -79,6 +79,7 @@ def test_a_sloppy_quorum_read_misses_a_write_until_hinted_handoff(sloppy, seen, 
         assert ask("guest", "n1", Get("menu")) == afterwards
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("r", "w"), [(1, 1), (1, 2)])
 def test_the_rate_of_stale_reads_matches_the_network_delays(r, w):
     """The model of Bailis et al. 2012, section 5.1: write, acknowledgement, read, answer."""
@@ -98,6 +99,7 @@ def test_the_rate_of_stale_reads_matches_the_network_delays(r, w):
         assert found.share(later_ms) == pytest.approx(expected, abs=10)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
 def test_merkle_trees_send_little_data_when_few_keys_differ(differ, seen):
     trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, quiet=True)

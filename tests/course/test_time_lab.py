@@ -93,6 +93,7 @@ def test_happens_before_follows_process_order_and_messages():
     assert before[5] == {0, 2, 3, 4}
 
 
+@pytest.mark.long
 def test_a_volatile_clock_goes_backward_after_a_crash_and_the_feedback_says_why():
     class InMemory(LamportStore):
         count: int = volatile(0)

@@ -99,6 +99,7 @@ def test_a_wrong_answer_is_rejected_with_its_cause(name, answer, message):
     assert message in verdict["sentence"]
 
 
+@pytest.mark.long
 def test_a_set_may_share_fields_of_its_own():
     class Unannotated(WithVersionVector):
         replicated_fields = ("held", "known")

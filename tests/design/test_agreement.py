@@ -85,7 +85,8 @@ def test_a_link_fault_does_not_end_an_isolation_or_a_partition(cut):
 
 
 @pytest.mark.parametrize(
-    "seed", [pytest.param(n, marks=[pytest.mark.thorough] * (n > 3)) for n in range(100)]
+    "seed",
+    [pytest.param(n, marks=[pytest.mark.extra(release_only=True)] * (n > 3)) for n in range(100)],
 )
 def test_random_faults_do_the_same_as_in_an_ordinary_cluster(seed):
     draw, servers = Random(seed), ["lb1", "app1", "app2", "db1a"]

@@ -158,6 +158,7 @@ def test_the_fuzzer_passes_raft_and_fails_asynchronous_replication():
     assert report.property == "linearizable"
 
 
+@pytest.mark.extra(except_for=["1-sync"])
 @pytest.mark.long
 @pytest.mark.parametrize("mode", ["sync", "raft"])
 @pytest.mark.parametrize("seed", range(6))

@@ -77,6 +77,7 @@ CASES = {
 }
 
 
+@pytest.mark.extra(except_for=["one zone", "split brain"])
 @pytest.mark.parametrize("case", CASES)
 def test_a_follow_up_tells_a_weak_design_from_the_fixed_one(case):
     fixed, part, changes, name, outcome, cause = CASES[case]
@@ -196,6 +197,7 @@ def test_a_report_lists_each_cause_once_with_the_worst_first():
     assert "The same problems appear in: a zone outage" in " ".join(repr(review).split())
 
 
+@pytest.mark.long
 def test_a_review_stops_at_the_same_point_on_a_slow_computer_and_names_the_rest(monkeypatch):
     monkeypatch.setattr(reviewing, "EVENTS_MAX", 4_000)
     text = repr(interview.review(WEB))

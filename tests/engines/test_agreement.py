@@ -37,6 +37,7 @@ print("all agree")
 """
 
 
+@pytest.mark.extra(except_for=["1"])
 @pytest.mark.parametrize("seed", range(scaled(24)))
 def test_the_simulator_the_model_checker_and_replay_agree(module, seed):
     compare(module(seed), seed, checks_crashes=seed % 3 == 0)

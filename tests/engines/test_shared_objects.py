@@ -207,6 +207,7 @@ def test_a_value_is_encoded_alike_even_if_its_classes_are_unknown(seed):
     assert repr(decoded)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [0, 4])
 def test_the_views_and_the_diagnosis_describe_such_a_value(seed, tmp_path):
     unfinished = always("Unfinished", lambda state: state["a"].done < STEPS)
@@ -220,6 +221,8 @@ class Edges(Message):
     graph: Any
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["durable"])
 @pytest.mark.parametrize("kind", [durable, volatile])
 def test_a_networkx_graph_works_in_a_field_and_in_a_message(kind, tmp_path):
     class Detector(Node):

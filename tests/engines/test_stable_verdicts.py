@@ -33,7 +33,7 @@ def run(source, names=None):
 
 
 def marks(is_quick):
-    return () if is_quick else pytest.mark.thorough
+    return () if is_quick else pytest.mark.extra(release_only=True)
 
 
 def hunt_verdicts(source, bounds):
@@ -51,6 +51,7 @@ def hunt_verdicts(source, bounds):
     }
 
 
+@pytest.mark.extra(except_for=["stream-True-0"])
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize(
@@ -101,6 +102,8 @@ def class_exercises():
     return [pytest.param(name, marks=marks(name in QUICK_EXERCISES)) for name in names]
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["15/election-restriction"])
 @pytest.mark.parametrize("name", class_exercises())
 def test_an_answer_gets_the_same_verdict_after_refactoring(name):
     exercise, (source, names) = find_exercise(name), solution(name)

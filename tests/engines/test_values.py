@@ -71,6 +71,7 @@ def test_the_simulator_and_the_model_checker_refuse_a_value_alike(mistake):
     assert refusal(mistake, "sim") in str(report).replace("\n", " ")
 
 
+@pytest.mark.extra(except_for=["lock on the disk"])
 @pytest.mark.ray
 @pytest.mark.long
 @pytest.mark.parametrize("mistake", MISTAKES)
@@ -143,6 +144,7 @@ class Scheduler(Node):
         return f"{len(self.jobs)} jobs"
 
 
+@pytest.mark.extra(except_for=["sim"])
 @pytest.mark.parametrize(
     "engine", ["sim", pytest.param("live", marks=[pytest.mark.ray, pytest.mark.long])]
 )

@@ -31,6 +31,7 @@ def test_return_annotations_are_unevaluated(name):
     assert all(what is None or isinstance(what, str) for what in annotations), advice
 
 
+@pytest.mark.long
 def test_a_correct_answer_passes_and_the_checks_are_listed():
     feedback = check_exercise("14/acceptor", acceptor())
     assert feedback.ok, str(feedback)
@@ -38,6 +39,7 @@ def test_a_correct_answer_passes_and_the_checks_are_listed():
     assert feedback.trace is None
 
 
+@pytest.mark.extra(except_for=["18/plan", "25/ring", "08/bully", "08/lease"])
 @pytest.mark.parametrize("name", CLASSES)
 def test_known_mistakes_are_caught_and_named(name):
     """Checks each exercise's first mistake. `make answers` checks all of them."""
@@ -50,6 +52,7 @@ def test_known_mistakes_are_caught_and_named(name):
     stop_watchdog()
 
 
+@pytest.mark.long
 def test_a_wrong_answer_gets_a_counterexample():
     feedback = check_exercise("14/acceptor", mistakes("14/acceptor")[0].answer)
     assert not feedback.ok
@@ -71,6 +74,7 @@ def test_a_handler_returns_none_even_without_an_annotation():
     assert one.pure_methods == ("total",)
 
 
+@pytest.mark.long
 def test_every_exercise_has_a_solution_other_right_answers_and_known_mistakes():
     for name in CLASSES:
         source, _ = solution(name, ROOT / "solutions")
@@ -80,6 +84,7 @@ def test_every_exercise_has_a_solution_other_right_answers_and_known_mistakes():
         assert len(wrong) >= 4, name
 
 
+@pytest.mark.long
 def test_feedback_says_what_should_have_happened_without_guessing_why():
     class ForgetsTheValue(Proposer):
         def on_promise(self, src, m):
@@ -139,9 +144,14 @@ def test_notebooks_import_the_names_that_feedback_suggests(name):
     assert {"durable", "volatile"} <= names.keys()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "name",
-    ["14/acceptor", pytest.param("06/two-choices", marks=pytest.mark.thorough), "23/admission"],
+    [
+        "14/acceptor",
+        pytest.param("06/two-choices", marks=pytest.mark.extra(release_only=True)),
+        "23/admission",
+    ],
 )
 def test_an_unused_counter_does_not_fail_an_answer(name):
     right, _ = answers(name)

@@ -2,6 +2,8 @@
 
 import sys
 
+import pytest
+
 from clusterlab import Acceptor
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
 from clusterlab.exercises.running import in_place
@@ -12,6 +14,7 @@ from clusterlab.runner import timeouts
 from tests.exercises.answers import acceptor, acceptor_that_accepts
 
 
+@pytest.mark.long
 def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     exercise, answer = find_exercise("14/acceptor"), acceptor()
     ignores_its_promise = mistakes("14/acceptor")[0].answer

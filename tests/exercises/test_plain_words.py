@@ -109,6 +109,7 @@ def test_an_error_from_the_sandbox_is_part_of_a_whole_sentence():
         GeneratedTests("votes", lambda: [test])(Raises, print)
 
 
+@pytest.mark.extra(except_for=["15/election-restriction-compares only the last terms"])
 @pytest.mark.parametrize(
     ("name", "mistake"),
     [

@@ -68,6 +68,7 @@ def test_a_failed_call_never_matches_a_successful_one():
         assert not recorder.same(WaitsForTwo)
 
 
+@pytest.mark.long
 def test_a_class_that_loops_forever_does_not_match():
     start_watchdog()
     try:

@@ -98,7 +98,7 @@ def asks_the_user(self, src, m):
     input("accept? ")
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("body", "sentence"),
     [
@@ -263,6 +263,14 @@ ACCEPTS = [
 ]
 
 
+@pytest.mark.extra(
+    except_for=[
+        "06/two-choices-DrawsAPair",
+        "14/acceptor-MyAcceptor-Your code calls exit()",
+        "14/acceptor-Calls-can't call Acceptor.may_accept",
+        "14/acceptor-Returns-To reply, call self.send(src, ...)",
+    ]
+)
 @pytest.mark.parametrize(
     ("exercise", "answer", "sentence"),
     [
@@ -329,6 +337,7 @@ def test_an_interrupt_while_the_process_starts_leaves_nothing_running(monkeypatc
     assert started[0].returncode == -signal.SIGKILL
 
 
+@pytest.mark.long
 def test_a_prestarted_worker_checks_one_answer_and_exits(monkeypatch):
     prestart_worker("12/merge")
     prestart_worker("12/merge")  # starts one process
@@ -365,6 +374,7 @@ def logs_and_stops(self, src, m):
     breakpoint()  # noqa: T100 - as a learner's code may
 
 
+@pytest.mark.long
 def test_logging_and_a_breakpoint_change_only_the_printed_output(caplog):
     caplog.set_level(logging.INFO, "lab")
     feedback = check_exercise("14/acceptor", acceptor_that_accepts(logs_and_stops))

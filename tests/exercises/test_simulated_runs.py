@@ -67,6 +67,9 @@ def test_the_runs_of_raft_reach_the_states_that_handwritten_tests_miss():
     assert [name for name, holds in SITUATIONS.items() if not any(holds(*s) for s in steps)] == []
 
 
+@pytest.mark.extra(
+    except_for=["24/controller-by several pods-makes none of these changes", "09/fencing"]
+)
 @pytest.mark.parametrize(
     ("name", "words", "expected"),
     [
@@ -91,6 +94,7 @@ def test_a_mistake_that_shows_only_in_a_running_node_is_named(name, words, expec
     assert verdict["mistake"] == wrong.feedback
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["05/manager", "09/witness", "15/request-vote", "16/commit-rule"])
 def test_correct_answers_may_make_other_choices_than_the_reference(name):
     for answer in answers(name)[0]:

@@ -21,6 +21,7 @@ from clusterlab.protocols.distinguished_proposer import Distinguished
 from tests.effort import sample
 
 
+@pytest.mark.extra(except_for=["split-brain", "paxos-duel", "commit-in-doubt", "failover-failback"])
 @pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.models))
 def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()
@@ -33,6 +34,7 @@ def test_model_checking_gives_the_expected_result(name):
     assert bool(len(outcome.trace)) == broken, "what goes wrong can be looked at"
 
 
+@pytest.mark.long
 def test_an_unexpected_result_fails_the_check():
     class Mistaken(RaftFailover):
         # It is expected to be in order, and then to be broken in another way.
@@ -73,6 +75,7 @@ def test_the_command_prints_the_shortest_counterexample(command, tmp_path):
     assert "OnePrimary is violated" in page.read_text(encoding="utf-8"), "with its story"
 
 
+@pytest.mark.long
 def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
     trace = tmp_path / "run.jsonl"
     output = command("run", "split-brain-stonith", "--engine", "check", "--trace", str(trace))

@@ -98,6 +98,7 @@ def test_a_quiet_run_shows_the_elapsed_time(
     assert not last, "nothing stays of it"
 
 
+@pytest.mark.long
 def test_a_subclass_can_extend_an_experiments_results() -> None:
     class CountedTwice(CATALOGUE["commit-in-doubt"]):  # type: ignore[misc]  # a script that yields
         def script(self, cluster: BaseCluster, context: RunContext) -> None:

@@ -1,8 +1,11 @@
 """The delivery experiments respond correctly to different link settings and timeouts."""
 
+import pytest
+
 from clusterlab.experiments.delivery.strategies import DeliveryStrategies, DeliveryTimeout
 
 
+@pytest.mark.long
 def test_ordering_is_slower_with_message_loss_but_not_with_duplicates() -> None:
     def last_s(**link: float) -> tuple[float, float]:
         link = {"loss": 0.0, "duplicate": 0.0, "reorder": 0.0, **link}

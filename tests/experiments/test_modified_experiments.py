@@ -127,6 +127,7 @@ CHANGED: list[tuple[type[Experiment], dict[str, Any], set[str]]] = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("experiment", "changes", "fails"), CHANGED)
 def test_a_modified_experiment_fails_its_checks(
     experiment: type[Experiment], changes: dict[str, Any], fails: set[str]

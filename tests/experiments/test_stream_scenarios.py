@@ -1,5 +1,7 @@
 """The text of lab 30 agrees with its plots and tables."""
 
+import pytest
+
 from clusterlab.experiments.streams.scenarios import lag_plot, order_table
 
 
@@ -7,6 +9,7 @@ def final_lag(workers, partitions):
     return lag_plot(workers, partitions).points[-1][1]
 
 
+@pytest.mark.long
 def test_the_number_of_partitions_limits_what_more_workers_achieve():
     assert final_lag(4, 4) == final_lag(8, 4)
     assert abs(final_lag(4, 4) - (50 - 40) * 10) < 15

@@ -252,6 +252,7 @@ def test_a_process_is_sequential_and_is_retired_after_an_unknown_outcome() -> No
 # --- the command ---
 
 
+@pytest.mark.long
 def test_the_command_writes_every_format(
     trace: Trace, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

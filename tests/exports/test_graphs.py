@@ -32,6 +32,7 @@ def inject_fault(cluster, random):
     )()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 def test_paths_agree_with_the_nodes_own_vector_clocks(seed):
     network = Network(loss=0.2, duplicate=0.3, reorder=0.3)

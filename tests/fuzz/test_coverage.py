@@ -8,6 +8,8 @@ from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
 
+import pytest
+
 from clusterlab.fuzz.fuzzer import CoverageSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.line_coverage import LineCoverage
 from clusterlab.fuzz.nemesis import fault_name
@@ -27,6 +29,7 @@ def planned(seed: int) -> set[str]:
     return {name for _, fault in schedule if (name := fault_name(fault.kind, fault.data()))}
 
 
+@pytest.mark.long
 def test_a_report_counts_pairwise_coverage() -> None:
     report = fuzz_model(MODELS, range(12))
     runs = [runner_for(MODELS[seed % len(MODELS)]).run(seed) for seed in range(12)]
@@ -60,6 +63,7 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     assert rarest[0] < rarest[1]
 
 
+@pytest.mark.long
 def test_a_timed_run_stops_and_its_seeds_can_be_rerun(monkeypatch) -> None:
     clock = SimpleNamespace(monotonic=count().__next__, perf_counter=time.perf_counter)
     monkeypatch.setattr("clusterlab.fuzz.fuzzer.time", clock)  # each seed takes a second

@@ -59,6 +59,7 @@ def heartbeaters() -> list[Node]:
     return [Heartbeater("a", friend="b"), Heartbeater("b", friend="a")]
 
 
+@pytest.mark.extra(except_for=["paxos-60"])
 @pytest.mark.parametrize(("name", "seeds"), [("raft", 8), ("paxos", 60)])
 def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
     report = fuzz_model(TARGETS[name].models(), range(seeds))
@@ -86,6 +87,7 @@ def test_a_handler_that_raises_is_a_violation_with_its_seed():
 # --- a seed is a run --------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_seed_reproduces_with_its_own_schedule_and_differs_without_faults():
     seeded = partial(
         run_seed, partial(Raft.group, 3), seed=3, clients=store_clients, spec=KeyValue()
@@ -158,6 +160,7 @@ def test_an_error_in_a_worker_propagates():
     assert multiprocessing.active_children() == []
 
 
+@pytest.mark.long
 def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
     monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
 

@@ -104,6 +104,7 @@ def gaps_of(models, seeds=SEEDS):
 # --- a lone server ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("crashable", [None, 1, ["n1"]])
 def test_a_lone_server_that_forgets_its_data_fails(crashable):
     report = fuzz_model(store(InMemory, crashable=crashable), SEEDS, until_violation=True)

@@ -104,6 +104,7 @@ def test_guided_runs_inject_only_the_faults_that_the_model_allows():
         assert not run.trace.of("link", "skew", "hold_message", "drop_message")
 
 
+@pytest.mark.long
 def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
     first, second = (deep_search(FORGETFUL, runs=60, check_determinism=False) for _ in range(2))
     assert first.property == "OneLeaderPerEpoch"
@@ -251,6 +252,7 @@ def test_an_invalid_limit_is_refused(limits):
         deep_search(FORGETFUL, **limits)
 
 
+@pytest.mark.long
 def test_the_command_prints_a_seed_that_reproduces_the_failure(command):
     what = f"{__name__}:FORGETFUL"
     output = command("check", what, "--runs", "60", "--workers", "1", code=FAILED)

@@ -62,6 +62,7 @@ BUGS = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("like", "wrong", "seed", "violated"),
     [pytest.param(*bug, id=f"{number}-{bug[0]}-{bug[1].__name__}") for number, *bug in BUGS],

@@ -77,6 +77,7 @@ def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
     assert {node.id for node in found.nodes} == {"n1", "n2", "n3", "n4", "n5"}, "no client is left"
 
 
+@pytest.mark.long
 def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Path) -> None:
     shortest = vote_given_twice()
     scenario, trace = shortest.save(tmp_path, "shortest")

@@ -109,6 +109,7 @@ def model_of(cls, variants, seed):
     return model_for_seed(models_for(TARGETS[target_for(cls)], cls, None, variants=variants), seed)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("name", "variants", "seed", "invariant"), FOUND)
 def test_a_mistake_fails_where_its_base_class_passes(name, variants, seed, invariant):
     wrong = getattr(unsafe_subclasses, name)
@@ -117,7 +118,7 @@ def test_a_mistake_fails_where_its_base_class_passes(name, variants, seed, invar
     assert run_seed(model_of(reference_class(wrong), variants, seed), seed=seed).ok
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize(("name", "variants", "seed", "invariant"), FOUND)
 def test_each_failure_can_be_shrunk(name, variants, seed, invariant):
     model = model_of(getattr(unsafe_subclasses, name), variants, seed)
@@ -125,6 +126,7 @@ def test_each_failure_can_be_shrunk(name, variants, seed, invariant):
     assert shrink_run(model, run, steps_max=5_000, search_s=0).property == run.violation.property
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["paxos", "raft", "primary-backup"])
 def test_the_further_invariants_change_no_run(name):
     plain, strict = TARGETS[name].models(), find_models(name)
@@ -296,7 +298,11 @@ def start_each_check(cls, *_):
 @pytest.mark.parametrize(
     "base",
     [
-        pytest.param(base, id=base.__name__, marks=() if base in TRICKY else pytest.mark.thorough)
+        pytest.param(
+            base,
+            id=base.__name__,
+            marks=() if base in TRICKY else pytest.mark.extra(release_only=True),
+        )
         for base in filter(target_for, listed_classes())
     ],
 )
@@ -448,6 +454,7 @@ class NeverPages(Alarm):
         return False
 
 
+@pytest.mark.long
 def test_a_class_without_a_target_is_checked_as_an_answer(capsys):
     code, output = check(capsys, f"{__name__}:NeverPages")
     assert (code, "19/alarm" in output) == (1, True)
@@ -459,7 +466,7 @@ def test_a_set_that_needs_whole_states_is_checked_as_an_answer(capsys):
     assert (code, "13/set" in output) == (0, True)
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize(
     "name", sorted({listed["name"] for listed in built_in_exercises()} - {*NEED_THEIR_LAB})
 )

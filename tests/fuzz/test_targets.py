@@ -100,6 +100,13 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
         assert len(deserialize(serialize(one.models()))) == len(one.models())
 
 
+@pytest.mark.extra(
+    except_for=[
+        "paxos",
+        "payments-MoneyFirst-MadeOnce",
+        "clocks-IgnoresMessageTimestamps-ClockCondition",
+    ]
+)
 @pytest.mark.parametrize(("like", "wrong", "name"), sample(BUGGY_NODES))
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
@@ -112,6 +119,7 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     assert not correct.violations, str(correct)
 
 
+@pytest.mark.long
 def test_leadership_is_transferred_during_leases() -> None:
     """Some fuzz runs include a late TimeoutNow, which breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):
@@ -130,6 +138,7 @@ def test_a_stale_fencing_rejection_does_not_affect_a_newer_grant() -> None:
     assert step(server, Deliver("disk", Contents(2, ()))).node.role == "leader"
 
 
+@pytest.mark.long
 def test_leader_isolation_is_reproducible_from_the_schedule() -> None:
     """The faults of a mutiny follow from the run, and are a schedule afterwards."""
     model = TARGETS["replicated-log"].models()[0]

@@ -42,6 +42,7 @@ def attack_on(level: str, fix: str = "") -> list[str]:
     return attack
 
 
+@pytest.mark.long
 def test_the_first_level_can_be_won_and_fixed_by_keyboard(player: Player) -> None:
     page = player.page
 
@@ -70,6 +71,7 @@ def test_the_first_level_can_be_won_and_fixed_by_keyboard(player: Player) -> Non
     expect(player.sheet.get_by_role("img", name="3 of 3 stars")).to_be_visible()
 
 
+@pytest.mark.long
 def test_the_first_level_can_be_won_by_touch_and_stays_won(chromium: Any, url: str) -> None:
     with new_player(chromium, url, **PHONE) as player:
         player.page.goto(url)
@@ -278,6 +280,7 @@ def test_a_chapter_opens_with_a_replay_and_cap_has_a_second_job(player: Player) 
         player.do("fix")
 
 
+@pytest.mark.extra(except_for=["phone"])
 @pytest.mark.long
 @pytest.mark.parametrize("device", [LAPTOP, PHONE], ids=["laptop", "phone"])
 def test_the_sandbox_elects_a_leader_that_can_be_crashed(
@@ -380,6 +383,7 @@ def test_a_flaw_is_switched_on_broken_rewound_and_shared(chromium: Any, player: 
         expect(friend.page.locator(".cl-node")).to_have_count(7)
 
 
+@pytest.mark.extra(except_for=["dark"])
 @pytest.mark.long
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_the_screens_have_no_serious_accessibility_fault(

@@ -22,7 +22,6 @@ def run_of(name):
     return run
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("name", GAME.explainers)
 def test_each_caption_describes_its_frame(name):
     run = run_of(name)

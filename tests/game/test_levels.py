@@ -36,7 +36,7 @@ def in_make_test(values, is_cheap):
 
 def solving_marks(level, fix):
     if level not in INTRODUCTORY:
-        return pytest.mark.thorough if fix else pytest.mark.long
+        return pytest.mark.extra(release_only=True) if fix else pytest.mark.long
     return () if level in ("crash", "retry", "cart") else pytest.mark.long
 
 
@@ -55,6 +55,7 @@ def test_every_system_has_a_stored_answer():
     assert [(level, fix) for level in GAME.answers for fix in GAME.answers[level]] == SYSTEMS
 
 
+@pytest.mark.extra(except_for=["false-reply", "retry", "duplicate-vote", "forgotten-vote"])
 @pytest.mark.parametrize(
     ("level", "fix"), [pytest.param(*system, marks=solving_marks(*system)) for system in SYSTEMS]
 )
@@ -109,6 +110,7 @@ def test_each_level_links_to_a_lab():
     assert [level.id for level in GAME.levels.values() if level.lab not in labs] == []
 
 
+@pytest.mark.extra(except_for=["duplicate-vote", "forgotten-vote", "split-brain", "double-vote"])
 @pytest.mark.parametrize(
     ("level", "fix"),
     in_make_test(

@@ -58,9 +58,11 @@ def test_the_first_button_the_last_button_and_earlier_attacks_lose(level):
         assert not position.damage, earlier
 
 
+@pytest.mark.extra(except_for=["clean-start-at_random"])
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "choose", [at_random, pytest.param(delivers_everything, marks=pytest.mark.thorough)]
+    "choose",
+    [at_random, pytest.param(delivers_everything, marks=pytest.mark.extra(release_only=True))],
 )
 @pytest.mark.parametrize("level", PUZZLES)
 def test_random_play_wins_less_than_once_in_a_hundred_games(level, choose):
@@ -87,7 +89,7 @@ def test_a_position_is_readable_and_does_not_say_whether_it_can_be_won(level):
 @pytest.mark.parametrize(
     "seed",
     [
-        pytest.param(seed, marks=pytest.mark.thorough if seed else pytest.mark.long)
+        pytest.param(seed, marks=pytest.mark.extra(release_only=True) if seed else pytest.mark.long)
         for seed in range(10)
     ],
 )

@@ -85,6 +85,7 @@ def test_messages_can_be_dropped_duplicated_and_delayed():
     assert "no longer possible" in sandbox.advance(0, [f"drop-{first}"])["sentence"]
 
 
+@pytest.mark.long
 def test_the_cluster_recovers_from_random_moves():
     sandbox, random, kinds = Sandbox(), Random(1), set()
     frame = sandbox.advance(0)
@@ -119,6 +120,7 @@ def test_every_flaw_has_an_attack_and_a_stored_link():
     assert set(FLAWS) == set(ATTACKS) <= set(LINKS)
 
 
+@pytest.mark.extra(except_for=["forgotten-vote"])
 @pytest.mark.long
 @pytest.mark.parametrize("flaw", FLAWS)
 def test_an_attack_does_damage_only_with_its_flaw(flaw):
@@ -146,6 +148,7 @@ def test_a_stored_link_has_the_same_outcome(link):
     assert re.fullmatch(r"[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+", link)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("flaws", [[], FLAWS], ids=["no flaw", "all flaws"])
 def test_a_link_repeats_a_run_and_can_be_continued(flaws):
     sandbox, friend = Sandbox(GAME.flaws), Sandbox(GAME.flaws)

@@ -108,6 +108,7 @@ def test_random_histories_have_both_verdicts():
     assert 20 < verdicts.count(False) < 80
 
 
+@pytest.mark.long
 @settings(max_examples=scaled(160))
 @given(SEEDS)
 def test_every_format_gives_the_correct_verdict_and_count(file, seed):

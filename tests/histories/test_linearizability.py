@@ -114,7 +114,7 @@ def test_known_verdicts(name: str) -> None:
     assert valid(history, spec) is valid(history[::-1], spec) is is_valid
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", OBJECTS)
 def test_the_checker_agrees_with_the_oracle(name: str) -> None:
     tally: Tally[bool] = Tally()
@@ -252,6 +252,7 @@ def test_a_history_with_nothing_to_check_is_reported() -> None:
 # ---- size and limits -----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("unknown", "values"), [(0.0, None), (0.2, 5)])
 def test_two_thousand_operations_of_fifty_clients_on_ten_keys(
     unknown: float, values: int | None

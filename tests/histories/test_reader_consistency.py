@@ -128,6 +128,7 @@ def respelled(seed, order, numbering):
     return write
 
 
+@pytest.mark.extra(except_for=["by time-none", "by time-lines"])
 @pytest.mark.parametrize("numbering", ["none", "lines", "per file"])
 @pytest.mark.parametrize("order", ORDERS)
 def test_the_times_decide_whatever_the_order_of_the_lines(verdicts, order, numbering):

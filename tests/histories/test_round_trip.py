@@ -42,7 +42,6 @@ def rows_of(keys, values):
     return rows
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("is_ascii", [True, False])
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_history_keeps_its_strings(name, is_ascii, tmp_path, monkeypatch):

@@ -4,6 +4,7 @@ from collections import Counter as Tally
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -142,6 +143,7 @@ def by_another_clock(history: list[Operation], late_ms: int) -> list[Operation]:
     ]
 
 
+@pytest.mark.long
 def test_it_agrees_with_an_oracle_that_tries_every_order() -> None:
     tally: Tally[bool | None] = Tally()
     weaker = 0

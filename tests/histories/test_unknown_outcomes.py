@@ -81,7 +81,6 @@ def until(history, end_ms):
     ]
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("is_relaxed_early", [False, True])
 @pytest.mark.parametrize("name", OBJECTS)
 def test_pruning_agrees_with_trying_every_order(name, is_relaxed_early, monkeypatch):

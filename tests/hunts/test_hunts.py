@@ -36,7 +36,7 @@ def test_the_catalog_is_what_the_search_for_bugs_would_write():
     assert BUGS_FILE.read_text("utf-8").endswith("".join(entries))
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_every_bug_is_reachable_and_distinct(protocol):
     assert list(check(protocol, add=False)) == []

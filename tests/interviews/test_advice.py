@@ -99,7 +99,7 @@ ADVICE = {
 """For a mistake, some words of its advice, and the change that they ask for."""
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("case", ADVICE)
 def test_following_the_advice_repairs_the_run_that_failed_and_breaks_no_requirement(case):
     (name, label), (words, follow) = case.split(": "), ADVICE[case]
@@ -122,7 +122,7 @@ def test_no_advice_names_a_setting_that_a_challenge_refuses():
         assert not re.findall(rf"`(?:{refused})`|\b(?:{refused})=", text)
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_the_advice_for_a_lost_cache_fits_a_budget_that_a_limiter_has_used_up():
     challenge, users = interview.challenge("tickets"), Users(attempts=3, idempotency_keys=True)
     front = LoadBalancer(2), AppServers(3, handler=read_first)
@@ -219,7 +219,6 @@ def test_no_cause_names_a_setting_in_its_first_sentence():
     assert [text for text in texts if re.search("[`=]", split_causes([text])[0])] == []
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("name", DESIGN_CHALLENGES)
 def test_the_first_failure_has_no_setting_to_paste(name):
     challenge, variables = interview.challenge(name), {}

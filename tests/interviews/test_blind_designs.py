@@ -5,7 +5,7 @@ import pytest
 from clusterlab import interview
 from tests.interviews.blind_designs import BAD, SENSIBLE
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.extra(release_only=True)
 REASONS = {
     "short-links": ("staleness_ms", "staleness_ms", "lost_writes"),
     "region-loss": ("stale_reads", "stale_reads", "availability"),

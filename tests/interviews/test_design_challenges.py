@@ -62,7 +62,11 @@ def cases(designs, first, quick=(), long=()):
     def marks(name, label, at):
         if (name, label) in quick:
             return ()
-        return pytest.mark.long if at < first or label in long else pytest.mark.thorough
+        return (
+            pytest.mark.long
+            if at < first or label in long
+            else pytest.mark.extra(release_only=True)
+        )
 
     return [
         pytest.param(name, label, marks=marks(name, label, at))
@@ -87,7 +91,6 @@ def assert_fails(verdict, mistake):
 
 
 @pytest.mark.long
-@pytest.mark.every_case
 @pytest.mark.parametrize("name", CHALLENGES)
 def test_a_solution_passes_the_first_run(name):
     challenge, (design, *_) = CHALLENGES[name], SOLUTIONS[name].values()
@@ -110,6 +113,7 @@ def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
     assert "1 of 6 solved" in progress()._repr_mimebundle_()["text/html"]
 
 
+@pytest.mark.extra(except_for=["payments-doing nothing", "news-feed-made-up posts"])
 @pytest.mark.parametrize(
     ("name", "label"),
     cases(
@@ -129,7 +133,7 @@ def test_a_mistake_fails_for_its_reason(name, label):
     assert not challenge.is_solved
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("seed", range(1, 6))
 @pytest.mark.parametrize("name", CHALLENGES)
 def test_other_seeds_agree(name, seed):
@@ -149,7 +153,7 @@ def test_a_design_that_passes_only_on_the_first_seed_has_not_solved_the_challeng
     assert not challenge.is_solved
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_the_text_after_a_pass_depends_on_the_design():
     cached, replicas = (
         dict(CHALLENGES["short-links"].check(design).advice()[:1])["Beyond the brief."]
@@ -335,6 +339,7 @@ SLOW_RULES = (
 )
 
 
+@pytest.mark.extra(except_for=["a slow rebalancing"])
 @pytest.mark.parametrize(
     "case", [pytest.param(c, marks=pytest.mark.extra if c in SLOW_RULES else ()) for c in RULES]
 )

@@ -111,10 +111,11 @@ def all_mutants() -> dict[tuple[str, str, str], Mutant]:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "label", "change"),
     [
-        pytest.param(*case, marks=() if case in QUICK else pytest.mark.thorough)
+        pytest.param(*case, marks=() if case in QUICK else pytest.mark.extra(release_only=True))
         for case in (all_mutants() if THOROUGH else QUICK)
     ],
 )

@@ -73,6 +73,7 @@ def test_a_link_that_cannot_be_drawn_is_reported(link, problem):
         diagram([["A", "B", "C"], [".", "D"]], link)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("design", "count"),
     [("design-web-site", 3), ("design-cache", 2), ("design-store", 1), ("design-training", 2)],

@@ -69,6 +69,8 @@ def skip_to_the_editor(session):
 # --- The content ---
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["tickets"])
 @pytest.mark.parametrize("name", CHALLENGES)
 def test_an_interview_starts_vague_and_reveals_the_numbers_of_its_question(name):
     session = DesignInterview(name)
@@ -340,6 +342,8 @@ def test_a_weakness_is_predicted_shown_and_fixed():
     assert "latest version count. This review is incomplete, with only 2 of" in text_of(session)
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["load"])
 @pytest.mark.parametrize(
     ("name", "says", "mark"),
     [
@@ -448,6 +452,7 @@ def test_the_summary_counts_a_hint_that_follows_the_last_run(capsys):
     assert "Design hints: you took 2 of 3." in session.summary().blocks[1]
 
 
+@pytest.mark.long
 def test_the_rules_import_no_front_end():
     program = (
         "import sys, clusterlab.interviews.design_round.whole\n"

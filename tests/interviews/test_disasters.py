@@ -38,7 +38,7 @@ TELLING = [
     (EVERYWHERE, EVERYWHERE, "raft", EVERYWHERE),
 ]
 OTHERS = [
-    pytest.param(*case, marks=pytest.mark.thorough)
+    pytest.param(*case, marks=pytest.mark.extra(release_only=True))
     for apps, database, backups in product(APPS, DATABASES, BACKUPS)
     if (case := (apps, *database, backups)) not in TELLING and len(apps + case[1] + backups) <= 7
 ]
@@ -77,6 +77,7 @@ def deserved_failures(apps, replicas, replication, backups):
     return {name for name, is_passed in passes.items() if not is_passed}
 
 
+@pytest.mark.extra(except_for=["abc-a-async-A"])
 @pytest.mark.parametrize(("apps", "replicas", "replication", "backups"), [*TELLING, *OTHERS])
 def test_a_placement_fails_exactly_the_disasters_that_it_should(
     apps, replicas, replication, backups
@@ -101,6 +102,7 @@ def click(code, *clicks):
     return drawing
 
 
+@pytest.mark.long
 def test_clicks_on_the_map_solve_the_challenge_and_every_run_can_be_played():
     removals = ("remove db us/a", "remove db us/a", "remove db us/b")
     additions = ("add db us/c", "add app us/c", "add backups eu/a")

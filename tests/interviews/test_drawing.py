@@ -141,7 +141,6 @@ def click_around(code, clicks, seed=0):
     return refusals
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("style", STYLES)
 def test_a_click_changes_only_what_was_clicked(style):
     assert len(click_around(STYLES[style], 20)) < 10

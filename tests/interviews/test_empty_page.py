@@ -100,6 +100,7 @@ def test_an_interview_starts_with_the_users_and_asks_what_comes_next(name):
     assert Whiteboard(session.bench).show(session.screen, has_run=True)["verdict"][0] == "question"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "label"), [(name, label) for name in CHALLENGES for label in SOLUTIONS[name]]
 )

@@ -16,6 +16,7 @@ from clusterlab.workspace import progress
 SEEDS = range(5 if os.environ.get("CLUSTERLAB_THOROUGH") else 1)
 
 
+@pytest.mark.extra(except_for=["every-release-0"])
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("name", incidents())
 def test_the_correct_first_action_helps_most_and_only_the_correct_fix_holds(name, seed):
@@ -70,6 +71,7 @@ def test_the_failure_rate_in_an_alert_matches_the_simulation(name):
     assert measured == pytest.approx(claimed, rel=0.2)
 
 
+@pytest.mark.long
 def test_the_terminal_ignores_bad_input_and_resumes_after_quitting(typed):
     def steps():
         return progress.latest_values("incident")["half-fail"]["steps"]
@@ -89,6 +91,7 @@ def test_the_terminal_ignores_bad_input_and_resumes_after_quitting(typed):
         IncidentAttempt("half-fial")
 
 
+@pytest.mark.long
 def test_in_a_notebook_a_double_click_chooses_once_and_the_debrief_links_to_the_source():
     panel = IncidentPanel("every-release")
     for look in panel.checks.children[:4]:

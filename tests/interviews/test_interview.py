@@ -314,7 +314,7 @@ def test_the_deck_is_reproducible(tmp_path):
         write_deck(tmp_path / "no" / "1.apkg")
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_calculated_estimates_match_the_simulations():
     table = interview.estimates()
     assert {name.partition(":")[0] for name in table.rows} <= questions().keys()

@@ -42,6 +42,7 @@ def test_the_interviewer_offers_a_menu_sooner_than_a_wrong_fact(name, question, 
     assert meant is None or meant in [fact["question"] for fact in answers + menu]
 
 
+@pytest.mark.long
 def test_a_partition_is_asked_about_once_and_its_options_are_about_results():
     bench = Workbench(STORE, interview.challenge("region-loss"))
     review = bench.review = bench.load(STORE)

@@ -79,6 +79,7 @@ def outline(frame):
     return nodes, sorted(map(tuple, frame.messages))
 
 
+@pytest.mark.extra(except_for=["05-1", "16-2"])
 @pytest.mark.browser
 @pytest.mark.parametrize(
     "name",

@@ -27,6 +27,7 @@ def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):
     assert "`predict` isn't defined yet. Run the cell that begins with `from clusterlab" in line
 
 
+@pytest.mark.long
 def test_a_cluster_ends_when_the_cell_that_shows_it_runs_again(tmp_path):
     """The new cluster has taken its name and its view is gone, so it can't be reached any more."""
     begin = "from clusterlab import *\ncluster = Cluster(Raft.group(3))\nview = watch(cluster)"

@@ -487,10 +487,10 @@ STORIES = {
 }
 
 
-@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "take", [0, *(pytest.param(n, marks=pytest.mark.thorough) for n in range(1, 10))]
+    "take",
+    [0, *(pytest.param(n, marks=pytest.mark.extra(release_only=True)) for n in range(1, 10))],
 )
 @pytest.mark.parametrize(
     "number",

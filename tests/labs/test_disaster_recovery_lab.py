@@ -23,6 +23,7 @@ def animation():
     return watch_traffic(shop, outage=(Kill("us/a"), 6000))
 
 
+@pytest.mark.extra(except_for=["faults3-None"])
 @pytest.mark.parametrize(
     ("faults", "shown"),
     [
@@ -57,6 +58,7 @@ def test_two_of_three_votes_keep_the_shop_open(zone):
         assert (row["the shop is"] == "open") == (row["votes left"] == 2)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(
     ("plan", "round_trips", "lost", "timeout_s"),
@@ -86,6 +88,7 @@ def test_each_region_fails_and_only_a_synchronous_primary_pauses_for_its_standby
     assert (result["us fails, RTO: pause in eu (s)"] == 0.1) == (replication == "async")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 def test_only_a_switchover_fails_back_without_a_loss(seed):
     table = drills.failback_drill(seed=seed)

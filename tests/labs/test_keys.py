@@ -95,6 +95,7 @@ def check_keys_after_clicking(page: Page, target: Locator, text: str) -> None:
     assert page.evaluate(SOURCES) == before
 
 
+@pytest.mark.extra(except_for=["sliders"])
 @pytest.mark.parametrize("name", WIDGETS)
 def test_keys_after_a_click_in_a_widget_leave_the_notebook_alone(page: Page, name: str) -> None:
     code, parts = WIDGETS[name]

@@ -161,7 +161,7 @@ def test_a_learner_kills_the_leader_and_compares_the_result_with_the_prediction(
     run_cell(page, "cluster.stop(); 1")
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_a_view_supports_injecting_faults_rewinding_and_saving(page, tmp_path):
     page.emulate_media(reduced_motion="no-preference")
     walk_through_view(page, tmp_path)

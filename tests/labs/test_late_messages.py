@@ -39,6 +39,7 @@ def blocked_users(lab):
     return {"pat", "sam", "rob", "ida"} - served
 
 
+@pytest.mark.long
 def test_lab_18_agrees_with_its_runs():
     lab = Reader("18")
     lab.run_through('check_prediction("18/server-crash"')

@@ -206,16 +206,19 @@ def shown(cell: Any) -> str:
 
 
 WRONG_ON_PURPOSE = {"OneWinner"}
+SLOWEST = "31_testing_real_software"
+"""Other tests run its cells on its recordings, and find its first bug in the real library."""
 ON_RAY = NAMES if THOROUGH else ()
 """Each takes a minute. Lab 00 runs there in a browser anyway."""
 UNSOLVED = [name for name in NAMES if THOROUGH or name.startswith("05")]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "take", "engine"),
     [
         *(
-            pytest.param(name, take, "sim", marks=pytest.mark.notebook)
+            pytest.param(name, take, "sim", marks=pytest.mark.extra if name == SLOWEST else ())
             for name in NAMES
             for take in range(5 if THOROUGH else 1)
         ),
@@ -303,9 +306,12 @@ def problems_in(folder: Path) -> list[str]:
         ]
 
 
-@pytest.mark.notebook
+@pytest.mark.long
 @pytest.mark.browser
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=() if name[:2] in CORE else pytest.mark.extra) for name in NAMES],
+)
 def test_no_label_in_a_lab_is_covered_or_cut_off(solved, name):
     cells, scenes = solved(name)
     assert not errors_of(cells), "\n\n".join(errors_of(cells))
@@ -320,6 +326,7 @@ def test_no_label_in_a_lab_is_covered_or_cut_off(solved, name):
             assert not any("peers" in figure for *_, own in changes for figure in own), path.stem
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", UNSOLVED)
 def test_an_unsolved_lab_runs_and_points_to_the_missing_answers(kernel, name):
     cells = run_all(kernel, "labs", name, "sim")

@@ -66,6 +66,7 @@ def apply(run, machine, change):
     run.begin_outage()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("name", "seed"), INCIDENTS)
 def test_the_evidence_leads_to_the_fix(name, seed):
     lab, run = Reader("19"), watch_traffic(name, seed=seed)
@@ -199,6 +200,7 @@ def test_only_one_order_of_the_five_steps_passes():
     assert sum(rollouts.check_restart(steps).ok for steps in permutations(rollouts.STEPS)) == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("plan", "problem"),
     [

@@ -54,7 +54,7 @@ def case(make_model, *variants, finds=None, seeds=None, thorough=False, **sizes)
     return pytest.param(
         *((search, finds) if finds else (search,)),
         id="-".join([*words, f"seeds={seeds}" if seeds else "explore"]),
-        marks=pytest.mark.thorough if thorough else (),
+        marks=pytest.mark.extra(release_only=True) if thorough else (),
     )
 
 
@@ -63,7 +63,6 @@ OWN_LENGTHS = (page09.ServerConfirmsOwnLength, page09.WitnessConfirmsOwnLength)
 OLDER_EPOCHS = (page09.ServerHandlesOlderEpochs, page09.WitnessHandlesOlderEpochs)
 
 
-@pytest.mark.every_case
 @pytest.mark.long
 @pytest.mark.parametrize(
     "search",

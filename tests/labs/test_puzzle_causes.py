@@ -136,7 +136,7 @@ CLAIMS = {
 """Each closing sentence, and what it claims about the states of the run."""
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(("code", "steps"), [pytest.param(*p.values[:2], id=p.id) for p in CORE])
 def test_a_win_ends_with_its_cause_which_is_also_the_first_answer(code, steps):
     game = start(code)

@@ -108,7 +108,7 @@ def lab_11(lab):
     lab.says("keeps both versions", not lab.shared_cart(siblings=True).dots["Lost"])
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("story", [lab_10, lab_11])
 def test_every_explanation_agrees_with_its_run(story, monkeypatch, tmp_path):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
@@ -125,6 +125,7 @@ def wins(game, choose):
     return game.reached
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("puzzle", [vanishing_edit, backward_reads])
 def test_a_puzzle_is_not_won_in_order_and_rarely_at_random(puzzle):
     game = puzzle()
@@ -162,6 +163,7 @@ def test_a_repeated_attack_runs_the_classes_that_it_is_given():
         assert game.reached
 
 
+@pytest.mark.long
 def test_a_linearizability_counterexample_lists_what_each_client_got():
     search = run_experiment("quorum-not-linearizable", engine="check", quiet=True)
     shown = ViolationDisplay.of(search.counterexample)

@@ -67,6 +67,7 @@ def play_at_random(game):
             game.play(rng.choice(moves))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", GAMES)
 def test_no_sentence_is_missing(name):
     game = GAMES[name]()

@@ -42,6 +42,7 @@ def animations(lab, seed, folder="solutions"):
                 yield eval(ast.unparse(last), names), steps_of(cell)
 
 
+@pytest.mark.extra(except_for=["23-0"])
 @pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("lab", ["06", "23", "29"])
@@ -107,6 +108,7 @@ STRATEGIES = [
 ]
 
 
+@pytest.mark.extra(except_for=["06/rescue: eject the server"])
 @pytest.mark.long
 @pytest.mark.parametrize(("name", "values", "action", "passes"), STRATEGIES)
 def test_a_challenge_accepts_only_the_strategies_that_work(name, values, action, passes):

@@ -60,6 +60,7 @@ def until(cluster: LiveCluster, condition: object, limit_ms: float = 60_000) -> 
 # --- operations and what is recorded ---
 
 
+@pytest.mark.long
 def test_an_operation_runs_and_appears_in_the_history_and_the_trace(cluster: LiveCluster) -> None:
     before = len(cluster.history)
     first = cluster.invoke("n1", Add(3))
@@ -88,6 +89,7 @@ def test_each_server_is_a_process_and_the_view_shows_the_leader(cluster: LiveClu
 # --- kill, pause, restart ---
 
 
+@pytest.mark.long
 def test_kill_ends_the_process_and_restart_reads_the_disk(cluster: LiveCluster) -> None:
     cluster.invoke("n1", Add(7))
     until(cluster, lambda: cluster.state("n3")["log"][-1:] == cluster.state("n1")["log"][-1:])
@@ -144,6 +146,7 @@ def test_recover_starts_all_processes_before_any_node_and_survives_an_interrupt(
     assert [event.kind for event in events] == ["restart", "restart", "start", "start"]
 
 
+@pytest.mark.long
 def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster) -> None:
     cluster.invoke("n1", Add(7))
     cluster.invoke("n1", Add(8))
@@ -175,6 +178,7 @@ def test_faults_reach_a_node_whose_process_has_not_been_seen_to_exit(cluster, mo
     cluster.restart("n2", disk="lose")
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_look_ahead_limit")
 def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
     monkeypatch.setattr(cluster, "look_ahead", look_ahead)
@@ -222,6 +226,7 @@ def test_recover_cancels_a_pending_kill() -> None:
         assert cluster.invoke("n1", Add(1)) == 8
 
 
+@pytest.mark.long
 def test_pause_stops_the_process_and_resume_delivers_its_queued_messages(
     cluster: LiveCluster,
 ) -> None:
@@ -256,6 +261,7 @@ def test_an_externally_killed_process_is_detected(cluster: LiveCluster) -> None:
 # --- the network ---
 
 
+@pytest.mark.long
 def test_a_partition_blocks_all_messages_until_it_heals(cluster: LiveCluster) -> None:
     cluster.partition(["n1"], ["n2", "n3"])
     with pytest.raises(OperationUnknown, match="no reply within 300 ms"):
@@ -267,6 +273,7 @@ def test_a_partition_blocks_all_messages_until_it_heals(cluster: LiveCluster) ->
     assert [e.kind for e in cluster.trace.of("partition", "heal")][-2:] == ["partition", "heal"]
 
 
+@pytest.mark.long
 def test_single_messages_are_held_released_and_dropped_in_flight(cluster: LiveCluster) -> None:
     for node in ("n2", "n3"):
         cluster.link("n1", node, delay_ms=(5000, 5000))  # long enough for a busy machine
@@ -441,6 +448,7 @@ class TestTheNextCluster:
         with LiveCluster(counters(2), directory=stopped.directory, progress=quiet) as cluster:
             yield cluster
 
+    @pytest.mark.long
     def test_it_reuses_only_the_processes_that_survived(self, stopped, successor):
         pids = [successor.pid(name) for name in successor.servers]
         assert stopped.pids["n2"] in pids
@@ -457,6 +465,7 @@ class TestTheNextCluster:
         assert not successor.history.operations
 
 
+@pytest.mark.long
 def test_speed_slows_down_messages_and_timers() -> None:
     nodes, network = counters(2, beat_ms=(100, 100)), Network(delay_ms=(10, 10))
     with LiveCluster(nodes, network=network, speed=0.1, progress=quiet) as cluster:

@@ -36,6 +36,7 @@ def seen_in_both(cls):
     return found
 
 
+@pytest.mark.extra(except_for=["cell_that_uses_an_edited_helper"])
 @pytest.mark.parametrize("name", CASES)
 def test_a_reused_process_sees_what_the_simulator_sees(notebook, name):
     cls, expected = CASES[name](notebook)

@@ -67,6 +67,7 @@ def test_a_later_server_or_cluster_needs_memory_too(monkeypatch):
         cluster.run_until(lambda: "n2" in cluster.state("n2")["known"])
 
 
+@pytest.mark.extra(except_for=["sim"])
 @pytest.mark.parametrize("engine", ["sim", pytest.param("live", marks=pytest.mark.ray)])
 def test_a_server_joins_and_its_effects_are_printed_saved_and_replayed(engine, capsys):
     with Cluster([Member("n1")], engine=engine) as cluster:

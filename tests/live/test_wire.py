@@ -9,6 +9,8 @@ from enum import Enum
 from pathlib import Path
 from typing import NamedTuple
 
+import pytest
+
 from clusterlab import Client, Message, Node, Put, Timer, durable, volatile
 from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.live.wire import Wire, vocabulary
@@ -151,6 +153,7 @@ except dataclasses.FrozenInstanceError:
 """
 
 
+@pytest.mark.long
 def test_unimportable_classes_work_in_another_process() -> None:
     class Pair(NamedTuple):
         a: int

@@ -34,6 +34,7 @@ print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimi
     assert mac.run("-c", program) == "False 120 7"
 
 
+@pytest.mark.long
 def test_the_doctor_passes_an_exercise_in_a_notebook_and_in_the_grader(mac):
     program = "from clusterlab.cli.system_checks import *; diagnose(); print(try_exercise())"
     assert "status='ok', detail='passes in a notebook and in the grader" in mac.run("-c", program)
@@ -46,6 +47,7 @@ def test_a_correct_answer_passes_without_ray_as_on_an_intel_mac(mac):
     assert "01/hedge passed" in mac.run("answer.py")
 
 
+@pytest.mark.long
 def test_a_correct_project_passes(mac):
     mac.write(homework.project("store"))
     folder = str(mac.folder / "store")
@@ -79,6 +81,7 @@ def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(ma
     assert "Your code blocks" in report or "tried to sleep" in report  # depends on Python's version
 
 
+@pytest.mark.long
 def test_a_worker_that_has_exited_is_cleaned_up(mac):
     program = """
 import psutil, time
@@ -93,6 +96,7 @@ print(job.popen.returncode)
     assert mac.run("-c", program) == "-9"
 
 
+@pytest.mark.long
 def test_servers_are_found_measured_and_killed_through_a_symlink(mac):
     program = """
 import os, socket, subprocess, sys
@@ -131,6 +135,7 @@ print([len(batch) for _ in range(100) for batch in receiver.receive(0)])
     assert mac.run("-c", program) == "[100000]"
 
 
+@pytest.mark.long
 def test_commands_may_open_many_files_and_look_up_no_host_name(mac):
     program = """
 import os

@@ -122,12 +122,14 @@ def test_gradescope_gets_no_score(reason, tmp_path):
     assert "sandbox failed" in results["tests"][0]["output"]
 
 
+@pytest.mark.long
 def test_a_course_that_the_grader_cannot_load_gets_no_score(tmp_path):
     request = {"exercise": "99/gone", "source": Source([], (), "answer")}
     ((_, verdict),) = check_all({"key": request}, tmp_path, 1)
     assert "99/gone" in verdict["ungraded"]
 
 
+@pytest.mark.long
 def test_an_answer_that_ends_its_sandbox_at_once_is_still_at_fault():
     source = Source([("time", "", "time")], (("cell 1", EXITS),), "answer")
     with pytest.raises(SandboxBrokenError, match="Your code ended"), AnswerSandbox(source):

@@ -113,6 +113,7 @@ def test_a_challenge_uses_the_strict_verdict(challenge):
     assert "Challenge 5a: FAILED" in output
 
 
+@pytest.mark.long
 def test_6b_runs_without_and_then_with_partitions(challenge):
     output = challenge("6b", solution("6b"), "--recovery-time=300")
     first, second = output.split("Challenge 6b, read uncommitted")[1:]

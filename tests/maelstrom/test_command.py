@@ -25,7 +25,7 @@ def run(command, tmp_path, monkeypatch):
     return test
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(
     "workload",
     ["unique-ids", "g-set", "pn-counter", "lin-kv", "kafka", "txn-list-append", "txn-rw-register"],
@@ -84,6 +84,7 @@ def test_bad_arguments_exit_with_254_and_create_nothing(command, tmp_path, monke
     assert not (tmp_path / "store").exists()
 
 
+@pytest.mark.long
 def test_ctrl_c_keeps_the_history_and_leaves_no_process_behind(tmp_path, command):
     program, *arguments = node()
     words = ["-w", "echo", "--bin", program, *flags(10**8), "--rate=5", "--log-net-send"]

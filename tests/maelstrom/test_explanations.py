@@ -48,6 +48,7 @@ def test_a_field_that_may_hold_elements_is_described_only_by_its_contents():
     assert "received" not in text
 
 
+@pytest.mark.long
 def test_a_dropped_element_is_traced_although_a_counter_with_its_value_arrives():
     with start("broken.NeverRetries", 3) as cluster:
         cluster.partition(["n0", "n1"], ["n2"])
@@ -68,6 +69,7 @@ def test_a_node_is_blamed_for_an_element_that_it_received_in_the_usual_field():
     )
 
 
+@pytest.mark.long
 def test_a_lost_update_shows_the_read_and_both_writes():
     with start("broken.WritesWithoutCas") as cluster:
         text = text_of(finish(cluster, "g-counter", 450))

@@ -43,6 +43,7 @@ def broken(settings, name, maelstrom="", strict="", *, is_quick=False):
     return pytest.param(settings, name, maelstrom, strict, id=name, marks=marks)
 
 
+@pytest.mark.extra(except_for=["AddsExtraField"])
 @pytest.mark.parametrize(
     ("settings", "name", "maelstrom", "strict"),
     [
@@ -112,6 +113,7 @@ UNTIL_SETTLED = f"--recovery-time {SLOW_S}"
 """Transactional workloads have no fixed wait, and end as soon as the nodes agree."""
 
 
+@pytest.mark.extra(except_for=["1-stateless.Echo"])
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("settings", "name"),

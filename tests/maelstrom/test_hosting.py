@@ -110,6 +110,7 @@ def test_nodes_get_maelstroms_names_and_unsuitable_classes_are_refused():
         create_nodes(Needy, ["n0"])
 
 
+@pytest.mark.long
 def test_a_class_in_a_file_handles_requests_by_name_and_keeps_durable_fields(tmp_path, monkeypatch):
     (tmp_path / "keeper.py").write_text(SOURCE)
     monkeypatch.chdir(tmp_path)

@@ -47,6 +47,7 @@ def example(wait_s=10):
 # --- plans ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("workload", ["kafka", "lin-kv", "txn-list-append"])
 def test_a_rerun_performs_the_same_operations_on_the_same_clients(test, command, workload):
     test(workload, "", "--node-count=1", "--concurrency=2", operations=200)
@@ -190,6 +191,7 @@ def test_a_failure_that_never_recurs_is_not_shrunk(monkeypatch, tmp_path):
 # --- real programs ---
 
 
+@pytest.mark.long
 def test_a_crash_shrinks_to_the_operation_that_causes_it(test, command, monkeypatch):
     monkeypatch.setattr(shrinking, "CONFIRMATIONS", 2)
     output = test("g-set", "allergic", "--node-count=1", code=255)

@@ -102,7 +102,7 @@ HANDLERS = {
 }
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(
     "language",
     [
@@ -110,7 +110,9 @@ HANDLERS = {
         "javascript",
         # The first build on a machine compiles Go's own library.
         pytest.param("go", marks=[pytest.mark.long, pytest.mark.timeout(600)]),
-        pytest.param("rust", marks=pytest.mark.thorough),  # downloads and compiles a crate
+        pytest.param(
+            "rust", marks=pytest.mark.extra(release_only=True)
+        ),  # downloads and compiles a crate
     ],
 )
 def test_a_starter_passes_echo_and_its_helpers_work(language, command, tmp_path, monkeypatch):

@@ -37,6 +37,7 @@ def row_of(number):
     return re.search(f'<li data-lab="{number}".*?</li>', shown())[0]
 
 
+@pytest.mark.long
 def test_every_lab_has_a_link_that_leads_to_a_copy(copy):
     targets = [copy.parent / url for url in re.findall(r'href="([^"]+\.ipynb)"', shown())]
     assert {target.stem for target in targets} == set(my_labs.lab_names())
@@ -66,6 +67,7 @@ def test_a_lab_is_done_when_all_predictions_are_made_and_all_exercises_pass():
     assert "✓ done" in row_of("15")
 
 
+@pytest.mark.long
 def test_a_new_row_in_the_readme_and_a_project_appear_on_the_map(copy, monkeypatch, tmp_path):
     labs = shutil.copytree(my_labs.labs_folder(), tmp_path / "labs")
     (labs / "90_new").mkdir()

@@ -269,6 +269,7 @@ class LongerLogWins(Raft):
         return m.last_log_index >= self.last_log_index
 
 
+@pytest.mark.long
 def test_hints_lead_to_the_win_which_shows_the_line_but_not_the_repair():
     exercise = find_exercise(RESTRICTION)
     trace = exercise.checks[1](LongerLogWins, lambda _: None).trace
@@ -293,6 +294,7 @@ def test_hints_lead_to_the_win_which_shows_the_line_but_not_the_repair():
     assert not game.finding.lines
 
 
+@pytest.mark.long
 def test_a_vote_that_was_not_recorded_is_blamed_when_it_is_repeated():
     class ForgetsItsVote(Raft):
         def on_request_vote(self, src, m):
@@ -427,7 +429,9 @@ WITH_PUZZLES = {
 def known_mistakes():
     for name, numbers in WITH_PUZZLES.items():
         for number in numbers:
-            marks = pytest.mark.extra if number == numbers[0] else pytest.mark.thorough
+            marks = (
+                pytest.mark.extra if number == numbers[0] else pytest.mark.extra(release_only=True)
+            )
             yield pytest.param(name, number, marks=marks, id=f"{name}-{number}")
 
 

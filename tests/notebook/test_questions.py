@@ -111,6 +111,7 @@ def test_the_actual_run_determines_the_correct_answer():
     assert "That isn't the expected result." in seen.said
 
 
+@pytest.mark.long
 def test_an_inconclusive_run_is_reported_and_not_counted():
     for name in questions():
         for run in (None, 7, (), Cluster(Raft.group(1), engine="sim")):

@@ -42,7 +42,7 @@ def steps_until_failure(start, menu):
 
 
 @pytest.mark.parametrize(
-    ("seeds", "runs"), [(1, 5), pytest.param(8, 60, marks=pytest.mark.thorough)]
+    ("seeds", "runs"), [(1, 5), pytest.param(8, 60, marks=pytest.mark.extra(release_only=True))]
 )
 @EVERY_DIFFICULTY
 @EVERY_KIND

@@ -158,6 +158,7 @@ def test_markdown_has_lists_tables_and_code_but_no_markup_of_its_own():
     )
 
 
+@pytest.mark.long
 def test_a_students_run_is_checked_against_the_exam_that_was_printed(tmp_path, plan_of, capsys):
     (run,) = generate(plan_of(EXAM)).variants[1][1].parts[0].accepted
     exam = ["exam", str(tmp_path / "final")]

@@ -30,6 +30,7 @@ def every_kind():
     return exam
 
 
+@pytest.mark.long
 def test_a_seed_gives_the_same_exam_in_every_release_and_on_every_python(every_kind):
     assert make_exam("a secret seed", minutes=120, variants=1).code(0) == "16622C"
     assert every_kind.code(0) == "3A60CA"
@@ -54,6 +55,7 @@ def test_variants_have_equal_points_and_different_problems_and_fill_the_time():
     assert make_exam("other", QUICK, minutes=45, variants=1).code(0) != exam.code(0)
 
 
+@pytest.mark.long
 def test_only_the_key_has_the_solutions_and_neither_page_has_the_seed(every_kind):
     exam, key = exam_page(every_kind, 0), key_page(every_kind, 0)
     for problem in every_kind.variants[0]:

@@ -91,6 +91,9 @@ def check_exports(exam):
             assert problem.figure.text().split()[-1] in unescape(description)
 
 
+@pytest.mark.extra(
+    except_for=["fencing", "cap", "replication-counterexample", "election-counterexample"]
+)
 @pytest.mark.parametrize(
     ("difficulty", "variants"),
     [(0, 1), *(pytest.param(level, 3, marks=pytest.mark.long) for level in sample((2, 1, 0)))],

@@ -36,7 +36,6 @@ def confirm(kind, problem):
     assert ET.fromstring(problem.figure.svg()).get("aria-label")
 
 
-@pytest.mark.every_case
 @EVERY_KIND
 def test_a_problem_of_each_difficulty_has_the_answer_that_another_method_finds(kind):
     for difficulty in range(3):
@@ -59,6 +58,7 @@ def chance_of(parts):
     return sum(1 / count for count in counts) / len(counts)
 
 
+@pytest.mark.extra(except_for=["quorums", "fan-out", "majority", "hash-ring"])
 @pytest.mark.long
 @EVERY_KIND
 def test_thirty_answers_are_confirmed(kind):
@@ -66,7 +66,7 @@ def test_thirty_answers_are_confirmed(kind):
         confirm(kind, kind.generate(number % 3, str(number)))
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @EVERY_KIND
 def test_two_hundred_answers_are_confirmed_and_no_guess_beats_chance_by_much(kind, record_property):
     problems = [kind.generate(number % 3, str(number)) for number in range(200)]

@@ -24,7 +24,7 @@ def real(tmp_path_factory):
     return pickle.loads((folder / cases.RESULTS).read_bytes())  # noqa: S301
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", cases.CASES)
 def test_a_call_behaves_as_on_linux(real, name):
     assert Nodes(cases.__name__).call("n1", cases.run, name) == real[name]

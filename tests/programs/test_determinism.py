@@ -41,6 +41,7 @@ def draw_seeded():
     return SEEDED_AT_IMPORT.random()
 
 
+@pytest.mark.long
 def test_randomness_repeats_but_differs_between_nodes_seeds_and_starts():
     nodes = Nodes(__name__)
     draws = [nodes.call("n1", draw), nodes.call("n2", draw)]
@@ -60,6 +61,7 @@ def sleep_for_a_day():
     return [round(b - a) for a, b in zip(before, after, strict=True)], texts
 
 
+@pytest.mark.long
 def test_clocks_are_virtual():
     nodes = Nodes(__name__)
     nodes.start("n1", sleep_for_a_day)
@@ -104,6 +106,7 @@ def test_none_gets_the_hash_of_newer_pythons_and_stays_in_existing_containers():
     subprocess.run([sys.executable, "-c", NONE_HASH_SCRIPT], check=True)
 
 
+@pytest.mark.long
 def test_nothing_is_replaced_in_the_users_process():
     before = time.time, time.sleep, os.urandom, select.select, socket.socket, dt.datetime
     state = random.getstate()

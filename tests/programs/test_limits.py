@@ -157,6 +157,7 @@ def refusal_of(server, name):
     return output_of(server, attempt, name).refusal
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", REFUSED)
 def test_the_call_is_named_although_the_program_catches_everything(server, name):
     refusal = refusal_of(server, name)

@@ -48,6 +48,7 @@ def wait_until(condition):
         time.sleep(0.02)
 
 
+@pytest.mark.extra(except_for=["exit"])
 @pytest.mark.parametrize("ending", ["exit", "error", "interrupt", "kill"])
 def test_nothing_is_left(ending):
     mark, pipe = uuid.uuid4().hex, subprocess.PIPE

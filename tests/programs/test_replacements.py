@@ -11,6 +11,8 @@ import time
 from collections.abc import Hashable
 from typing import Protocol, runtime_checkable
 
+import pytest
+
 from tests.programs.harness import Nodes, expose, workers
 from tests.programs.scenarios import outcome, readable, udp
 
@@ -35,6 +37,7 @@ def take_ids():
     return ids, registry
 
 
+@pytest.mark.long
 def test_ids_repeat_in_a_new_process_and_last_until_an_object_is_freed():
     ids, registry = Nodes(__name__).call("n1", take_ids)
     assert (len(set(ids)), registry) == (5, set())

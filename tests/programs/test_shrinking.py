@@ -1,5 +1,7 @@
 """The faults of a program's run shrink to a few, which still fail and which the model allows."""
 
+import pytest
+
 from clusterlab import Faults, always, eventually
 from clusterlab.core.faults import (
     Heal,
@@ -74,6 +76,7 @@ NOISE = [(50, Pause("n1")), (60, Resume("n1")), (70, Link("c1", "n1", loss=0.1))
 CRASH = [(700, Kill("n1")), (710, Restart("n1"))]
 
 
+@pytest.mark.long
 def test_a_shrunk_schedule_fails_in_a_whole_run():
     run, messages = run_seed(FORGETFUL, seed=0, schedule=[*NOISE, *CRASH]), []
     shrunk = shrink_run(FORGETFUL, run, messages.append)
@@ -84,6 +87,7 @@ def test_a_shrunk_schedule_fails_in_a_whole_run():
     assert shrink_run(FORGETFUL, run, steps_max=0).schedule == run.schedule
 
 
+@pytest.mark.long
 def test_a_run_that_is_cut_short_is_the_start_of_the_whole_run():
     runner = runner_for(FORGETFUL)
     short, whole = runner.run_until(0, NOISE, 80), runner.run_until(0, NOISE, 200)

@@ -39,7 +39,7 @@ def in_the_simulator(name):
     return nodes.wait_for("n1"), observed
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", scenarios.SCENARIOS)
 def test_simulated_sockets_behave_like_real_ones(name, monkeypatch):
     monkeypatch.setenv("no_proxy", "*")

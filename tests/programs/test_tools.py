@@ -82,6 +82,7 @@ def test_the_model_checker_and_ray_refuse():
         Cluster(SERVERS, engine="ray")
 
 
+@pytest.mark.long
 def test_the_fuzzer_finds_lost_writes_only_in_the_forgetful_store():
     fuzz_model(CORRECT, range(1)).require()
     report = fuzz_model(FORGETFUL, SEEDS, until_violation=True, check_determinism=False)
@@ -139,6 +140,7 @@ def test_store(crashable):
 """
 
 
+@pytest.mark.extra(except_for=["prepend"])
 @pytest.mark.long
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 def test_require_works_on_an_adapter_in_a_test_module(tmp_path, mode):

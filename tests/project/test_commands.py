@@ -32,6 +32,7 @@ def test_a_wrong_selection_is_a_usage_error(reference, arguments):
     assert main(["project", *arguments, "--folder", str(reference)]) == USAGE
 
 
+@pytest.mark.long
 def test_a_failure_is_shrunk_and_names_the_code_and_the_replay_command(edited, capsys):
     folder = edited("single_server.py", "if is_new(self.sessions, m):", "if True:")
     assert main(["project", "test", "1/lost_replies", "--folder", str(folder)]) == FAILED
@@ -42,6 +43,7 @@ def test_a_failure_is_shrunk_and_names_the_code_and_the_replay_command(edited, c
     assert (folder / "failures" / "1-lost_replies.html").exists()
 
 
+@pytest.mark.long
 def test_exitfirst_stops_at_the_first_failure_and_awards_nothing_for_the_rest(edited, capsys):
     folder = edited("single_server.py", "self.serial += 1", "self.serial += 1 // 0")
     assert main(["project", "test", "-x", "1", "2", "--folder", str(folder)]) == FAILED
@@ -72,6 +74,7 @@ def test_status_shows_saved_points_and_notices_an_edit(edited, capsys):
     assert "\n1 of " in status
 
 
+@pytest.mark.long
 def test_an_endless_loop_is_reported_with_its_line(edited):
     folder = edited("single_server.py", "self.serial += 1", "while True: pass")
     (result,) = score_project(folder, ["1/basic_operations"])
@@ -86,6 +89,7 @@ def test_code_that_ends_its_process_gets_a_message(tmp_path):
     assert "exit code 7" in result.message
 
 
+@pytest.mark.long
 def test_the_provided_replica_earns_points_only_in_stages_that_build_on_it(edited):
     provided = "from clusterlab.project.provided import Replica"
     folder = edited(

@@ -55,7 +55,7 @@ def test_correct_designs_pass_a_seed_of_every_new_test(tmp_path, variant):
             assert next(outcomes(tmp_path, test.id, [1])).failure == "", test.id
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("stage", range(3, 8))
 @pytest.mark.parametrize("variant", ["ticks", "paxos", "vr"])
 def test_correct_designs_pass_every_seed_of_the_new_tests(tmp_path, variant, stage):
@@ -90,6 +90,7 @@ def test_the_model_check_finds_a_double_vote_although_the_timers_count_ticks(tmp
     assert failure.diagnose().steps
 
 
+@pytest.mark.long
 def test_a_counterexample_from_a_prepared_state_is_played_and_shrunk(tmp_path):
     failure = first_failure(
         with_bug("match-index-from-own-log", tmp_path), "4/prepared_model_check"

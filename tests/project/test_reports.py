@@ -52,6 +52,7 @@ def test_a_restart_that_loses_data_is_shown_first(edited):
     assert "client.py" not in str(diagnosis)
 
 
+@pytest.mark.long
 def test_spare_servers_do_not_count_toward_a_majority(edited):
     folder = edited(
         "key_value.py", "result = None if", "result = 1 / 0 if not is_change else None if"
@@ -87,7 +88,6 @@ def test_a_safety_failure_is_explained_before_a_stall_and_a_stall_before_a_budge
 
 
 @pytest.mark.long
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("bug_name", "name", "seed", "place"),
     [

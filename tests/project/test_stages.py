@@ -25,12 +25,13 @@ def first_failure(folder, name):
     return next(filter(None, (run_seed(test, system, s).failure for s in seeds_of(test))), "")
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("name", project_tests(REFERENCE) if THOROUGH else QUICK)
 def test_the_reference_solution_passes(reference, name):
     assert run_seed(*prepared(reference, name), seed=0).failure == ""
 
 
+@pytest.mark.extra(except_for=["4/basic_agreement--", "2/retry_after_crash--"])
 @pytest.mark.parametrize(
     ("name", "edit", "expected"),
     [
@@ -120,6 +121,7 @@ def test_a_module_that_breaks_the_contract_gets_the_fix(tmp_path, source, expect
     assert expected in str(raised.value)
 
 
+@pytest.mark.long
 def test_the_provided_replica_carries_a_sharded_store_through_snapshots_and_crashes(edited):
     folder = edited(
         "shards.py", "from snapshots import CompactingReplica", f"{PROVIDED} as CompactingReplica"

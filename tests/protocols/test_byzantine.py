@@ -197,6 +197,7 @@ def test_a_replica_that_missed_several_checkpoints_catches_up():
     assert len(cluster.state("n4")["prepared"]) <= 2
 
 
+@pytest.mark.long
 def test_a_lying_primary_splits_quorums_of_two_but_not_of_three():
     assert check_pbft(4, quorum=2).property == "OneRequestPerNumber"
     report = check_pbft(4, quorum=3)

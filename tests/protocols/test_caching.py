@@ -86,6 +86,7 @@ def test_the_lru_hit_rate_agrees_with_ches_approximation(capacity, skew):
     )
 
 
+@pytest.mark.long
 def test_a_whole_design_agrees_with_ches_approximation():
     users = Users(500, keys=200, writes=0)
     design = Design(users, AppServers(), Cache(capacity=20), Database())

@@ -93,6 +93,7 @@ def test_invalid_options_get_a_clear_error() -> None:
         JobLeader("leader", workers=("n1",), pieces=0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["all-reduce", "batch"])
 def test_progress_resumes_after_random_faults(name: str) -> None:
     report = fuzz_model(TARGETS[name].models(), range(scaled(6)))

@@ -45,6 +45,7 @@ def states(draw: st.DrawFn) -> Registers:
     return MERGE((), tuple(registers))
 
 
+@pytest.mark.long
 @given(states(), states(), states())
 def test_merge_is_commutative_associative_and_idempotent(a, b, c) -> None:
     assert MERGE(a, b) == MERGE(b, a)
@@ -65,6 +66,7 @@ def test_a_duplicate_request_after_a_crash_is_not_a_new_write() -> None:
 # --- data types that merge ---
 
 
+@pytest.mark.long
 def test_version_vectors_are_equivalent_to_tombstones() -> None:
     """In every order of messages; steps by hand speak of one representation."""
     for look in (one for one in SET.checks if not isinstance(one, GeneratedTests)):

@@ -32,6 +32,7 @@ from tests.protocols.queueing import ERRORS_MAX, SYSTEMS, System, compare
 NO_DELAY = Network(delay_ms=(0.0, 0.0))
 
 
+@pytest.mark.extra(except_for=["one server (M/M/1)"])
 @pytest.mark.parametrize("system", SYSTEMS[:3], ids=lambda system: system.name)
 def test_measured_response_times_match_queueing_theory(system: System) -> None:
     """`make queueing` runs more systems, loads, seeds and requests."""
@@ -47,6 +48,7 @@ def run(nodes: list[Any], users: Users, ms: float = 2000, **options: Any) -> Sim
     return simulation
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("policy", POLICIES)
 def test_every_policy_serves_all_requests_and_replays(policy: str) -> None:
     weights = {"weights": (3.0, 1.0, 1.0)} if policy == "weighted" else {}

@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from clusterlab import Message, explore
 from clusterlab.check.invariants.primary_backup import GRANTS_GROW, LEASES_DISJOINT
 from clusterlab.core.node import Node, volatile
@@ -110,6 +112,7 @@ class CountsFromTheAnswer(Holder):
         super().extend_lease(self.now_ms, lease_ms)
 
 
+@pytest.mark.long
 def test_leases_never_overlap_unless_they_are_measured_from_the_reply() -> None:
     right, wrong = explore(trio(Holder), **WORLD), explore(trio(CountsFromTheAnswer), **WORLD)
     assert right.ok, right

@@ -3,6 +3,8 @@
 from collections import Counter
 from typing import Any
 
+import pytest
+
 from clusterlab import Put, explore
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
@@ -36,6 +38,7 @@ def test_two_competing_candidates_are_safe_in_every_interleaving() -> None:
     assert (report.verdict, report.states) == ("holds", 3_436), str(report)
 
 
+@pytest.mark.long
 def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
     """n1 has proposed a command, and takes a snapshot after each slot."""
     world: dict[str, Any] = {"network": "fifo", "crashes": 1, "crashing": ("n1",)}
@@ -51,6 +54,7 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
     assert report.verdict == "holds", str(report)
 
 
+@pytest.mark.long
 def test_fuzz_runs_make_progress_and_violate_no_invariant() -> None:
     notes: Counter[str] = Counter()
     answered = 0

@@ -165,6 +165,7 @@ def test_entries_after_the_snapshot_are_kept_if_its_last_entry_matches(
     assert bench.receive("n2", install(0, most=9)).node.log == stays
 
 
+@pytest.mark.long
 def test_fuzzing_finds_no_violation() -> None:
     """With all that production has: members come and go, and disks lose what they hold."""
     runs = [run_seed(model, seed=0) for model in find_models("raft-complete")]

@@ -70,13 +70,13 @@ class TestOneCluster:
         assert cluster.stored("n2", "kept") == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_fifty_faults_lose_no_acknowledged_write_and_leave_nothing_running():
     outcome = CassandraFiftyFaults().run()
     print(outcome.findings, outcome.figures, outcome.fired, outcome.operations)  # noqa: T201
     assert outcome.ok, outcome.findings
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_the_model_agrees_with_the_server_in_the_attacks_of_lab_20():
     assert_the_model_agrees(CassandraAttacks().run())

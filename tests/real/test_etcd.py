@@ -41,6 +41,7 @@ def others(cluster: EtcdCluster, *names: str) -> list[str]:
     return [name for name in cluster.servers if name not in names]
 
 
+@pytest.mark.long
 def test_put_get_and_compare_and_set_work(etcd: EtcdCluster) -> None:
     before = random.getstate()
     assert etcd.get("new") is None
@@ -78,6 +79,7 @@ def test_etcdctl_gets_a_stale_serializable_read_from_an_isolated_member(etcd: Et
         etcd.client_command("n4")
 
 
+@pytest.mark.long
 def test_a_crashed_leader_is_replaced_and_rejoins_with_or_without_its_disk(
     etcd: EtcdCluster,
 ) -> None:
@@ -100,6 +102,7 @@ def test_a_crashed_leader_is_replaced_and_rejoins_with_or_without_its_disk(
         ports.get(old_address, "/version", 60)
 
 
+@pytest.mark.long
 def test_an_isolated_leader_acknowledges_nothing(etcd: EtcdCluster) -> None:
     old = etcd.run_until_leader()
     etcd.add_client(EtcdClient("cut", at=old))
@@ -115,6 +118,7 @@ def test_an_isolated_leader_acknowledges_nothing(etcd: EtcdCluster) -> None:
     assert etcd.get("x", "cut") == "after"
 
 
+@pytest.mark.long
 def test_a_paused_leader_is_replaced(etcd: EtcdCluster) -> None:
     old = etcd.run_until_leader()
     etcd.pause(old)

@@ -9,7 +9,7 @@ from tests.protocols import hermitage
 pytestmark = pytest.mark.real
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "level"), [*hermitage.CASES, (hermitage.update_of_a_deleted_row, hermitage.RR)]
 )

@@ -50,6 +50,7 @@ def make(tmp_path: Path) -> Callable[..., Pod]:
     return pod
 
 
+@pytest.mark.long
 def test_a_pod_is_ready_after_its_probe_passes_and_restarts_after_a_crash(
     make: Callable[..., Pod],
 ) -> None:
@@ -239,7 +240,7 @@ def test_a_cluster_serves_requests_survives_a_partition_and_cleans_up() -> None:
 
 
 @needs_servers
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 def test_the_controller_experiment_passes_if_the_crashed_node_has_several_pods() -> None:
     experiment = KubernetesController()
     experiment.machines = 2  # for three pods

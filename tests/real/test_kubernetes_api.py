@@ -116,6 +116,7 @@ def test_a_failed_handshake_is_retried() -> None:
                 line.open(60)
 
 
+@pytest.mark.long
 def test_follow_yields_all_objects_after_each_change(server: tuple[int, str]) -> None:
     api = Api(server[0], "secret", server[1])
     seen = api.follow("pods")

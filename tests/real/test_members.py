@@ -42,6 +42,7 @@ def wait_until_removed(folder: Path) -> bool:
     return not folder.exists()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
 def test_no_process_or_folder_outlives_its_owner(how: signal.Signals) -> None:
     with subprocess.Popen(
@@ -59,6 +60,7 @@ def test_no_process_or_folder_outlives_its_owner(how: signal.Signals) -> None:
     assert wait_until_removed(root)
 
 
+@pytest.mark.long
 def test_a_member_includes_every_process_in_its_folder() -> None:
     members = Members(["a", "b"])
     try:

@@ -49,6 +49,7 @@ def test_pymongo_connects_to_the_address_of_the_replica_set_or_of_a_member() -> 
                 assert client.get_database().store.find_one("x")["value"] == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", MODELS)
 def test_the_model_matches_the_real_server_in_the_cap_comparison(name: str) -> None:
     real = SYSTEMS[name].run(engine="sim").figures[name]  # a recorded run

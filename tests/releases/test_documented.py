@@ -40,7 +40,6 @@ clusterlab.check_exercise = _check_exercise
 
 
 @pytest.mark.long
-@pytest.mark.every_case
 @pytest.mark.parametrize("name", [name for name in MANUAL if pages.blocks(MANUAL[name], "python")])
 def test_the_manuals_examples_print_what_they_printed(name, tmp_path):
     earlier = MANUAL[pages.SEQUELS[name]] if name in pages.SEQUELS else ""

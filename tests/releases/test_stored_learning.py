@@ -116,6 +116,7 @@ def test_a_new_browser_restores_a_whole_backup(path):
     }
 
 
+@pytest.mark.long
 @kept("practice/interviews.json")
 def test_an_unfinished_design_interview_continues_in_the_editor(path, tmp_path):
     host = new_host(folder=tmp_path, challenges={})
@@ -200,6 +201,7 @@ def test_an_assignment_gives_the_same_grades(path, command, tmp_path, monkeypatc
     assert points(tmp_path / "homework" / "again.csv") == points(path)
 
 
+@pytest.mark.extra(except_for=["99084435/quiz/gradebook.csv"])
 @pytest.mark.long
 @kept("quiz/gradebook.csv")
 def test_the_marks_of_a_quiz_reach_the_gradebook(path, command, tmp_path, monkeypatch):

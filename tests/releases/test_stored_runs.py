@@ -53,6 +53,7 @@ def test_a_shrunk_scenario_and_its_trace_reproduce(path, module_beside):
     assert replay(Trace.load(path), module.NODES).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("path", "module", "seed", "schedule", "violated"), list(schedules()))
 def test_a_seed_with_its_schedule_fails_again(
     path, module, seed, schedule, violated, module_beside
@@ -61,6 +62,7 @@ def test_a_seed_with_its_schedule_fails_again(
     assert [violation.property for violation in run.violations] == [violated]
 
 
+@pytest.mark.long
 @kept("scenarios/write_behind*.jsonl.gz")
 def test_the_trace_of_a_program_shows_its_bug_and_replays(path, module_beside):
     model, trace = module_beside(path, "write_behind").MODEL, Trace.load(path)
@@ -69,6 +71,7 @@ def test_the_trace_of_a_program_shows_its_bug_and_replays(path, module_beside):
     assert replayed.ok, replayed.explain()
 
 
+@pytest.mark.long
 @kept("*/*.jsonl.gz")
 def test_a_compressed_trace_keeps_every_event(path):
     _, *events = map(json.loads, gzip.decompress(path.read_bytes()).splitlines())
@@ -86,6 +89,7 @@ def test_a_trace_of_either_engine_has_the_same_history_and_replays(path):
     assert replayed.ok, replayed.explain()
 
 
+@pytest.mark.long
 @kept("design/results.json")
 def test_a_design_and_its_trace_give_the_same_results(path, module_beside):
     shop, expected = module_beside(path, "shop"), json.loads(path.read_text("utf-8"))

@@ -237,6 +237,7 @@ def test_a_step_that_cannot_be_debugged_gets_a_clear_error(step, error):
         diagnosis_of(log.ForgetsItsTerm).debug(step)
 
 
+@pytest.mark.long
 def test_require_raises_with_the_whole_diagnosis():
     with pytest.raises(
         AssertionError, match=r"(?s)^OneLeaderPerEpoch is violated.*faulty_log.py:.*debugger"
@@ -257,6 +258,7 @@ def test_require_passes_only_if_the_report_is_ok():
         explore(log.Server.group(), timers=1, states_max=3).require()
 
 
+@pytest.mark.long
 def test_the_command_in_a_report_prints_that_report_and_debugs_its_step(capsys, type_into_pdb):
     found = fuzzed().diagnose(steps_max=3000)
     assert ViolationDisplay.of(found).property == "OneLeaderPerEpoch"

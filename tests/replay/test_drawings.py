@@ -191,6 +191,7 @@ def test_a_lease_expires_by_the_clock_of_its_node():
     assert end - start == pytest.approx(200)
 
 
+@pytest.mark.extra(except_for=["paxos", "sharding", "election", "kubernetes"])
 @pytest.mark.parametrize("scene", scenes.SCENES)
 def test_a_saved_trace_has_its_figures_without_the_classes(scene, tmp_path):
     trace = scene()

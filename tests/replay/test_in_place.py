@@ -38,6 +38,7 @@ def figures(trace):
     return drawings.changes
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("run", [large_ledger, compacting_raft])
 def test_a_replay_and_its_figures_are_the_same_as_with_copies(run, copying):
     trace = run().trace
@@ -47,6 +48,7 @@ def test_a_replay_and_its_figures_are_the_same_as_with_copies(run, copying):
     assert figures(trace) == copying(lambda: figures(trace))
 
 
+@pytest.mark.extra(except_for=["no write"])
 @pytest.mark.parametrize("mistake", ["another value", "an extra key", "no write", "an exception"])
 def test_a_large_node_that_diverges_is_reported_with_its_last_correct_state(mistake, copying):
     class Changed(Ledger):

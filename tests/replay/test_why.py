@@ -307,6 +307,7 @@ def test_a_step_that_cannot_be_repeated_is_not_explained():
     assert "doesn't give what was recorded" in sentences(ask(trace, **question))
 
 
+@pytest.mark.extra(except_for=["saga", "paxos"])
 @pytest.mark.parametrize("name", ["raft-production", "pbft", "database", "saga", "paxos"])
 def test_a_probe_does_exactly_what_the_original_functions_do(name):
     trace = run_seed(TARGETS[name].models()[0], seed=3).trace
@@ -885,6 +886,7 @@ def test_a_commit_loop_is_quoted_at_the_entry_in_question(order):
     assert results(ask(trace, ask="commit", node="n1", index=3)) == ["1 >= 2 is false"]
 
 
+@pytest.mark.long
 def test_the_mystery_runs_offer_no_explanations():
     assert not any(show(run.trace)._explanations._can_answer for run in RUNS.values())
 

@@ -158,6 +158,7 @@ def test_only_the_modules_that_a_value_uses_are_sent(notebook):
     assert Modules.needed_by(notebook.load().Probe).contents.keys() == {"probe", "kit", "kit.used"}
 
 
+@pytest.mark.extra(except_for=["assigned_variables"])
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["imported_before_changing_directory", "assigned_variables"])
 def test_fuzz_workers_see_what_the_notebook_sees_and_need_no_ray(notebook, name, replace_ray):

@@ -26,6 +26,7 @@ from clusterlab.views.cluster_view import ClusterView
 LOGS = [[(1, "x=1"), 1, (2, Put("y", 2))], [(1, "x=1"), 1], []]
 
 
+@pytest.mark.extra(except_for=["sim"])
 @pytest.mark.parametrize("engine", ["sim", pytest.param("live", marks=pytest.mark.ray)])
 def test_given_logs_survive_a_restart_and_their_commands_are_applied(engine, tmp_path):
     with Cluster(Raft.group(3, logs=LOGS), engine=engine) as cluster:

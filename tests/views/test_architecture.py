@@ -210,6 +210,7 @@ def test_mistakes_are_explained():
         watch_traffic(lambda n=1: shop() if n == 1 else None, n=[1, 2]).set(n=2)
 
 
+@pytest.mark.extra(except_for=["dark-reduce"])
 @pytest.mark.browser
 @pytest.mark.long
 @pytest.mark.parametrize(("scheme", "motion"), [("light", "no-preference"), ("dark", "reduce")])

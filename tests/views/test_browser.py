@@ -18,6 +18,7 @@ HOSTILE = "<img src=x onerror=alert(1)>"
 # ---- what is drawn -------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_nodes_are_drawn_and_messages_move_with_labels(show_page: Any) -> None:
     builder = sample_run()
     builder.at(400).add("n1", "note", name="end", data=None)
@@ -52,6 +53,7 @@ def test_nodes_are_drawn_and_messages_move_with_labels(show_page: Any) -> None:
     assert screen.js("view.stage.flights.crosses.length") == 0
 
 
+@pytest.mark.long
 def test_roles_faults_timers_disks_and_clocks_have_their_marks(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -107,6 +109,7 @@ def test_roles_faults_timers_disks_and_clocks_have_their_marks(
     assert len({shape for shape, _ in bodies}) == len({color for _, color in bodies}) == 5
 
 
+@pytest.mark.long
 def test_a_live_view_follows_the_clock_and_a_short_delivery_leaves_a_glow(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -127,6 +130,7 @@ def test_a_live_view_follows_the_clock_and_a_short_delivery_leaves_a_glow(
     assert screen.js("view.clock.shown") == 1955, "when the cluster stands still, all of it is seen"
 
 
+@pytest.mark.long
 def test_a_partition_is_drawn_as_a_line_between_its_sides(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -191,6 +195,7 @@ def test_names_from_a_trace_are_text(show_page: Any) -> None:
 # ---- how it looks to different people ------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_theme_follows_the_system_or_jupyterlab(show_page: Any) -> None:
     screen = show_page(sample_run().trace, color_scheme="light")
 
@@ -226,6 +231,7 @@ def test_with_reduced_motion_nothing_moves(show_page: Any) -> None:
 # ---- Python and JavaScript agree on a real run ---------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
     trace = raft_run_with_faults()
     screen = show_page(trace)

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.browser
 # ---- what one can do -----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_click_sends_the_command_of_the_tool_or_button(show_page: Any) -> None:
     screen = show_page(sample_run().trace, live=True)
     tools = screen.page.locator(".cl-toolbar [aria-pressed=true]")
@@ -63,6 +64,7 @@ def test_a_click_sends_the_command_of_the_tool_or_button(show_page: Any) -> None
     assert label.endswith("into 2 and 3 nodes: the leader is on the side with 2")
 
 
+@pytest.mark.long
 def test_every_control_works_by_keyboard(show_page: Any) -> None:
     screen = show_page(sample_run().trace, live=True)
     screen.js("(window.eaten = [], addEventListener('keydown', e => eaten.push(e.key)))")
@@ -110,6 +112,7 @@ def test_every_control_works_by_keyboard(show_page: Any) -> None:
 # ---- what comes from the kernel ------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_batches_errors_and_a_new_history_are_shown_and_announced(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -185,6 +188,7 @@ def test_real_servers_keep_running_while_the_user_looks_at_their_past(
     assert screen.js("view.clock.following") is True
 
 
+@pytest.mark.long
 def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -251,6 +255,7 @@ def test_a_view_keeps_telling_a_busy_kernel_that_it_is_open(show_page, builder):
 # ---- several views of a run ----------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_two_views_of_a_run_share_a_cursor_until_they_are_closed(show_page: Any) -> None:
     screen = show_page(sample_run().trace, run="r1")
     screen.js("document.body.append(Object.assign(document.createElement('div'), {id: 'second'}))")
@@ -278,6 +283,7 @@ def test_two_views_of_a_run_share_a_cursor_until_they_are_closed(show_page: Any)
     assert goodbyes == 2, "the kernel hears of both"
 
 
+@pytest.mark.long
 def test_a_tooltip_never_covers_the_result_of_a_click(show_page):
     screen = show_page(sample_run().trace, live=True)
     tip = screen.page.locator(".cl-stage .cl-tip")

@@ -76,6 +76,7 @@ CHART = """(() => {
 })()"""
 
 
+@pytest.mark.long
 def test_a_chart_follows_the_width_of_the_cells_even_if_it_was_hidden(notebook):
     screen = notebook()
     screen.js(CHART)
@@ -90,6 +91,7 @@ def test_a_chart_follows_the_width_of_the_cells_even_if_it_was_hidden(notebook):
     assert widths[1] < widths[0]
 
 
+@pytest.mark.long
 def test_an_answer_takes_room_from_the_cells_until_the_panel_is_gone(notebook):
     screen = notebook()
     cells, stage = box(screen, CELLS), box(screen, ".cl-stage")
@@ -104,6 +106,7 @@ def test_an_answer_takes_room_from_the_cells_until_the_panel_is_gone(notebook):
     assert box(screen, CELLS)["height"] == cells["height"]
 
 
+@pytest.mark.long
 def test_a_wide_notebook_has_the_cluster_beside_its_cells(notebook):
     screen = notebook()
     cells, side, stage = (box(screen, part) for part in (CELLS, SIDE, ".cl-stage"))
@@ -115,6 +118,7 @@ def test_a_wide_notebook_has_the_cluster_beside_its_cells(notebook):
     expect(screen.page.locator(".cl-slider")).to_be_in_viewport(ratio=0.9)
 
 
+@pytest.mark.long
 def test_the_nodes_and_the_time_slider_stay_in_view_whatever_is_opened(notebook):
     screen = notebook(height=660)
     screen.page.locator("[data-unfold=details]").click()
@@ -125,6 +129,7 @@ def test_the_nodes_and_the_time_slider_stay_in_view_whatever_is_opened(notebook)
             expect(screen.page.locator(selector)).to_be_in_viewport(ratio=0.95, timeout=5000)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("width", "place"), [(1300, SIDE), (800, STRIP)])
 def test_keys_after_a_click_go_to_the_view_except_shift_enter(notebook, width, place):
     screen = notebook(width)
@@ -147,6 +152,7 @@ def test_keys_after_a_click_go_to_the_view_except_shift_enter(notebook, width, p
     expect(cell).to_have_value("mine")
 
 
+@pytest.mark.long
 def test_a_restarting_node_is_marked_as_starting(notebook):
     screen = notebook()
     message = {"type": "records", "records": "[]", "clients": [], "now_ms": 60}
@@ -175,6 +181,7 @@ def test_a_node_that_was_starting_at_a_checkpoint_is_later_drawn_as_crashed(note
     expect(screen.node("n4")).to_have_attribute("data-health", "dead")
 
 
+@pytest.mark.long
 def test_the_side_panel_works_by_keyboard(notebook):
     screen = notebook()
     page, link = screen.page, screen.button("to-cluster")
@@ -191,6 +198,7 @@ def test_the_side_panel_works_by_keyboard(notebook):
     expect(page.locator(f"{SIDE} .cl-node")).to_have_count(6)
 
 
+@pytest.mark.long
 def test_a_narrow_notebook_ends_above_a_strip_while_the_view_is_scrolled_away(notebook):
     screen = notebook(900)
     scroll(screen, 1)
@@ -209,6 +217,7 @@ def test_a_narrow_notebook_ends_above_a_strip_while_the_view_is_scrolled_away(no
     expect(screen.page.locator(".cl-scene .cl-node")).to_have_count(6)
 
 
+@pytest.mark.long
 def test_the_side_panel_shows_the_newest_cluster_that_is_running(notebook):
     screen = notebook()
     screen.js(
@@ -227,6 +236,7 @@ def test_the_side_panel_shows_the_newest_cluster_that_is_running(notebook):
     assert box(screen, CELLS)["width"] == 1300
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("width", "place"), [(1300, SIDE), (800, STRIP)])
 def test_a_cluster_stays_in_its_cell_while_another_run_is_the_subject(notebook, width, place):
     screen = notebook(width)
@@ -252,6 +262,7 @@ GROW = """(card) => new Promise((done) => {
 })"""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("card", ["#above", "#below"])
 def test_a_slider_stays_under_the_mouse_when_a_card_grows(notebook, card):
     screen = notebook()

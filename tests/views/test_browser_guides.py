@@ -29,6 +29,7 @@ def report():
     return two_leaders()
 
 
+@pytest.mark.long
 def test_a_replay_waits_at_its_first_chapter_and_advances_one_per_click(show_page):
     trace = sample_run().trace
     trace.meta["chapters"] = [("leader", "{node} leads."), ("kill", HOSTILE), ("Bye", "Bye.")]
@@ -52,6 +53,7 @@ def test_a_replay_waits_at_its_first_chapter_and_advances_one_per_click(show_pag
     expect(caption).to_have_text("Earlier, at 50 ms: Bye.")
 
 
+@pytest.mark.long
 def test_a_counterexample_opens_at_the_violation_and_replays_step_by_step(show_page, report):
     screen = show_page(report.trace, finding=ViolationDisplay.of(report))
     page, sentences = screen.page, report.story().sentences
@@ -89,6 +91,7 @@ def test_a_saved_counterexample_opens_at_the_violation_and_is_accessible(
     page.close()
 
 
+@pytest.mark.long
 def test_fields_that_are_not_drawn_are_listed_below_the_cluster_as_text(show_page):
     trace, state = sample_run().trace, {HOSTILE: {HOSTILE: HOSTILE}}
     finding = ViolationDisplay(HOSTILE, HOSTILE, len(trace) - 1, (HOSTILE,), Story((), ""), state)
@@ -98,6 +101,7 @@ def test_fields_that_are_not_drawn_are_listed_below_the_cluster_as_text(show_pag
     expect(screen.page.locator("img")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_game_is_played_to_its_goal_by_mouse_and_keyboard(show_page):
     game = payment(description=HOSTILE)
     screen = show_page(game.trace, message=position_message(game), paused=False, bypass_csp=True)
@@ -145,6 +149,7 @@ def test_show_me_plays_on_until_it_has_won_and_the_learners_lines_appear(show_pa
     assert in_both_themes(page) == []
 
 
+@pytest.mark.long
 def test_a_traitor_edits_a_message_by_keyboard_and_the_lie_stays_text(show_page):
     game, lie = post(), "<img src=x onerror=alert(1)>"
     screen = show_page(game.trace, message=position_message(game), paused=False, bypass_csp=True)

@@ -29,6 +29,7 @@ def relay() -> tuple[TraceBuilder, dict[str, int]]:
 # ---- playing and stepping ------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: Any) -> None:
     screen = show_page(sample_run().trace, start="play")
     keyboard = screen.page.keyboard
@@ -75,6 +76,7 @@ def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: A
     expect(screen.page.locator(".cl-chosenwords")).to_contain_text("follower")
 
 
+@pytest.mark.long
 def test_question_mark_lists_the_shortcuts_and_tab_follows_reading_order(
     show_page: Any,
 ) -> None:
@@ -118,6 +120,7 @@ def test_question_mark_lists_the_shortcuts_and_tab_follows_reading_order(
     assert places == sorted(places)
 
 
+@pytest.mark.long
 def test_slow_motion_skips_idle_periods_faster(show_page: Any) -> None:
     builder = TraceBuilder(("a", "b"))
     builder.add("a", "note", name="begun", data=None)
@@ -150,6 +153,7 @@ def test_a_step_shows_an_event_with_all_its_effects(show_page: Any) -> None:
 # ---- jumping to events ---------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_search_finds_events_and_jumps_between_matches(show_page: Any) -> None:
     builder, sent = relay()
     arrived = {
@@ -204,6 +208,7 @@ def test_search_finds_events_and_jumps_between_matches(show_page: Any) -> None:
 # ---- causes and consequences ---------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None:
     builder, sent = relay()
     screen = show_page(builder.trace)
@@ -252,6 +257,7 @@ def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None
     assert screen.js("view.cursor.atMs") == 30, "the cursor goes to the chosen event"
 
 
+@pytest.mark.long
 def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -281,6 +287,7 @@ def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
     assert (total, start) == (wanted, before), "what went is in the new beginning"
 
 
+@pytest.mark.long
 def test_a_search_includes_events_that_arrive_later(show_page: Any, builder: TraceBuilder) -> None:
     screen = show_page(builder.trace, live=True)
     screen.page.get_by_role("searchbox", name="search events").fill("kind:send")
@@ -293,6 +300,7 @@ def test_a_search_includes_events_that_arrive_later(show_page: Any, builder: Tra
 # ---- narrow views --------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_narrow_view_has_no_clipped_or_overlapping_text(show_page: Any) -> None:
     """As at 200 % zoom, and then with JupyterLab's file browser open."""
     builder = TraceBuilder(clients=("c1",))
@@ -369,6 +377,7 @@ def test_real_servers_cannot_be_paused_and_their_past_can_only_be_viewed(show_pa
     assert screen.sent == [{"do": "kill", "node": "n1"}]
 
 
+@pytest.mark.long
 def test_the_cursor_never_stops_in_the_middle_of_a_step(show_page, builder):
     step = builder.at(10).deliver(builder.send("n2", "n1", Hello()))
     builder.drop(builder.add("n1", "send", step, dst="n3", msg=Hello(), delay_ms=None), "blocked")

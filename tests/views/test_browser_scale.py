@@ -17,6 +17,7 @@ def chatter(count, delay_ms, gap_ms, start_ms=0.0):
     return builder.trace
 
 
+@pytest.mark.extra(except_for=["tiny delay"])
 @pytest.mark.parametrize(
     ("delay_ms", "gap_ms", "start_ms", "live"),
     [
@@ -71,6 +72,7 @@ class Counter(Node):
         return [draw.Value("ticks", self.ticks)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("frame_ms", [16, pytest.param(200, marks=pytest.mark.long)])
 def test_figures_that_change_in_every_frame_are_not_animated(show_page, frame_ms):
     cluster = Cluster([Counter("n1"), Counter("n2")], engine="sim")

@@ -46,6 +46,7 @@ def a_vote() -> tuple[TraceBuilder, int]:
 # ---- events --------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
     builder, got = a_vote()
     screen = show_page(builder.trace)
@@ -80,6 +81,7 @@ def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
     )
 
 
+@pytest.mark.long
 def test_a_pending_operation_lasts_while_a_reply_is_still_possible(show_page: Any) -> None:
     """A client hears nothing more of what was broken off, but of each of several at once."""
     builder = TraceBuilder(clients=("c1", "c2"))
@@ -162,6 +164,7 @@ def test_the_last_events_label_is_on_its_left_and_overlaps_no_others(show_page: 
     assert not any(word and word.startswith(("nearly", "a → b")) for word in words)
 
 
+@pytest.mark.long
 def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
     screen = show_page(raft_run_with_faults())
     span = screen.js("view.spaceTime.span")
@@ -205,6 +208,7 @@ def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
 # ---- files ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_visible_window_is_saved_as_svg(show_page: Any) -> None:
     builder = sample_run()
     builder.at(61).add("n1", "note", name=HOSTILE, data=None)

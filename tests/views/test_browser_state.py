@@ -113,6 +113,7 @@ def moment(screen: Screen, trace: Trace, number: int) -> None:
     screen.wait(300)
 
 
+@pytest.mark.long
 def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     show_state: Open, run: Trace
 ) -> None:
@@ -152,6 +153,7 @@ def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     expect(cell(screen, "a", "name")).not_to_have_attribute("data-differs", "")
 
 
+@pytest.mark.long
 def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     show_state: Open, run: Trace
 ) -> None:
@@ -195,6 +197,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     expect(later.page.locator(".cl-log td[data-changed]")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Open) -> None:
     lines = [Write(number % 9, f"{HOSTILE}{number}") for number in range(300)]
     trace = written(*lines)
@@ -214,6 +217,7 @@ def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Op
     expect(screen.page.locator("img")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_long_values_that_start_alike_still_look_different(show_state: Open) -> None:
     trace = Trace(servers=["a", "b"])
     trace.nodes = tuple(LogNode(name) for name in "ab")
@@ -238,6 +242,7 @@ def answer(screen: Screen, values: FieldHistory) -> list[dict[str, Any]]:
     return requests
 
 
+@pytest.mark.long
 def test_values_are_requested_when_the_panel_opens_and_then_continuously(show_state: Open) -> None:
     cluster = Simulation([LogNode("a"), Sender("t", to=("a",))], seed=1)
     values = FieldHistory(cluster.trace)

@@ -29,6 +29,7 @@ def items(screen: Screen) -> list[str]:
     return list(screen.page.get_by_role("menuitem").all_inner_texts())
 
 
+@pytest.mark.long
 def test_the_node_menu_offers_every_node_fault(show_page: Any) -> None:
     screen = show_page(sample_run().trace, live=True)
     menu, item = screen.page.get_by_role("menu"), screen.page.get_by_role("menuitem")
@@ -70,6 +71,7 @@ def test_the_node_menu_offers_every_node_fault(show_page: Any) -> None:
     assert screen.sent == [{"do": "link", "src": "n3", "dst": "n1", "block": True}]
 
 
+@pytest.mark.long
 def test_links_and_messages_can_be_selected_with_the_mouse(show_page: Any) -> None:
     builder = sample_run()
     builder.add(None, "link", **Link("n1", "n3", delay_ms=(200, 400)).data())
@@ -99,6 +101,7 @@ def test_links_and_messages_can_be_selected_with_the_mouse(show_page: Any) -> No
     assert screen.sent == [{"do": "drop", "message": sent}, {"do": "release", "message": sent}]
 
 
+@pytest.mark.long
 def test_messages_can_be_selected_by_keyboard_and_their_outcome_is_announced(
     show_page: Any, builder: TraceBuilder
 ) -> None:
@@ -125,6 +128,7 @@ def test_messages_can_be_selected_by_keyboard_and_their_outcome_is_announced(
     assert items(screen) == ["Release", "Drop", "Duplicate"]
 
 
+@pytest.mark.long
 def test_link_fault_labels_are_beside_the_link_and_never_truncated(show_page: Any) -> None:
     builder = TraceBuilder(["bank"], ["shop"])
     for src, dst in (("shop", "bank"), ("bank", "shop")):
@@ -148,6 +152,7 @@ def test_link_fault_labels_are_beside_the_link_and_never_truncated(show_page: An
             assert abs(x * dy - y * dx) / math.hypot(dx, dy) > 10, "no message runs through it"
 
 
+@pytest.mark.long
 def test_dragging_a_line_across_the_view_creates_a_partition(show_page: Any) -> None:
     screen = show_page(sample_run().trace, live=True)
     places = screen.js("Object.fromEntries(view.stage.places)")
@@ -196,6 +201,7 @@ def test_nodes_and_partition_lines_match_the_python_layouts(show_page: Any) -> N
             assert point == pytest.approx(place, abs=0.5)
 
 
+@pytest.mark.long
 def test_regions_are_boxes_with_escaped_names_and_room_for_labels(show_page: Any) -> None:
     builder = TraceBuilder(["n1", "n2"])
     for name in ("n1", "n2"):

@@ -317,6 +317,7 @@ def scatter() -> Iterator[Case]:
 # --- tests ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", CASES)
 def test_every_number_in_a_summary_is_true(name: str) -> None:
     checked = [*CASES[name]()]

@@ -115,6 +115,7 @@ def test_a_fault_is_a_band_for_as_long_as_it_lasts() -> None:
 # --- charts ---
 
 
+@pytest.mark.long
 def test_every_completed_operation_is_a_point(trace: Trace) -> None:
     figure = charts.operations(trace)
     points = sorted((x, y) for line in figure.data for x, y in zip(line.x, line.y, strict=True))

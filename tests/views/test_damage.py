@@ -112,6 +112,7 @@ def compare_with_checkers(name: str, seeds: range) -> None:
     assert found == expected
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", SYSTEMS)
 def test_the_marks_agree_with_the_checkers(name: str) -> None:
     compare_with_checkers(name, range(2))
@@ -123,6 +124,7 @@ def test_the_marks_agree_with_the_checkers_on_many_seeds(name: str) -> None:
     compare_with_checkers(name, range(2, 22))
 
 
+@pytest.mark.extra(except_for=["payments"])
 @pytest.mark.long
 @pytest.mark.parametrize(
     "name",
@@ -356,6 +358,7 @@ def test_the_counts_follow_the_cursor_and_lead_to_the_moment(show_page) -> None:
     assert screen.page.locator(".cl-damage").is_hidden()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_status_line_keeps_no_count_that_the_run_has_outgrown(show_page) -> None:
     screen = show_page(damaged().trace, unfold=[], start="play")

@@ -75,6 +75,7 @@ def test_the_static_view_draws_only_lost_tickets_in_red(scene):
     assert "ticket lost" in static_texts(scene().trace)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 @pytest.mark.parametrize("size", [SIDE_PANEL, (590, 240)], ids=["side panel", "with State open"])
 @pytest.mark.parametrize("scene", [failover, oversold])
@@ -155,6 +156,7 @@ def test_a_counterexample_shows_a_leader_that_has_since_stepped_down(builder, on
     assert (finding["former_leaders"], finding["state"]) == (["n1"], {"n1": {"earlier": "leader"}})
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_status_line_drops_an_epoch_that_the_node_has_left(show_page, builder):
     builder.set_state("n1", "leader", 1)
@@ -172,6 +174,7 @@ def test_the_status_line_drops_an_epoch_that_the_node_has_left(show_page, builde
     assert screen.status == "", "it also drops a role that the node has left"
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_lying_disk_is_offered_only_with_the_other_advanced_tools(show_page, builder):
     for unfold in ([], ["tools"]):
@@ -188,6 +191,7 @@ def test_static_logs_line_up_although_only_a_candidate_has_a_tally():
 # --- charts ---
 
 
+@pytest.mark.long
 def test_availability_draws_lost_tickets_apart_from_the_others():
     chart = charts.availability(failover().trace)
     kept, lost = chart.data
@@ -197,6 +201,7 @@ def test_availability_draws_lost_tickets_apart_from_the_others():
     assert f"{count} tickets lost" in chart.layout.meta["says"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("window", "duration"),
     [

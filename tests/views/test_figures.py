@@ -103,6 +103,7 @@ def boxes(screen, selector):
     return screen.js(script, selector)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_logs_line_up_and_follow_the_player(show_page):
     screen = show_page(scenes.raft(), reduced_motion="reduce")
@@ -116,6 +117,7 @@ def test_logs_line_up_and_follow_the_player(show_page):
     assert boxes(screen, ".cl-is-solid") == []
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_only_the_current_arrows_are_drawn_and_roles_look_different(show_page):
     cluster = Simulation([Pointer(a, successor=b) for a, b in ("ab", "bc", "ca")])
@@ -152,6 +154,7 @@ def test_a_stream_shows_the_records_on_both_sides_of_its_offset(show_page):
     assert "offset 30, lag 70, read by w1" in screen.node("broker").get_attribute("aria-label")
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_primary_has_a_crown_and_an_api_server_has_none(show_page):
     assert show_page(scenes.split_brain()).page.locator(".cl-crown:visible").count() == 2
@@ -165,6 +168,7 @@ def test_markup_in_a_figure_stays_text(show_page):
     assert screen.page.locator(".cl-stage b").count() == 0
 
 
+@pytest.mark.extra(except_for=["lease"])
 @pytest.mark.browser
 @pytest.mark.parametrize("scene", [scenes.raft, scenes.kubernetes, scenes.all_reduce, scenes.lease])
 def test_figures_stay_inside_the_view_at_any_width(show_page, scene):

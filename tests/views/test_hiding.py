@@ -43,6 +43,7 @@ def shown_text(tab):
     return text.replace("logs with entry 7", "acks for entry 7")
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_browser_leaves_out_the_same_details(chromium):
     checker, message = SceneChecker(chromium), replay_message(scenes.raft(), chapters=())

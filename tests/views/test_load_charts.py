@@ -26,6 +26,7 @@ def runs() -> dict[str, Trace]:
     return found
 
 
+@pytest.mark.long
 def test_two_runs_are_on_the_same_axes(runs: dict[str, Trace]) -> None:
     goodput = charts.goodput(runs, within_ms=200)
     assert len(goodput.data) == 6

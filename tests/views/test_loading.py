@@ -119,6 +119,7 @@ def check_against_one_pass(trace, every):
     return changes
 
 
+@pytest.mark.extra(except_for=["raft", "swim", "from a file"])
 @pytest.mark.parametrize("name", RUNS)
 def test_the_state_table_is_the_same_from_a_checkpoint(name):
     changes = check_against_one_pass(trace_of(name), len(trace_of(name)) // 23)
@@ -127,7 +128,7 @@ def test_the_state_table_is_the_same_from_a_checkpoint(name):
         assert [c.state for c in changes if c.node == "ledger"][-1] == "disk"
 
 
-@pytest.mark.thorough
+@pytest.mark.extra(release_only=True)
 @pytest.mark.parametrize("name", RUNS)
 def test_the_state_table_is_the_same_at_every_event(name):
     check_against_one_pass(trace_of(name), 1)
@@ -172,6 +173,7 @@ class Kernel:
         return past, records, figures
 
 
+@pytest.mark.extra(except_for=["raft", "diverging"])
 @pytest.mark.parametrize("name", RUNS)
 def test_the_batches_add_up_to_the_whole_run_without_a_thread(name, monkeypatch):
     trace = trace_of(name)

@@ -49,6 +49,7 @@ def stuck_entry(trace):
     return index, old["cells"][index - old["first"]][1].removeprefix("cart=")
 
 
+@pytest.mark.long
 @pytest.mark.browser
 @pytest.mark.parametrize("size", [SIDE_PANEL, WIDE_CELL])
 def test_a_stuck_entry_stays_in_view_above_the_entry_that_replaces_it(view, size):
@@ -96,6 +97,7 @@ def test_each_follower_has_the_indexes_that_its_leader_keeps(view):
     assert len(static(trace).findall(".//*[@class='log']/*[@class='next']")) == 4
 
 
+@pytest.mark.long
 @pytest.mark.browser
 @pytest.mark.parametrize("size", [SIDE_PANEL, WIDE_CELL])
 def test_an_overwritten_entry_is_still_legible(view, size):

@@ -139,6 +139,7 @@ NEAREST_TO_CRASHED = """() => {
 }"""
 
 
+@pytest.mark.long
 def test_it_is_clear_which_node_has_crashed(checker: SceneChecker) -> None:
     for crashed in ("n1", "n2", "n3", "n4", "n5"):
         cluster = scenes.simulate(Raft.group(5))
@@ -177,6 +178,7 @@ def test_hiding_the_details_leaves_one_way_to_partition(checker: SceneChecker) -
         assert buttons == ["Partition", *more, "Heal"]
 
 
+@pytest.mark.long
 def test_a_partitioned_shop_shows_each_sides_seats_and_one_count(checker: SceneChecker) -> None:
     offices = two_offices(["n1"], ["n5"], operations=1000)
     trace = run(AvailableShop.group(5), *offices, isolated=("west", "n1", "n2"), ms=2000)
@@ -198,6 +200,7 @@ def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any)
     assert any("is cut short" in text for text in checker.look()[1])
 
 
+@pytest.mark.extra(except_for=[".clusterlab"])
 @pytest.mark.parametrize(
     ("style", "problem"),
     [

@@ -20,6 +20,7 @@ def texts(screen, selector):
     return screen.page.locator(selector).all_text_contents()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_seats_agree_with_the_customers_history_and_the_servers_data(show_page):
     cluster = scenes.oversold()
@@ -94,6 +95,7 @@ def test_a_message_to_a_crashed_process_does_not_delay_the_events_after_it(show_
         assert screen.js("view.cursor.seq") == end_of_step(builder.trace, seq) - 1 == last
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_details_adds_the_legend_and_the_other_buttons_and_is_remembered(show_page):
     screen = show_page(sample_run().trace, live=True, unfold=[])
@@ -122,6 +124,7 @@ def test_after_one_partition_line_a_click_kills_again(show_page, builder):
     assert [command["do"] for command in screen.sent] == ["partition", "kill"]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_partition_says_what_to_do_and_takes_clicks_or_keys(show_page, builder):
     screen = show_page(builder.trace, live=True, unfold=[])

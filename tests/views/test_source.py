@@ -80,6 +80,7 @@ def on_ray(builder, hidden=None):
     return message if hidden is None else hidden.message(message)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_node_shows_the_pid_that_it_had_at_the_moment_on_display(show_page, builder):
     builder.at(10).set_state("n1", "leader")
@@ -120,6 +121,7 @@ def test_pids_are_a_detail_that_can_be_revealed(show_page, builder):
     assert "PID 4211" in screen.page.locator(".cl-tags").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_replays_and_games_have_the_header_too(show_page):
     game = be_the_network(Raft.group(3))

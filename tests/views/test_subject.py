@@ -32,6 +32,7 @@ def is_subject_after(displayed, monkeypatch, tmp_path):
     InteractiveShell.clear_instance()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "code",
     [

@@ -311,6 +311,7 @@ def open_view(chromium, run, view=TrafficView, **options):
     return page, asked, errors
 
 
+@pytest.mark.extra(except_for=["dark-reduce"])
 @pytest.mark.browser
 @pytest.mark.long
 @pytest.mark.parametrize(("scheme", "motion"), [("light", "no-preference"), ("dark", "reduce")])

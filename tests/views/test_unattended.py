@@ -161,6 +161,7 @@ def test_the_view_says_why_it_shows_less(show_page) -> None:
     assert screen.button("go-on").count() == 0
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_view_that_is_scrolled_away_rarely_draws_and_tells_the_kernel(show_page) -> None:
     screen = show_page(sample_run().trace, live=True)
@@ -177,6 +178,7 @@ def test_a_view_that_is_scrolled_away_rarely_draws_and_tells_the_kernel(show_pag
         assert (ready["do"], ready.get("unseen", False)) == ("ready", not in_sight)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_messages_do_not_pile_up_for_a_closed_diagram(show_page) -> None:
     builder = TraceBuilder()

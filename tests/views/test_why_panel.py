@@ -23,6 +23,7 @@ def relay(screen, view):
     return [request for request in requests if request["do"] != "why"]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
     trace = stale_candidate(Mine)
@@ -71,6 +72,7 @@ def test_clicks_ask_instead_of_killing_and_values_lead_back(show_page):
         assert all("from" not in command for command in screen.sent), "nothing is rewound"
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_red_seat_and_a_crown_ask_and_a_cause_shows_its_moment(show_page):
     view = show(trace := split_brain().trace)
@@ -106,6 +108,7 @@ def test_the_end_of_a_story_with_damage_offers_the_damage(show_page):
     assert "sold twice" in screen.page.locator(".cl-why").inner_text()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_saved_answer_follows_the_chapter(show_page):
     view = show(trace := paused_primary().trace)
@@ -148,6 +151,7 @@ class CarelessAcceptor(Acceptor):
             self.broadcast(Accepted(m.ballot, m.value), self.learners)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "answer", "cause"),
     [

@@ -83,6 +83,7 @@ def test_a_lab_page_has_the_runs_but_none_of_the_answers(project):
     assert "run/lab/index.html?path=my-labs/14_short/14_short.ipynb" in page
 
 
+@pytest.mark.long
 def test_the_course_map_has_a_title_prerequisites_and_a_run_link_for_every_lab(sources):
     rows = sorted(re.findall(r"^\| \[.*", sources["course.md"], re.MULTILINE))
     for lab, row in zip(lab_pages.labs([]), rows, strict=True):
@@ -91,6 +92,7 @@ def test_the_course_map_has_a_title_prerequisites_and_a_run_link_for_every_lab(s
         assert lab.stem.startswith("00") or re.search(r"\blabs? \d\d", row.lower().split(")", 1)[1])
 
 
+@pytest.mark.long
 def test_every_page_is_in_the_sidebar_once(places):
     parts = sidebar.sidebar().values()
     listed = [name for groups in parts for group in groups.values() for name in group]
@@ -103,6 +105,7 @@ def test_a_page_that_the_index_omits_fails_the_build():
         sidebar.toctree(["tutorial", "forgotten"])
 
 
+@pytest.mark.long
 def test_the_entrances_lead_to_pages(places):
     pages = {entrance.page.removesuffix(".html") for entrance in (LEARN, TEACH)}
     assert pages <= places
@@ -155,7 +158,7 @@ def test_links_between_files_become_links_between_pages(on_github, on_site):
     assert relink(on_github) == on_site
 
 
-@pytest.mark.every_case
+@pytest.mark.long
 @pytest.mark.parametrize("module", PUBLIC_MODULES)
 def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
     page = sources[f"api/{module}.rst"]

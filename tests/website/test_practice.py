@@ -186,6 +186,7 @@ def typed(part, answer):
     return " ".join(answer)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_problem_gets_the_feedback_of_the_api(visit, kind):
     visitor, api = visit(f"problem/{kind}"), Session([kind], seed=SEED, edition=EDITION)

@@ -139,6 +139,7 @@ def test_an_unknown_or_ambiguous_lab_name_gives_a_clear_error(project, name, mes
         my_labs.copy_lab(name)
 
 
+@pytest.mark.long
 def test_a_busy_or_invalid_port_gives_a_clear_error(project):
     copy = my_labs.copy_lab("00")
     with socket.create_server(("127.0.0.1", 0)) as other:

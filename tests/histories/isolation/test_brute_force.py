@@ -173,6 +173,8 @@ def compare(seed, write, generate=random_history, levels=LEVELS):
             assert len(set(befores)) == len(befores)
 
 
+@pytest.mark.long
+@pytest.mark.extra(except_for=["w"])
 @pytest.mark.parametrize("write", ["append", "w"])
 @settings(max_examples=5_000 if THOROUGH else 150, derandomize=True, deadline=None)
 @given(seed=st.integers(0, 2**32))
@@ -180,12 +182,14 @@ def test_the_verdict_equals_that_of_a_brute_force_search(write, seed):
     compare(seed, write)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("write", ["append", "w"])
 def test_an_unknown_outcome_violates_a_level_only_if_both_outcomes_do(write):
     for seed in range(20_000 if THOROUGH else 400):
         compare(seed, write, interleaved_history, ["read-uncommitted", "read-committed"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("write", ["append", "w"])
 def test_the_budget_for_short_cycles_does_not_affect_the_verdict(write, monkeypatch):
     monkeypatch.setattr(cycles, "MAX_STEPS", -1)

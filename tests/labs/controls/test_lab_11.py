@@ -65,11 +65,15 @@ def test_the_lab_has_the_text_that_is_checked():
     assert [words for words in page11.PASSAGES if words not in text_of("11", "markdown")] == []
 
 
-@pytest.mark.parametrize("seeds", [10, pytest.param(200, marks=pytest.mark.thorough)])
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "seeds", [10, pytest.param(200, marks=pytest.mark.extra(release_only=True))]
+)
 def test_abd_is_linearizable_as_written(seeds):
     fuzz_model(page11.model(), range(seeds)).require()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "model",
     [
@@ -77,7 +81,9 @@ def test_abd_is_linearizable_as_written(seeds):
         pytest.param(page11.model(page11.ForgetsVersion), id="no-disk"),
         pytest.param(page11.model(retries=True), id="retries"),
         pytest.param(
-            page11.model(page11.SkipsWriteBack), id="no-write-back", marks=pytest.mark.thorough
+            page11.model(page11.SkipsWriteBack),
+            id="no-write-back",
+            marks=pytest.mark.extra(release_only=True),
         ),
     ],
 )

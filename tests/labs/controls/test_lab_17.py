@@ -102,7 +102,9 @@ def test_the_lease_is_safe_as_written_and_needs_every_rule():
     [
         ("joint", [(0,)], 2),
         ("one at a time", [(0,)], 2),
-        pytest.param("own term", [(0, 1, 2), (1, 2, 3)], 3, marks=pytest.mark.thorough),
+        pytest.param(
+            "own term", [(0, 1, 2), (1, 2, 3)], 3, marks=pytest.mark.extra(release_only=True)
+        ),
     ],
 )
 def test_membership_changes_are_safe_as_written_and_need_each_rule(rule, targets, terms):

@@ -69,6 +69,7 @@ def lab_at(text):
     return lab
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("puzzle", "without_its_rule"),
     [("stale_install", ObeysDuplicates), ("move_back", ObeysOutdated)],

@@ -66,7 +66,6 @@ def results(game, customer):
 # --- isolation ---
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("puzzle", WINNABLE_AT)
 def test_the_table_of_levels_holds_in_every_order(puzzle, level):

@@ -87,7 +87,6 @@ def test_the_lab_states_the_rules_that_are_checked():
 
 
 @pytest.mark.long
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "meta", [page27.Meta, page27.ReusesNumbers, page27.GoesOnWithoutConfirmation]
 )

@@ -85,7 +85,7 @@ def test_the_first_deadline_stops_the_order_at_the_second(monkeypatch):
     assert attack().reached
 
 
-@pytest.mark.parametrize("length", [2, pytest.param(5, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("length", [2, pytest.param(5, marks=pytest.mark.extra(release_only=True))])
 @pytest.mark.parametrize("deadlines", [1, 2])
 def test_only_a_late_order_against_one_deadline_wins(deadlines, length):
     wins = []

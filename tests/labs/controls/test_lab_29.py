@@ -57,7 +57,9 @@ def test_with_batching_the_late_request_gets_the_new_value():
     assert not game.reached
 
 
-@pytest.mark.parametrize("games", [10, pytest.param(300, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize(
+    "games", [10, pytest.param(300, marks=pytest.mark.extra(release_only=True))]
+)
 def test_random_deliveries_and_duplicates_never_beat_batching(games):
     game = run_cells("29", "class Batching").game
     for seed in range(games):

@@ -35,6 +35,7 @@ def test_zoe_keeps_her_seat_only_because_the_logs_are_on_disk(server, owner):
     assert lab.printed.split()[-1] == owner
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("server", "sells"), [(Raft, False), (CommitsAlone, True)])
 def test_the_isolated_leader_issues_no_ticket_only_because_it_needs_a_majority(server, sells):
     lab = open_shop(server)

@@ -50,6 +50,7 @@ def test_a_store_on_pyro_is_linearizable():
     assert run_seed(model, seed=0).operations["ok"] > 10
 
 
+@pytest.mark.extra(except_for=["swim"])
 @pytest.mark.parametrize(("name", "script", "error", "line"), FINDINGS, ids=["kademlia", "swim"])
 def test_the_fuzzer_finds_the_error_that_real_sockets_show(name, script, error, line):
     report = fuzz_model(adapter(name).MODEL, range(30), until_violation=True)
