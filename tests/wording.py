@@ -123,24 +123,10 @@ def _python(source: str) -> Iterator[str]:
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
         if token.type == tokenize.COMMENT:
             yield token.string
-    nodes = list(ast.walk(ast.parse(source)))
-    hidden = {key for node in nodes for key in _labeled_keys(node)}
-    for node in nodes:
-        if (
-            isinstance(node, ast.Constant)
-            and isinstance(node.value, str)
-            and node.value not in hidden
-        ):
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Constant) and isinstance(node.value, str):
             # Skip doctests, and the argument names in an `Args:` section.
             yield re.sub(r"(?m)^\s*(?:>>>|\.\.\.) .*$|^ +\w+:(?= )", "", node.value)
-
-
-def _labeled_keys(node: ast.AST) -> list[object]:
-    """Return the keys of an experiment's `labels`. Readers see the labels, not the stored keys."""
-    match node:
-        case ast.Assign([ast.Name("labels" | "LABELS")], ast.Dict(keys)):
-            return [key.value for key in keys if isinstance(key, ast.Constant)]
-    return []
 
 
 def _strings(value: Any) -> Iterator[str]:

@@ -20,7 +20,6 @@ from itertools import zip_longest
 from random import Random
 from typing import Any, TypeAlias
 
-from clusterlab._compat.content_names import NEW_EXPERIMENT_NAMES, NEW_ROW_NAMES
 from clusterlab.check.search.report import Report
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
@@ -31,7 +30,6 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Schedule
-from clusterlab.core.naming.aliases import DictWithAliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
@@ -82,10 +80,10 @@ class Check(Result):
         return (self.name,)
 
 
-def _in_part(label: str, check: Check) -> Check:
+def _in_part(part: str, check: Check) -> Check:
     """Return a check that says which part of a comparison it belongs to."""
-    run_error = f"{label}: {check.run_error}" if check.run_error else ""
-    return replace(check, name=f"{label}: {check.name}", run_error=run_error)
+    run_error = f"{part}: {check.run_error}" if check.run_error else ""
+    return replace(check, name=f"{part}: {check.name}", run_error=run_error)
 
 
 @dataclass
@@ -108,11 +106,6 @@ class Outcome(Result):
     """In a comparison, the trace of each part, keyed by the part's name."""
     counterexample: Report | None = field(default=None, repr=False)
     """The model checker's report on the first violation. `trace` is the run that leads to it."""
-    labels: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """The labels that `table` displays for the keys of `figures`. See `Experiment.labels`."""
-
-    def __post_init__(self) -> None:
-        self.figures = self._with_old_name(dict(self.figures))
 
     @property
     def ok(self) -> bool:
@@ -136,15 +129,7 @@ class Outcome(Result):
     @property
     def table(self) -> Table:
         """The metrics as a table, with one row per cluster."""
-        table = Table(self.figures, self.labels)
-        table.rows = self._with_old_name(table.rows)
-        return table
-
-    def _with_old_name(self, rows: dict[str, Any]) -> dict[str, Any]:
-        """Let old names find a row that was renamed, or that is named after the experiment."""
-        new_names = (NEW_EXPERIMENT_NAMES | NEW_ROW_NAMES).items()
-        old_names = {old: new for old, new in new_names if new in rows and old not in rows}
-        return DictWithAliases(rows, old_names) if old_names else rows
+        return Table(self.figures)
 
     @property
     def findings(self) -> str:
@@ -242,12 +227,6 @@ class Experiment(KeepsOwnNames, ABC):
 
     If so, the trace is recorded so that charts can use it.
     """
-    labels: Mapping[str, str] = {}
-    """Display labels for the table. A label can replace a metric key, a part name or a value.
-
-    Recordings and other programs depend on the keys, so add a label here instead of renaming a key.
-    A comparison also uses the labels of its parts.
-    """
 
     def __init_subclass__(cls) -> None:
         """Load the subclass's question from `questions.toml`, unless the subclass defines one.
@@ -339,9 +318,7 @@ class Experiment(KeepsOwnNames, ABC):
         engine = engine or self.engine or "sim"
         if engine == CHECKER:
             return self._search(say, node, options.get("further_s", 0.0))
-        outcome = self.execute(engine, seed, say, **options)
-        outcome.labels = {**outcome.labels, **self.labels}
-        return outcome
+        return self.execute(engine, seed, say, **options)
 
     def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         """Run the script on one cluster. Override this to use several clusters or no cluster."""
@@ -451,16 +428,13 @@ class Comparison(Experiment):
         figures: dict[str, Metrics] = {}
         traces: dict[str, Trace] = {}
         duration_ms, completed = 0.0, True
-        labels: dict[str, str] = {}
         for part in self.runs:
-            labels |= {**part.labels, **self.labels}
-            label = labels.get(part.name, part.name)
-            say(f"{label}:")
+            say(f"{part.name}:")
             outcome = part.run(
                 engine=engine, seed=seed, say=lambda text: say(f"  {text}"), **options
             )
             completed &= all(check.name != RUN_COMPLETED for check in outcome.checks)
-            checks += [_in_part(label, check) for check in outcome.checks]
+            checks += [_in_part(part.name, check) for check in outcome.checks]
             fired.update(outcome.fired)
             operations.update(outcome.operations)
             figures |= outcome.figures
@@ -470,17 +444,7 @@ class Comparison(Experiment):
             checks += self.compare()
         rows = self.rows(figures) if completed else figures
         counts = (dict(fired), dict(operations), duration_ms)
-        return Outcome(
-            self.name,
-            engine,
-            seed,
-            checks,
-            *counts,
-            outcome.trace,
-            rows,
-            traces=traces,
-            labels=labels,
-        )
+        return Outcome(self.name, engine, seed, checks, *counts, outcome.trace, rows, traces=traces)
 
     def nodes(self) -> list[Node]:
         """Create the first part's servers."""

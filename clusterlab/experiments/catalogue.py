@@ -157,11 +157,9 @@ def _run(
 
         run_again = partial(experiment.run, seed=seed, say=say)
         callbacks = [option for option, value in options.items() if callable(value)]
-        outcome = run_or_load_recording(
+        return run_or_load_recording(
             experiment.name, run_again, say, engine or default_engine(), callbacks
         )
-        outcome.labels = {**outcome.labels, **experiment.labels}  # recordings store only the keys
-        return outcome
     return on_engine(
         engine or experiment.engine,
         lambda chosen: copy(experiment).run(engine=chosen, seed=seed, say=say, node=node),
@@ -170,7 +168,4 @@ def _run(
 
 def compare(*outcomes: Outcome) -> Table:
     """Combine the metrics of several outcomes into one table."""
-    return Table(
-        {name: row for outcome in outcomes for name, row in outcome.figures.items()},
-        {key: label for outcome in outcomes for key, label in outcome.labels.items()},
-    )
+    return Table({name: row for outcome in outcomes for name, row in outcome.figures.items()})

@@ -43,8 +43,6 @@ QUERY_INTERVAL_S = 1.0
 """The minimum interval between queries to the controller. Each query spawns two processes."""
 COLUMNS = {"JobID": 12, "State": 16, "RestartCnt": 10, "Reason": 40, "NodeList": 200}
 """The job fields to request from `squeue`, and the column width for each."""
-LABELS = {"begun anew": "requeues", "waits for": "reason"}
-"""The column headings in the table of jobs."""
 FINAL_STATES = ("COMPLETED", "FAILED", "CANCELLED", "TIMEOUT")
 CONF = """\
 ClusterName=lab
@@ -291,11 +289,10 @@ class SlurmCluster(ServerCluster):
                     {
                         f"job {number}": {
                             "state": state, "machines": " ".join(_names(nodes)),
-                            "begun anew": int(restarts), "waits for": "" if why == "None" else why,
+                            "requeues": int(restarts), "reason": "" if why == "None" else why,
                         }
                         for number, state, restarts, why, nodes in rows
-                    },
-                    LABELS,
+                    }
                 )  # fmt: skip
                 lines = self.ask("sinfo", "--noheader", "--Node", "--format=%N %T").splitlines()
                 states = dict(line.split()[:2] for line in lines)

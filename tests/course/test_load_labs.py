@@ -168,7 +168,7 @@ def test_five_nodes_send_a_hundred_heartbeats_per_second():
         return HeartbeatDetector.group(5, heartbeat_ms=200, timeout_ms=1_000)
 
     outcome = MessageCountRun("five", five, ms=500, record=True).run()
-    assert outcome.figures["five"] == {"messages a second": 100, "by each member": 20}
+    assert outcome.figures["five"] == {"messages/s": 100, "messages/s per member": 20}
 
 
 def test_an_unfinished_detector_has_no_detection_time():
@@ -177,7 +177,7 @@ def test_an_unfinished_detector_has_no_detection_time():
             pass
 
     outcome = DetectionRun("mine", lambda: Blind.group(3), ms=100, crashes=1).run()
-    assert outcome.figures["mine"]["a death is found after, ms"] is None
+    assert outcome.figures["mine"]["detection time (ms)"] is None
 
 
 RIGHT = {name: truth for name, (_, truth, _) in SCENARIOS.items()}

@@ -188,7 +188,7 @@ def test_each_merge_law_has_a_counterexample(law, seen):
 def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
     sets = run_experiment("tombstones", engine="sim", repetitions=times, quiet=True)
     kept = {name: row["entries kept"] for name, row in sets.table.rows.items()}
-    assert kept == {"tombstones": 2 * times + 1, "a vector": 2}
+    assert kept == {"tombstones": 2 * times + 1, "version vector": 2}
     assert questions()["13/tombstones"].seen(sets) == seen
 
 
@@ -204,8 +204,8 @@ def test_escrow_rejects_some_sales_and_never_oversells(west, east, left, sent_aw
         assert sale.ok
         assert questions()["13/tickets"].seen(sale) == {-2: 1}.get(left[0])
         whole, divided = sale.table.rows.values()
-        assert (whole["left"], divided["left"]) == left
-        assert (whole["sent away"], divided["sent away"]) == (0, sent_away)
+        assert (whole["remaining"], divided["remaining"]) == left
+        assert (whole["turned away"], divided["turned away"]) == (0, sent_away)
 
 
 SEEDS = range(scaled(20))

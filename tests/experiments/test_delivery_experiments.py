@@ -10,8 +10,8 @@ def test_ordering_is_slower_with_message_loss_but_not_with_duplicates() -> None:
     def last_s(**link: float) -> tuple[float, float]:
         link = {"loss": 0.0, "duplicate": 0.0, "reorder": 0.0, **link}
         rows = DeliveryStrategies(**link).run().table.rows  # type: ignore[arg-type]
-        numbers, order = rows["retry with numbers"], rows["numbers and order"]
-        column = "until all were told, s"
+        numbers, order = rows["retry with keys"], rows["keys and ordering"]
+        column = "total time (s)"
         return float(numbers[column] or 0), float(order[column] or 0)
 
     for without in (last_s(), last_s(duplicate=0.5)):
@@ -22,5 +22,5 @@ def test_ordering_is_slower_with_message_loss_but_not_with_duplicates() -> None:
 
 def test_a_longer_timeout_helps_only_with_a_delayed_message() -> None:
     rows = DeliveryTimeout(timeout_ms=1_000).run().table.rows
-    heard = [row["the shop heard"] for row in rows.values()]
-    assert heard == ["nothing", "nothing", "an answer"]
+    heard = [row["reply to the shop"] for row in rows.values()]
+    assert heard == ["none", "none", "received"]

@@ -263,7 +263,7 @@ def lab_12(lab):
     votes = [lab.game.state(voter)["vote"] for voter in ("n1", "n2", "n3")]
     lab.says("the seat can't be sold until n3 comes back", votes == ["Ada", "Bob", None])
     lab.run_through("cap-comparison")
-    rows = lab.comparison.displayed().rows
+    rows = lab.comparison.rows
     served = {name for name, row in rows.items() if row["minority availability (%)"]}
     losing = {name for name, row in rows.items() if row["lost updates"]}
     lab.says("were unavailable on the minority side", served == {"sloppy", "async", "crdt"})

@@ -81,7 +81,7 @@ def test_a_plans_results_follow_from_its_distances_and_lag(
 
 @pytest.mark.parametrize("replication", ["async", "sync"])
 def test_each_region_fails_and_only_a_synchronous_primary_pauses_for_its_standby(replication):
-    table = drills.region_drill({"p": (replication, EU_FIRST, EU_FIRST)}).displayed()
+    table = drills.region_drill({"p": (replication, EU_FIRST, EU_FIRST)})
     result = {name: row["p"] for name, row in table.rows.items()}
     assert result["us fails, tickets lost"] == 0
     assert bool(result["eu fails, tickets lost"]) == (replication == "async")

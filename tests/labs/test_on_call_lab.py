@@ -139,7 +139,7 @@ def test_the_main_path_says_what_its_runs_show():
 
     assert re.search("first fires at minute 1[6-9]", lab.run_through("replay_alert").value.summary)
     lab.run_through("comparison = ")
-    rows = lab.comparison.table.displayed().rows
+    rows = lab.comparison.table.rows
     assert all(name in charts.alarms(lab.comparison.trace).summary for name in rows)
     lab.says(
         "every backup and misses every outage", [*rows["high CPU"].values()][:2] == [10, "0 of 5"]

@@ -54,9 +54,9 @@ def test_pymongo_connects_to_the_address_of_the_replica_set_or_of_a_member() -> 
 def test_the_model_matches_the_real_server_in_the_cap_comparison(name: str) -> None:
     real = SYSTEMS[name].run(engine="sim").figures[name]  # a recorded run
     models = [MODELS[name].run(seed=seed).figures[name] for seed in range(5)]
-    assert real["is"] == "real"
+    assert real["type"] == "real"
     for model in models:
-        assert model["is"] == "model"
+        assert model["type"] == "model"
         more = int(str(real[SERVED])) - int(str(model[SERVED]))
         # With majority writes, a client may still wait when there is no primary to read from.
         assert more < 10

@@ -134,9 +134,10 @@ class _Demo:
     def _showing(self, part: Experiment, cluster: BaseCluster) -> Iterator[BaseCluster]:
         self._cluster = cluster
         self._shown += 1
-        label = {**part.labels, **self._experiment.labels}.get(part.name, part.name)
         is_compared = self._runs > 1
-        self._heading = f"Run {self._shown} of {self._runs}: {label}" if is_compared else "The run"
+        self._heading = (
+            f"Run {self._shown} of {self._runs}: {part.name}" if is_compared else "The run"
+        )
         if isinstance(cluster, Simulation):
             cluster.slow_motion = SlowMotion(cluster.speed)
         self._stage.set_slide(heading=self._heading)
@@ -184,9 +185,9 @@ class _Demo:
 
 def _results_html(outcome: Outcome) -> str:
     """List the checks that compare the runs. If there are none, list each run's own checks."""
-    labels = tuple(f"{outcome.labels.get(name, name)}: " for name in outcome.traces)
+    prefixes = tuple(f"{name}: " for name in outcome.traces)
     lines = outcome.findings.splitlines()
-    comparing = [line for line in lines if not line.startswith(labels)]
+    comparing = [line for line in lines if not line.startswith(prefixes)]
     items = "".join(f"<li>{escape(line)}</li>" for line in comparing or lines)
     return f"<ul>{items}</ul>"
 

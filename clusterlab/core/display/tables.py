@@ -7,8 +7,6 @@ from collections.abc import Callable, Mapping
 from html import escape
 from typing import Any, TypeAlias
 
-from clusterlab.core.naming.aliases import DictWithAliases
-
 Metric: TypeAlias = "float | int | str | bool | None"
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
 Metrics: TypeAlias = Mapping[str, Metric]
@@ -41,61 +39,17 @@ class Table:
            needs  survives
     three      2         1
     four       3         1
-
-    A row or column that has a label can be looked up by its key or by that label:
-
-    >>> table = Table({"three": {"needs": 2}}, {"three": "3 servers", "needs": "quorum"})
-    >>> table.rows["3 servers"]["quorum"], table.rows["three"]["needs"]
-    (2, 2)
     """
 
-    def __init__(
-        self, rows: Mapping[str, Metrics], labels: Mapping[str, str] | None = None
-    ) -> None:
-        self.labels = dict(labels or {})
-        """Optional display text for row names, column names and string values."""
-        self.rows: dict[str, dict[str, Metric]] = self._accepting_labels(
-            {name: self._accepting_labels(row) for name, row in rows.items()}
-        )
+    def __init__(self, rows: Mapping[str, Metrics]) -> None:
+        self.rows: dict[str, dict[str, Metric]] = {name: dict(row) for name, row in rows.items()}
         self.columns = tuple(dict.fromkeys(item for row in self.rows.values() for item in row))
-
-    def _accepting_labels(self, items: Mapping[str, Any]) -> dict[str, Any]:
-        """Return a copy in which labels work as keys, unless they are another item's key."""
-        keys_by_label: dict[str, str] = {}
-        for key in items:
-            if self.label(key) not in items:
-                keys_by_label.setdefault(self.label(key), key)
-        return DictWithAliases(items, keys_by_label) if keys_by_label else dict(items)
 
     def column(self, name: str) -> list[Metric]:
         """Return the values in one column, from top to bottom."""
-        if name not in self.columns:  # the user may have copied the label from the heading
-            name = next((key for key in self.columns if self.label(key) == name), name)
         return [row.get(name) for row in self.rows.values()]
 
-    def label(self, key: str) -> str:
-        """Return the text that is displayed for a row name, column name or string value."""
-        return self.labels.get(key, key)
-
-    def displayed(self) -> "Table":
-        """Return a copy of the table in which each key is replaced by its label.
-
-        >>> Table({"three": {"needs": 2}}, {"needs": "quorum"}).displayed().rows
-        {'three': {'quorum': 2}}
-        """
-        return Table(
-            {
-                self.label(name): {
-                    self.label(column): self.label(value) if isinstance(value, str) else value
-                    for column, value in row.items()
-                }
-                for name, row in self.rows.items()
-            }
-        )
-
     def __repr__(self) -> str:
-        if self.labels:
-            return repr(self.displayed())
         text_columns = [name for name in self.columns if self._has_long_text(name)]
         short_columns = [name for name in self.columns if name not in text_columns]
         lines = [
@@ -142,7 +96,7 @@ class Table:
         return "".join(cells)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
-        return {"text/html": self.displayed().as_html(), "text/plain": repr(self)}
+        return {"text/html": self.as_html(), "text/plain": repr(self)}
 
 
 # --- diagrams -------------------------------------------------------------------------------------

@@ -22,7 +22,7 @@ from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.histories.writes import value_written
 from clusterlab.notebook.playing.network_game import NetworkGame
 
-MINORITY_AVAILABILITY = "smaller side answered, %"
+MINORITY_AVAILABILITY = "minority availability (%)"
 
 
 def after_healing(run: BaseCluster | Mapping[str, Sequence[str]]) -> str:
@@ -59,7 +59,7 @@ def comparison(table: Table) -> str:
 
 def no_partition(table: Table) -> str:
     """Report whether the quorum store had the fastest reads."""
-    reads = {store: row["read, ms"] for store, row in table.rows.items()}
+    reads = {store: row["read (ms)"] for store, row in table.rows.items()}
     if min(reads, key=lambda store: reads[store] or 0) == "quorum":
         return "quorum-store"
     return "local-reads"

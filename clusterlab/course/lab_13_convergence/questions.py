@@ -86,6 +86,6 @@ def tombstones(sets: Outcome) -> str | None:
 
 def tickets(sale: Outcome) -> str | None:
     """Report whether ten tickets were oversold when twelve people each tried to buy one."""
-    row = sale.table.rows["look at the sum"]
+    row = sale.table.rows["shared counter"]
     options: dict[tuple[Metric, Metric], str] = {(0, 2): "sold-out", (-2, 0): "oversold"}
-    return options.get((row["left"], row["sent away"]))
+    return options.get((row["remaining"], row["turned away"]))

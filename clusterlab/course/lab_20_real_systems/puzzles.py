@@ -78,9 +78,6 @@ class _Comparison(Table):
         state = "" if agree == len(self.rows) else " open"
         return f"<details{state}><summary>{escape(line)}</summary>{super().as_html()}</details>"
 
-    def displayed(self) -> Table:
-        return self  # it has no labels
-
 
 def compare_with_model(outcome: Outcome) -> Table:
     """Repeat an experiment such as `redis-attacks` on the model, and tabulate both results."""

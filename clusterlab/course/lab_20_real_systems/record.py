@@ -22,7 +22,7 @@ OPTIONS: Mapping[str, Mapping[str, Any]] = {
     for name in ("redis-lost-writes", "redis-wait", "redis-wait-one-of-two")
 }
 """The options with which the lab runs these experiments."""
-LATENCIES = ("write, ms", "read, ms")
+LATENCIES = ("write latency (ms)", "read latency (ms)")
 RUNS_PER_ROW = 3
 """How many runs to make for each row of the comparison table. Results on real servers vary."""
 

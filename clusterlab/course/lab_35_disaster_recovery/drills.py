@@ -155,7 +155,6 @@ def region_drill(plans: Mapping[str, Plan], *, seed: int = 0) -> Table:
         seed: The seed for the network's delays.
     """
     rows: dict[str, dict[str, float]] = {}
-    labels: dict[str, str] = {}
     for name, plan in plans.items():
         if len(plan) != 3:
             raise ScenarioError(f"Write the plan {name!r} like ('async', ['us', 'eu'], ['eu']).")
@@ -169,13 +168,11 @@ def region_drill(plans: Mapping[str, Plan], *, seed: int = 0) -> Table:
                 usual_ms = median(sale.latency_ms for sale in sales if sale.at_ms < CRASH_MS)
                 column[f"latency in {office} (ms)"] = round(usual_ms)
             for name_of_row, value in _damage(us, eu).items():
-                label = f"{failed} fails, {name_of_row}"
-                key = name_of_row if failed == "us" else label  # programs look these rows up
-                column[key], labels[key] = value, label
+                column[f"{failed} fails, {name_of_row}"] = value
         column["cost (database servers)"] = len(plan[1]) + len(plan[2])
         for key, value in column.items():
             rows.setdefault(key, {})[name] = value
-    return Table(rows, labels)
+    return Table(rows)
 
 
 def _damage(us: Sequence[_Sale], eu: Sequence[_Sale]) -> dict[str, float]:

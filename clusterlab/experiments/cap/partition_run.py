@@ -112,16 +112,6 @@ STORES: tuple[StoreSetup, ...] = (
 )
 
 
-LABELS = {
-    "smaller side answered, %": "minority availability (%)",
-    "larger side answered, %": "majority availability (%)",
-    "read, ms": "read (ms)",
-    "write, ms": "write (ms)",
-    "keys to merge": "keys with siblings",
-}
-"""Display labels for the keys of `Measures.figures`."""
-
-
 @dataclass(frozen=True)
 class StoreMetrics:
     """The results for one store, all measured from the client history."""
@@ -145,15 +135,15 @@ class StoreMetrics:
 
     def figures(self) -> Metrics:
         return {
-            "smaller side answered, %": 100 * self.minority,
-            "larger side answered, %": 100 * self.majority,
-            "read, ms": self.read_ms,
-            "write, ms": self.write_ms,
+            "minority availability (%)": 100 * self.minority,
+            "majority availability (%)": 100 * self.majority,
+            "read (ms)": self.read_ms,
+            "write (ms)": self.write_ms,
             "linearizable": self.linearizable,
             "stale reads": self.stale_reads,
             "divergent keys": len(self.divergent),
             "lost updates": self.lost,
-            "keys to merge": self.siblings,
+            "keys with siblings": self.siblings,
         }
 
 
@@ -176,7 +166,6 @@ class PartitionRun(Experiment):
     readers: tuple[NodeId, NodeId] = ("r1", "r2")
     """The two clients, one on each side, that read every key so that the sides can be compared."""
     measures: StoreMetrics = None  # type: ignore[assignment]  # None until it has run
-    labels = LABELS
 
     def __init__(self, store: StoreSetup) -> None:
         self.store = store

@@ -118,5 +118,7 @@ class ClockSkewLww(Comparison):
         quorum_models.two_writes(quorum_models.ByTheClock, LINEARIZABLE),
         quorum_models.two_writes(quorum_models.WritesAll),
     )
-    compared = (SkewedWritesRun("by clock", "clock"), SkewedWritesRun("by count", "counter"))
-    labels = {"by clock": "wall-clock timestamps", "by count": "logical counters"}
+    compared = (
+        SkewedWritesRun("wall-clock timestamps", "clock"),
+        SkewedWritesRun("logical counters", "counter"),
+    )

@@ -26,14 +26,13 @@ AHEAD_MS = 5_000
 ARRIVED_MS = 500
 """How long to wait for writes to reach every replica."""
 KEYS = 5
-AFTERWARDS, AT_ONCE = "replacing writes lost", "concurrent writes lost"
+OVERWRITES, CONCURRENT = "overwrites lost", "concurrent writes lost"
 
 
 class ClockRun(Experiment):
     """Count the writes that a store loses with one kind of clock."""
 
     network = Network(delay_ms=(100, 150))
-    labels = {AFTERWARDS: "overwrites lost", "numbers with each write": "numbers per timestamp"}
 
     def __init__(self, name: str, store: type[ClockStore], numbers: int) -> None:
         self.name, self.store, self.numbers = name, store, numbers
@@ -52,16 +51,14 @@ class ClockRun(Experiment):
         seats = [cluster.invoke("n3", Get(f"seat {key}")) for key in range(KEYS)]
         names = [cluster.invoke("n3", Get(f"name {key}")) for key in range(KEYS)]
         lost = {
-            AFTERWARDS: sum(value != "second" for value in seats),
-            AT_ONCE: sum(value in ("red", "blue") for value in names),
+            OVERWRITES: sum(value != "second" for value in seats),
+            CONCURRENT: sum(value in ("red", "blue") for value in names),
         }
-        detail = ", ".join(
-            f"{count} of {KEYS} {self.labels.get(key, key)}" for key, count in lost.items()
-        )
+        detail = ", ".join(f"{count} of {KEYS} {key}" for key, count in lost.items())
         context.say(detail)
-        yield {**lost, "numbers with each write": self.numbers}
+        yield {**lost, "numbers per timestamp": self.numbers}
         clocks_lie, tells_apart = self.store is WallClockStore, self.store is VectorStore
-        after, at_once = lost[AFTERWARDS], lost[AT_ONCE]
+        after, at_once = lost[OVERWRITES], lost[CONCURRENT]
         kept = "an overwrite survives"
         name = "an overwrite from the server with the slower clock is lost" if clocks_lie else kept
         yield Check(name, after == (KEYS if clocks_lie else 0), f"{after} of {KEYS} are lost")

@@ -28,13 +28,6 @@ class CheckpointsAtScale(Comparison):
     """
 
     name = "checkpoints-at-scale"
-    labels = {
-        "a failure every, s": "MTBF (s)",
-        "it saves every, s": "optimal interval (s)",
-        "time that was of use, %": "useful work (%)",
-        "5 times as often, %": "useful work, interval / 5 (%)",
-        "5 times as seldom, %": "useful work, interval x 5 (%)",
-    }
 
     def __init__(self, machines: Sequence[int] = (10, 100, 1_000, 10_000)) -> None:
         if not machines or min(machines) < 1:
@@ -60,11 +53,15 @@ class CheckpointsAtScale(Comparison):
     def rows(self, figures: dict[str, Metrics]) -> dict[str, Metrics]:
         shares = [round(100 * job.share) for job in self.runs]
         order = (1, 0, 2)
-        columns = ("time that was of use, %", "5 times as often, %", "5 times as seldom, %")
+        columns = (
+            "useful work (%)",
+            "useful work, interval / 5 (%)",
+            "useful work, interval x 5 (%)",
+        )
         return {
             f"{count:,} machines": {
-                "a failure every, s": MTBF_S / count,
-                "it saves every, s": round(young_interval_s(MTBF_S / count), 2),
+                "MTBF (s)": MTBF_S / count,
+                "optimal interval (s)": round(young_interval_s(MTBF_S / count), 2),
                 **{
                     name: shares[3 * place + which]
                     for name, which in zip(columns, order, strict=True)

@@ -33,14 +33,6 @@ class CollectiveRun(Experiment):
     """
 
     network = NEAR
-    labels = {
-        "ms": "time (ms)",
-        "messages one after the other": "sequential messages",
-        "numbers through the busiest card": "values through busiest NIC",
-        "seconds": "time (s)",
-        "times as fast": "speedup",
-        "ms a step": "step time (ms)",
-    }
 
     def __init__(self, name: str, kind: type[Member], size: int, **options: Any) -> None:
         self.name, self.kind, self.size = name, kind, size
@@ -69,9 +61,9 @@ class AllReduceRun(CollectiveRun):
             if event.kind in ("send", "deliver") and isinstance(event.data["msg"], Part):
                 numbers[event.node] += len(event.data["msg"].numbers)
         return {
-            "ms": round(self.took_ms, 1),
-            "messages one after the other": count_sequential_messages(self.kind, self.size),
-            "numbers through the busiest card": max(numbers.values()),
+            "time (ms)": round(self.took_ms, 1),
+            "sequential messages": count_sequential_messages(self.kind, self.size),
+            "values through busiest NIC": max(numbers.values()),
         }
 
 
@@ -90,13 +82,6 @@ class AllReduce(Comparison):
     """
 
     name = "all-reduce"
-    labels = {
-        **{
-            f"{key}, {size} numbers": f"{label}, {size} values"
-            for key, label in (("all to one", "star"), ("a tree", "tree"), ("a ring", "ring"))
-            for size in ("1,600", "16")
-        }
-    }
     models = (ring(Ring), ring(AsTheyCome, breaks=str(SUMS_ARE_CORRECT)))
 
     def __init__(self, members: int = 16) -> None:
@@ -106,11 +91,11 @@ class AllReduce(Comparison):
 
     def parts(self) -> Sequence[AllReduceRun]:
         size = min(self.members, 5) if self.live else self.members
-        algorithms = {"all to one": Star, "a tree": Tree, "a ring": Ring}
+        algorithms = {"star": Star, "tree": Tree, "ring": Ring}
         amounts, each_ms = ((1_600,), 0.1) if self.live else ((1_600, 16), 0.01)
         return [
             AllReduceRun(
-                f"{name}, {numbers:,} numbers", kind, size, numbers=numbers, ms_per_value=each_ms
+                f"{name}, {numbers:,} values", kind, size, numbers=numbers, ms_per_value=each_ms
             )
             for numbers in amounts
             for name, kind in algorithms.items()
@@ -173,7 +158,7 @@ class CoupledJobRun(CollectiveRun):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         self.times = WORK_MS / self.took_ms
-        return {"seconds": round(self.took_ms / 1000, 3), "times as fast": round(self.times, 2)}
+        return {"time (s)": round(self.took_ms / 1000, 3), "speedup": round(self.times, 2)}
 
 
 class SlowSteps(Comparison):
@@ -216,4 +201,4 @@ class StepTimeRun(CollectiveRun):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         self.each_ms = self.took_ms / self.rounds
-        return {"ms a step": round(self.each_ms, 1)}
+        return {"step time (ms)": round(self.each_ms, 1)}

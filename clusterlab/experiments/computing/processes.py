@@ -160,15 +160,6 @@ class SpeedUp(Experiment):
 
     def __init__(self, processes: int = 2) -> None:
         self.processes = processes
-        self.labels = {
-            "points on a circle": "Monte Carlo pi",
-            "words of a text": "word count",
-            "a plate that warms up": "heat diffusion",
-            "one process, s": "1 process (s)",
-            f"{processes} processes, s": f"{processes} processes (s)",
-            "times as fast": "speedup",
-            f"{processes} times the work, s": f"{processes}x the work (s)",
-        }
 
     def jobs(self) -> dict[str, Callable[[MapFunction, int], Any]]:
         """Return the jobs by name. Each takes a `map`-like function and a workload multiplier."""
@@ -178,13 +169,13 @@ class SpeedUp(Experiment):
             return heat(spread, pieces=count, size=75, steps=100 * times // SLOW)
 
         return {
-            "points on a circle": lambda spread, times: pi(
+            "Monte Carlo pi": lambda spread, times: pi(
                 spread, pieces=4 * count * times, points=300_000 // SLOW // count // 4
             ),
-            "words of a text": lambda spread, times: words(
+            "word count": lambda spread, times: words(
                 spread, split_evenly(texts[::SLOW], 4 * count) * times
             ),
-            "a plate that warms up": plate,
+            "heat diffusion": plate,
         }
 
     def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
@@ -193,7 +184,7 @@ class SpeedUp(Experiment):
         same, gained = True, []
         try:
             for name, job in self.jobs().items():
-                say(f"{self.labels.get(name, name)} ...")
+                say(f"{name} ...")
                 shared, here_s, shared_s = _timed(partial(job, pool.map, 1), pool)
                 more_s = _timed(partial(job, pool.map, count), pool)[2]
                 if engine == "live":  # a simulation has already run the job in one process
@@ -202,15 +193,15 @@ class SpeedUp(Experiment):
                 times = here_s / shared_s
                 gained.append(times)
                 figures[name] = {
-                    "one process, s": round(here_s, 3),
-                    f"{count} processes, s": round(shared_s, 3),
-                    "times as fast": round(times, 2),
-                    f"{count} times the work, s": round(more_s, 3),
+                    "1 process (s)": round(here_s, 3),
+                    f"{count} processes (s)": round(shared_s, 3),
+                    "speedup": round(times, 2),
+                    f"{count}x the work (s)": round(more_s, 3),
                 }
         finally:
             pool.stop()
         speedups = {name: f"{gain:.2g}x" for name, gain in zip(figures, gained, strict=True)}
-        detail = summary(speedups, self.labels)
+        detail = summary(speedups)
         checks = [Check("heat diffusion has the lowest speedup", gained[2] == min(gained), detail)]
         if engine == "live":
             checks.append(Check("the parallel and sequential results match", same, ""))

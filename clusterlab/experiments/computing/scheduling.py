@@ -30,12 +30,6 @@ class SchedulerRun(Experiment):
     """
 
     network = NEAR
-    labels = {
-        "machines busy, %": "utilization (%)",
-        "waited on average, s": "mean wait (s)",
-        "small jobs waited, s": "mean wait, small jobs (s)",
-        "wide jobs waited, s": "mean wait, wide jobs (s)",
-    }
 
     def __init__(
         self,
@@ -72,8 +66,8 @@ class SchedulerRun(Experiment):
     def figures(self, cluster: BaseCluster) -> Metrics:
         return {
             "jobs done": self.done,
-            "machines busy, %": round(100 * self.busy),
-            "waited on average, s": round(self.wait_s, 2) if self.done else None,
+            "utilization (%)": round(100 * self.busy),
+            "mean wait (s)": round(self.wait_s, 2) if self.done else None,
         }
 
 
@@ -81,7 +75,6 @@ class GangScheduling(Comparison):
     """Compare incremental and all-or-nothing allocation when two jobs each need 3 of 4 machines."""
 
     name = "gang-scheduling"
-    labels = {"one by one": "one machine at a time", "all or none": "gang scheduling"}
     models = (gangs(policies.FirstCome), gangs(policies.OneByOne, breaks=NO_DEADLOCK))
 
     def parts(self) -> Sequence[SchedulerRun]:
@@ -90,8 +83,8 @@ class GangScheduling(Comparison):
         return [
             SchedulerRun(name, kind, 4, lambda _: jobs, limit_ms=10 * ms)
             for name, kind in (
-                ("one by one", policies.OneByOne),
-                ("all or none", policies.FirstCome),
+                ("one machine at a time", policies.OneByOne),
+                ("gang scheduling", policies.FirstCome),
             )
         ]
 
@@ -142,9 +135,9 @@ class WaitTimeRun(SchedulerRun):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         return {
-            "machines busy, %": round(100 * self.busy),
-            "small jobs waited, s": round(self.small_s, 2),
-            "wide jobs waited, s": round(self.wide_s, 2),
+            "utilization (%)": round(100 * self.busy),
+            "mean wait, small jobs (s)": round(self.small_s, 2),
+            "mean wait, wide jobs (s)": round(self.wide_s, 2),
         }
 
 
@@ -190,13 +183,9 @@ class FairShareScheduling(Comparison):
     """Compare arrival order with fair-share scheduling when one user submits forty jobs."""
 
     name = "fair-share"
-    labels = {
-        "in the order in which they come": "arrival order",
-        "by what each owner has had": "fair share",
-    }
     compared = (
-        SchedulerRun("in the order in which they come", policies.Backfill, 4, unequal_users_jobs),
-        SchedulerRun("by what each owner has had", policies.FairShare, 4, unequal_users_jobs),
+        SchedulerRun("arrival order", policies.Backfill, 4, unequal_users_jobs),
+        SchedulerRun("fair share", policies.FairShare, 4, unequal_users_jobs),
     )
 
     def compare(self) -> Iterable[Check]:

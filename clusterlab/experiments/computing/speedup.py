@@ -22,7 +22,6 @@ class Amdahl(Comparison):
     """
 
     name = "amdahl"
-    labels = {"50 workers, 50 times the text": "50 workers, 50x the input"}
 
     def __init__(self, workers: Sequence[int] = (5, 50)) -> None:
         self.workers = tuple(sorted({*workers} - {1}))
@@ -30,7 +29,7 @@ class Amdahl(Comparison):
     def parts(self) -> Sequence[WordCountRun]:
         self.counts = (1, 5) if self.live else (1, *self.workers)
         runs = [self._run(pluralize(n, "worker"), n, 1) for n in self.counts]
-        return runs if self.live else [*runs, self._run("50 workers, 50 times the text", 50, 50)]
+        return runs if self.live else [*runs, self._run("50 workers, 50x the input", 50, 50)]
 
     def _run(self, name: str, workers: int, texts: int) -> WordCountRun:
         nodes = computing_cluster(workers, word_ms=10, pieces=workers, prepare_ms=500)
@@ -56,12 +55,6 @@ class Straggler(Comparison):
     """Compare ways to mitigate a straggler that is ten times slower than the other four workers."""
 
     name = "straggler"
-    labels = {
-        "all equal, 5 pieces": "no straggler, 5 tasks",
-        "one slow, 5 pieces": "straggler, 5 tasks",
-        "one slow, 20 pieces": "straggler, 20 tasks",
-        "one slow, 20 pieces, copies": "straggler, 20 tasks with backups",
-    }
 
     def parts(self) -> Sequence[WordCountRun]:
         text = sample_text(200 if self.live else 1_000)
@@ -71,10 +64,10 @@ class Straggler(Comparison):
             return WordCountRun(name, nodes, text)
 
         return [
-            run("all equal, 5 pieces", 5),
-            run("one slow, 5 pieces", 5, SLOW),
-            run("one slow, 20 pieces", 20, SLOW),
-            run("one slow, 20 pieces, copies", 20, SLOW, backup_tasks=True),
+            run("no straggler, 5 tasks", 5),
+            run("straggler, 5 tasks", 5, SLOW),
+            run("straggler, 20 tasks", 20, SLOW),
+            run("straggler, 20 tasks with backups", 20, SLOW, backup_tasks=True),
         ]
 
     def compare(self) -> Iterable[Check]:
@@ -90,19 +83,14 @@ class DataSkew(Comparison):
     """Compare backup tasks with longest-first scheduling on a job with one very large task."""
 
     name = "data-skew"
-    labels = {
-        "the long one last": "long task last",
-        "the same, with copies": "long task last, with backups",
-        "the long one first": "long task first",
-    }
 
     def parts(self) -> Sequence[WordCountRun]:
         size = 9 if self.live else 45
         texts = (*[sample_text(size)] * 19, sample_text(5 * size))
         return [
-            WordCountRun("the long one last", _five(), texts),
-            WordCountRun("the same, with copies", _five(backup_tasks=True), texts),
-            WordCountRun("the long one first", _five(), texts[::-1]),
+            WordCountRun("long task last", _five(), texts),
+            WordCountRun("long task last, with backups", _five(backup_tasks=True), texts),
+            WordCountRun("long task first", _five(), texts[::-1]),
         ]
 
     def compare(self) -> Iterable[Check]:

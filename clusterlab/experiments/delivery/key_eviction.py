@@ -16,14 +16,6 @@ OTHERS = 40
 class PausedShopRun(BankRun):
     """One shop loses a reply and is then paused, while another shop keeps making payments."""
 
-    labels = {
-        "payments meanwhile": "other payments",
-        "numbers remembered": "keys stored",
-        "times the sleeper paid": "times charged",
-        "the last 20 payments": "keep the last 20 keys",
-        "what shops still wait for": "keep keys until acknowledged",
-    }
-
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.add_client(Shop("sleeper", sales=1))
         cluster.link("bank", "sleeper", loss=1.0)
@@ -45,9 +37,9 @@ class PausedShopRun(BankRun):
         self.times = self.made(cluster)
         context.say("the shop resumes and retries, and the bank confirms the payment")
         yield {
-            "payments meanwhile": deliveries(cluster.trace, "busy")["once"],
-            "numbers remembered": self.remembers,
-            "times the sleeper paid": self.times,
+            "other payments": deliveries(cluster.trace, "busy")["once"],
+            "keys stored": self.remembers,
+            "times charged": self.times,
         }
 
     @staticmethod
@@ -72,8 +64,8 @@ class DeliveryKeyEviction(Comparison):
         ),
     )
     compared = (
-        PausedShopRun("the last 20 payments", BoundedDedupBank),
-        PausedShopRun("what shops still wait for", IdempotentBank),
+        PausedShopRun("keep the last 20 keys", BoundedDedupBank),
+        PausedShopRun("keep keys until acknowledged", IdempotentBank),
     )
 
     def compare(self) -> Iterable[Check]:

@@ -31,19 +31,13 @@ class DeliveryStrategy(NamedTuple):
 STRATEGIES = (
     DeliveryStrategy("send once", delivery.AtMostOnceShop, delivery.Bank),
     DeliveryStrategy("retry", delivery.Shop, delivery.Bank),
-    DeliveryStrategy("retry with numbers", delivery.Shop, delivery.IdempotentBank),
-    DeliveryStrategy("numbers and order", delivery.Shop, delivery.OrderedBank),
+    DeliveryStrategy("retry with keys", delivery.Shop, delivery.IdempotentBank),
+    DeliveryStrategy("keys and ordering", delivery.Shop, delivery.OrderedBank),
 )
 
 
 class PaymentsRun(BankRun):
     """Make `SALES` payments with one delivery strategy, and count how often each was applied."""
-
-    labels = {
-        "retry with numbers": "retry with keys",
-        "numbers and order": "keys and ordering",
-        "until all were told, s": "total time (s)",
-    }
 
     def __init__(self, way: DeliveryStrategy, network: Network) -> None:
         super().__init__(way.name, way.bank)
@@ -57,7 +51,7 @@ class PaymentsRun(BankRun):
         cluster.run(LATE_MS)
         self.counts = delivery.deliveries(cluster.trace)
         self.last_ms = max(event.at_ms for event in cluster.trace.of("return"))
-        yield {**self.counts, "until all were told, s": round(self.last_ms / 1000, 1)}
+        yield {**self.counts, "total time (s)": round(self.last_ms / 1000, 1)}
 
 
 class DeliveryStrategies(Comparison):
@@ -127,14 +121,6 @@ class TimeoutRun(BankRun):
         timeout_ms: How long the shop waits for a reply.
     """
 
-    labels = {
-        "the shop heard": "reply to the shop",
-        "nothing": "none",
-        "an answer": "received",
-        "the answer is lost": "the reply is lost",
-        "the request is late": "the request is delayed",
-    }
-
     def __init__(
         self,
         name: str,
@@ -158,7 +144,7 @@ class TimeoutRun(BankRun):
         context.say("the shop stops waiting, and half a second later we check the bank's records")
         outcome = cluster.trace.of("return")[0].data["outcome"]
         yield {
-            "the shop heard": "nothing" if outcome == "info" else "an answer",
+            "reply to the shop": "none" if outcome == "info" else "received",
             "paid at the timeout": bool(self.at_timeout),
             "paid half a second later": bool(self.later),
         }
@@ -177,8 +163,8 @@ class DeliveryTimeout(Comparison):
         wait: dict[str, Any] = {"timeout_ms": self.timeout_ms}
         return [
             TimeoutRun("the request is lost", there={"loss": 1.0}, **wait),
-            TimeoutRun("the answer is lost", back={"loss": 1.0}, **wait),
-            TimeoutRun("the request is late", delay_ms=SLOW_MS, **wait),
+            TimeoutRun("the reply is lost", back={"loss": 1.0}, **wait),
+            TimeoutRun("the request is delayed", delay_ms=SLOW_MS, **wait),
         ]
 
     def compare(self) -> Iterable[Check]:

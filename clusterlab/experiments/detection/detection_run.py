@@ -64,15 +64,8 @@ class DetectionRun(Experiment):
         deaths: The number of nodes to crash and restart afterward, one at a time.
         network: The network's delays and loss rate.
         record: Whether a simulation keeps its full trace.
-        labels: Extra columns for this run's row in the results table.
+        columns: Extra columns for this run's row in the results table.
     """
-
-    labels = {
-        "patience": "timeout",
-        "my own": "custom",
-        "a death is found after, ms": "detection time (ms)",
-        "false accusations a minute": "false positives/min",
-    }
 
     def __init__(
         self,
@@ -84,12 +77,12 @@ class DetectionRun(Experiment):
         crashes: int = 0,
         network: Network | None = None,
         record: bool = False,
-        labels: Metrics | None = None,
+        columns: Metrics | None = None,
     ) -> None:
         self.name = name
         self.network = network or Network()
         self.record = record
-        self._labels = labels or {}
+        self._columns = columns or {}
         self._ms = ms
         self._faults = list(faults)
         self._crashes = crashes
@@ -127,9 +120,9 @@ class DetectionRun(Experiment):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         after_ms = self.detection_ms if self.detection_ms < float("inf") else None
-        found = {"a death is found after, ms": after_ms} if self._crashes else {}
+        found = {"detection time (ms)": after_ms} if self._crashes else {}
         return {
-            **self._labels,
+            **self._columns,
             **found,
-            "false accusations a minute": self.false_positives_per_minute,
+            "false positives/min": self.false_positives_per_minute,
         }

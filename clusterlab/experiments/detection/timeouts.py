@@ -44,7 +44,7 @@ class TimeoutTradeoff(Comparison):
                 ms=ms,
                 crashes=crashes,
                 network=BUSY,
-                labels={"patience": "my own" if name in self.custom else "fixed"}
+                columns={"timeout": "custom" if name in self.custom else "fixed"}
                 if self.custom
                 else {},
             )
@@ -72,12 +72,6 @@ class AdaptiveTimeout(Comparison):
     """Compare two fixed timeouts with a φ accrual detector, on a quiet network and a busy one."""
 
     name = "adaptive-timeout"
-    labels = {
-        "found at night, ms": "night: detection (ms)",
-        "found by day, ms": "day: detection (ms)",
-        "false at night, a minute": "night: false positives/min",
-        "false by day, a minute": "day: false positives/min",
-    }
 
     def parts(self) -> Sequence[DetectionRun]:
         detectors: Detectors = {
@@ -98,10 +92,10 @@ class AdaptiveTimeout(Comparison):
         """Return one row per detector, combining its daytime and nighttime results."""
         return {
             name: {
-                "found at night, ms": night.detection_ms,
-                "found by day, ms": day.detection_ms,
-                "false at night, a minute": night.false_positives_per_minute,
-                "false by day, a minute": day.false_positives_per_minute,
+                "night: detection (ms)": night.detection_ms,
+                "day: detection (ms)": day.detection_ms,
+                "night: false positives/min": night.false_positives_per_minute,
+                "day: false positives/min": day.false_positives_per_minute,
             }
             for name, night, day in zip(
                 ("150 ms", "600 ms", "phi 8"), self.runs[::2], self.runs[1::2], strict=True

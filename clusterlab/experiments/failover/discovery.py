@@ -28,7 +28,7 @@ def discovery_setup(name: str, client: type[Client], *guides: Node) -> FailoverS
 class DiscoveryRun(FailoverRun):
     """Measures how long a client needs to find the new primary."""
 
-    columns = ("without service, ms", "redirect, ms")
+    columns = ("downtime (ms)", "redirect (ms)")
 
 
 class FindingThePrimary(Comparison):
@@ -39,20 +39,13 @@ class FindingThePrimary(Comparison):
     def __init__(self, ttl_ms: int = TTL_MS) -> None:
         """`ttl_ms` is the time to live (TTL) of the DNS record."""
         self.ttl_ms = ttl_ms
-        self.labels = {
-            "names of all servers": "list of all servers",
-            "an address that moves": "floating IP",
-            f"DNS, kept for {ttl_ms / 1000:g} s": f"DNS with a {ttl_ms / 1000:g} s TTL",
-        }
 
     def parts(self) -> Sequence[Experiment]:
-        dns = f"DNS, kept for {self.ttl_ms / 1000:g} s"
+        dns = f"DNS with a {self.ttl_ms / 1000:g} s TTL"
         return [
-            DiscoveryRun(discovery_setup("names of all servers", Client)),
+            DiscoveryRun(discovery_setup("list of all servers", Client)),
             DiscoveryRun(
-                discovery_setup(
-                    "an address that moves", discovery.OneAddress, discovery.Address("address")
-                )
+                discovery_setup("floating IP", discovery.OneAddress, discovery.Address("address"))
             ),
             DiscoveryRun(
                 discovery_setup(

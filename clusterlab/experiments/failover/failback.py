@@ -22,11 +22,6 @@ class FailoverFailback(Experiment):
         failover_models.switchover(Asynchronous),
     )
     group = Asynchronous.group(2, lag_ms=LAG_MS, manager_options={"failure_timeout_ms": 300})
-    labels = {
-        "lost by the failover": "writes lost in failover",
-        "lost by the switchover": "writes lost in switchover",
-        "switchover, ms": "switchover (ms)",
-    }
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.run_until_leader()
@@ -53,9 +48,9 @@ class FailoverFailback(Experiment):
         switched_over = self.lost(cluster) - failed_over
         context.say(f"the switchover to n1 takes {took_ms:.0f} ms and loses {switched_over} writes")
         yield {
-            "lost by the failover": failed_over,
-            "lost by the switchover": switched_over,
-            "switchover, ms": took_ms,
+            "writes lost in failover": failed_over,
+            "writes lost in switchover": switched_over,
+            "switchover (ms)": took_ms,
         }
         detail = f"{failed_over} writes were lost; n1 discarded {given_up} when it restarted"
         yield Check("the failover loses the unreplicated writes", failed_over > 0, detail)

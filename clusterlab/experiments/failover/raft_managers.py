@@ -23,7 +23,6 @@ class PartitionedManagersRun(Experiment):
     both_ms: float = 0.0
     """How long both servers acted as primary."""
     lost: int = 0
-    labels = {"both served, ms": "split brain (ms)", "lost": "lost writes"}
 
     def __init__(self, name: str, store: type[Asynchronous], lease_ms: int | None) -> None:
         self.name = name
@@ -60,7 +59,7 @@ class PartitionedManagersRun(Experiment):
             f"there were two primaries for {self.both_ms:.0f} ms, and {self.lost} acknowledged "
             "writes were lost"
         )
-        yield {"both served, ms": self.both_ms, "lost": self.lost}
+        yield {"split brain (ms)": self.both_ms, "lost writes": self.lost}
         detail = "the backup served its client" if promoted else "the backup served no requests"
         yield Check("a majority of the managers promotes the standby", promoted, detail)
 
@@ -72,10 +71,9 @@ class FailoverSplitBrain(Comparison):
 
     models = (failover_models.elected_manager(Asynchronous),)
     compared = (
-        PartitionedManagersRun("no fence", Asynchronous, None),
-        PartitionedManagersRun("a lease", Leased, LEASE_MS),
+        PartitionedManagersRun("no fencing", Asynchronous, None),
+        PartitionedManagersRun("with a lease", Leased, LEASE_MS),
     )
-    labels = {"no fence": "no fencing", "a lease": "with a lease"}
 
     def compare(self) -> Iterable[Check]:
         unfenced, leased = self.runs

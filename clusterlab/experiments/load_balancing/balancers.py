@@ -24,12 +24,6 @@ OUTAGE_SHARE = 0.4
 class BalancerCrashRun(ServiceRun):
     """Measure the requests that are sent after a load balancer has crashed."""
 
-    labels = {
-        **ServiceRun.labels,
-        "no answer, %": "failed (%)",
-        "at the second attempt, %": "succeeded on retry (%)",
-    }
-
     def inject_faults(self, cluster: BaseCluster, context: RunContext) -> None:
         """Inject the faults. If a live restart prolongs the outage, prolong the load too."""
         super().inject_faults(cluster, context)
@@ -40,8 +34,8 @@ class BalancerCrashRun(ServiceRun):
     def figures(self, cluster: BaseCluster) -> Metrics:
         overall, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
         return {
-            "no answer, %": round(100 * (1 - overall.share)),
-            "at the second attempt, %": round(100 * (overall.share - first_attempt.share)),
+            "failed (%)": round(100 * (1 - overall.share)),
+            "succeeded on retry (%)": round(100 * (overall.share - first_attempt.share)),
         }
 
 
@@ -49,7 +43,6 @@ class BalancerDies(Comparison):
     """Crash a load balancer in three setups: alone, with a standby, and as one of four."""
 
     name = "balancer-dies"
-    labels = {"one, and a standby after 2 s": "one balancer, failover after 2 s"}
 
     def parts(self) -> Sequence[ServiceRun]:
         def run(name: str, balancers: int, *faults: Any) -> ServiceRun:
@@ -71,7 +64,7 @@ class BalancerDies(Comparison):
             run("one balancer", 1),
             # The balancer is stateless, so a standby that takes over its address is equivalent to a
             # restart.
-            run("one, and a standby after 2 s", 1, (CRASH_MS + 2_000, Restart("lb1"))),
+            run("one balancer, failover after 2 s", 1, (CRASH_MS + 2_000, Restart("lb1"))),
             run("four balancers", 4),
         ]
 

@@ -99,7 +99,6 @@ class StaleLoadBoard(Comparison):
     """Compare policies that rely on load reports of different ages."""
 
     name = "stale-load-board"
-    labels = {"no board": "random (no load reports)"}
 
     def parts(self) -> Sequence[ServiceRun]:
         servers = 5 if self.live else 10
@@ -107,7 +106,7 @@ class StaleLoadBoard(Comparison):
         fresh = SERVICE_MS // (1 if self.live else 4)
         ages = (fresh, 10 * SERVICE_MS, 50 * SERVICE_MS)
         clusters = {f"every {age} ms": make("board", balancer={"board_ms": age}) for age in ages}
-        clusters["no board"] = make("random")
+        clusters["random (no load reports)"] = make("random")
         requests_per_s = 0.8 * servers * 1000 / SERVICE_MS
         return [
             ServiceRun(name, nodes, users(requests_per_s), 5_000)
@@ -129,7 +128,6 @@ class Sinkhole(Comparison):
     """Compare least connections with and without an error penalty when one server fails fast."""
 
     name = "sinkhole"
-    labels = {"errors do not count": "errors ignored"}
 
     def parts(self) -> Sequence[ServiceRun]:
 
@@ -143,7 +141,7 @@ class Sinkhole(Comparison):
             )
             return ServiceRun(name, [lb, FailsFast("n1"), *others], users(150), 4_000)
 
-        return [run("errors do not count"), run("errors count as load", error_penalty_ms=1_000)]
+        return [run("errors ignored"), run("errors count as load", error_penalty_ms=1_000)]
 
     def compare(self) -> Iterable[Check]:
         lost, mitigated = (1 - run.stats().share for run in self.runs)

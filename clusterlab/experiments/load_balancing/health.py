@@ -61,7 +61,6 @@ class ActiveActiveNoSpare(Comparison):
     """Crash one of two active servers, at 30% and at 60% utilization."""
 
     name = "active-active-no-spare"
-    labels = {"30% each": "30% utilization", "60% each": "60% utilization"}
 
     def parts(self) -> Sequence[ServiceRun]:
 
@@ -71,7 +70,7 @@ class ActiveActiveNoSpare(Comparison):
             )
             retrying_users = users(2 * share * 50, timeout_ms=500, attempts=3)
             return ServiceRun(
-                f"{share:.0%} each", nodes, retrying_users, 16_000, [(2_000, Kill("n1"))]
+                f"{share:.0%} utilization", nodes, retrying_users, 16_000, [(2_000, Kill("n1"))]
             )
 
         return [run(0.3), run(0.6)]
@@ -96,7 +95,6 @@ class PoisonRequest(Comparison):
     """Compare random routing with shuffle sharding when one customer's requests crash servers."""
 
     name = "poison-request"
-    labels = {"anywhere": "random routing", "two servers a customer": "shuffle sharding"}
 
     def parts(self) -> Sequence[ServiceRun]:
         servers = 5 if self.live else 8
@@ -106,7 +104,7 @@ class PoisonRequest(Comparison):
             customers = users(150, keys=50, timeout_ms=200, attempts=4)
             return ServiceRun(name, nodes, customers, 8_000)
 
-        return [run("anywhere", "random"), run("two servers a customer", "shuffle sharding")]
+        return [run("random routing", "random"), run("shuffle sharding", "shuffle sharding")]
 
     def compare(self) -> Iterable[Check]:
         anywhere, own = (

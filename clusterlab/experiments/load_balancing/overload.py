@@ -16,7 +16,6 @@ class MetastableRetries(Comparison):
     """Compare recovery from a brief outage with unlimited retries and with a retry budget."""
 
     name = "metastable-retries"
-    labels = {"a budget for retries": "retry budget", "free retries": "no retry budget"}
 
     def parts(self) -> Sequence[ServiceRun]:
 
@@ -31,7 +30,7 @@ class MetastableRetries(Comparison):
             outage = [(3_000, Kill("n1")), (8_000, Restart("n1"))]
             return ServiceRun(name, nodes, users, 25_000, outage)
 
-        return [run("a budget for retries", 0.1), run("free retries", None)]
+        return [run("retry budget", 0.1), run("no retry budget", None)]
 
     def compare(self) -> Iterable[Check]:
         budget, free = (run.stats(20_000).share for run in self.runs)
@@ -49,17 +48,12 @@ class GoodputCollapse(Comparison):
     """Compare queueing policies when the queue is full of requests that have already timed out."""
 
     name = "goodput-collapse"
-    labels = {
-        "what is old is thrown away": "drop expired requests",
-        "newest first": "newest first (LIFO)",
-        "first come, first served": "oldest first (FIFO)",
-    }
 
     def parts(self) -> Sequence[ServiceRun]:
         policies: dict[str, dict[str, Any]] = {
-            "what is old is thrown away": {"queue_timeout_ms": 500},
-            "newest first": {"newest_first": True},
-            "first come, first served": {},
+            "drop expired requests": {"queue_timeout_ms": 500},
+            "newest first (LIFO)": {"newest_first": True},
+            "oldest first (FIFO)": {},
         }
         stall = [(2_000, Pause("s")), (6_000, Resume("s"))]
         workload, service_ms = Users("users", to=("s",), requests_per_s=90), Exponential(10)
@@ -83,12 +77,6 @@ class RetryBudget(Comparison):
     """Compare retries with and without a budget, when one server fails and when all fail."""
 
     name = "retry-budget"
-    labels = {
-        "no retries": "one server down, no retries",
-        "a budget": "one server down, retry budget",
-        "a budget, and all is down": "all down, retry budget",
-        "free retries, and all is down": "all down, no retry budget",
-    }
 
     def parts(self) -> Sequence[ServiceRun]:
 
@@ -99,10 +87,10 @@ class RetryBudget(Comparison):
             return ServiceRun(name, [lb, *fails, *servers[len(fails) :]], users, 4_000)
 
         return [
-            run("no retries", all_fail=False),
-            run("a budget", all_fail=False, attempts=4, budget=0.1),
-            run("a budget, and all is down", all_fail=True, attempts=4, budget=0.1),
-            run("free retries, and all is down", all_fail=True, attempts=4),
+            run("one server down, no retries", all_fail=False),
+            run("one server down, retry budget", all_fail=False, attempts=4, budget=0.1),
+            run("all down, retry budget", all_fail=True, attempts=4, budget=0.1),
+            run("all down, no retry budget", all_fail=True, attempts=4),
         ]
 
     def compare(self) -> Iterable[Check]:

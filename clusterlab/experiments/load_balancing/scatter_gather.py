@@ -53,12 +53,6 @@ class HedgedRequests(Comparison):
     """Compare latency with and without hedged requests, on both idle and busy workers."""
 
     name = "hedged-requests"
-    labels = {
-        "no hedge": "no hedging",
-        "a hedge after 60 ms": "hedge after 60 ms",
-        "80 % load": "80% load, no hedging",
-        "80 % load, everything asked twice": "80% load, hedge immediately",
-    }
 
     def parts(self) -> Sequence[ServiceRun]:
         count = 5 if self.live else 20
@@ -75,10 +69,10 @@ class HedgedRequests(Comparison):
             return ServiceRun(name, nodes, users(40 if load else 20), 6_000)
 
         return [
-            run("no hedge", None, load=False),
-            run("a hedge after 60 ms", 60, load=False),
-            run("80 % load", None, load=True),
-            run("80 % load, everything asked twice", 0, load=True),
+            run("no hedging", None, load=False),
+            run("hedge after 60 ms", 60, load=False),
+            run("80% load, no hedging", None, load=True),
+            run("80% load, hedge immediately", 0, load=True),
         ]
 
     def compare(self) -> Iterable[Check]:
@@ -106,12 +100,14 @@ class PartialResults(Comparison):
     """Compare waiting for every worker with returning partial results at a deadline."""
 
     name = "partial-results"
-    labels = {"all": "wait for all workers", "after 50 ms": "50 ms deadline"}
 
     def parts(self) -> Sequence[ServiceRun]:
         count, share = (5, 0.1) if self.live else (50, 0.01)
         service = Sometimes((5, 10), SLOW_MS, share)
-        limits: dict[str, dict[str, Any]] = {"all": {}, "after 50 ms": {"deadline_ms": 50}}
+        limits: dict[str, dict[str, Any]] = {
+            "wait for all workers": {},
+            "50 ms deadline": {"deadline_ms": 50},
+        }
         return [
             ServiceRun(name, scatter_gather(count, service, slots=20, **limit), users(20), 6_000)
             for name, limit in limits.items()
@@ -157,12 +153,15 @@ class LeaderSinglePoint(Comparison):
     """Measure the effect on users when a worker crashes, and then when the leader crashes."""
 
     name = "leader-single-point"
-    labels = {"two deaths": "worker crash, then leader crash"}
 
     def parts(self) -> Sequence[ServiceRun]:
         crashes = ((2_000, Kill("n1")), (4_000, Kill("leader")))
         nodes = scatter_gather(4, (5, 10), slots=20, deadline_ms=150)
-        return [ServiceRun("two deaths", nodes, users(30, timeout_ms=900), 6_000, crashes)]
+        return [
+            ServiceRun(
+                "worker crash, then leader crash", nodes, users(30, timeout_ms=900), 6_000, crashes
+            )
+        ]
 
     def compare(self) -> Iterable[Check]:
         (run,) = self.runs

@@ -34,12 +34,6 @@ class ServiceRun(Experiment):
 
     network = NEAR
     record_last = True
-    labels = {
-        "answered": "success rate",
-        "median, ms": "p50 (ms)",
-        "p95, ms": "p95 (ms)",
-        "p99, ms": "p99 (ms)",
-    }
 
     def __init__(
         self,
@@ -92,10 +86,10 @@ class ServiceRun(Experiment):
         served = self.stats()
         return {
             "requests": served.offered,
-            "answered": served.share,
-            "median, ms": served.median_ms if served.answered else None,
-            "p95, ms": served.p95_ms if served.answered else None,
-            "p99, ms": served.p99_ms if served.answered else None,
+            "success rate": served.share,
+            "p50 (ms)": served.median_ms if served.answered else None,
+            "p95 (ms)": served.p95_ms if served.answered else None,
+            "p99 (ms)": served.p99_ms if served.answered else None,
         }
 
     def stats(

@@ -39,14 +39,8 @@ def lost_session_fraction(run: ServiceRun) -> float:
 class SessionRun(ServiceRun):
     """A run that measures how many users lose their session."""
 
-    labels = {
-        **ServiceRun.labels,
-        "users forgotten, %": "sessions lost (%)",
-        "messages for each request": "messages per request",
-    }
-
     def figures(self, cluster: BaseCluster) -> Metrics:
-        return {"users forgotten, %": round(100 * lost_session_fraction(self))}
+        return {"sessions lost (%)": round(100 * lost_session_fraction(self))}
 
 
 class SessionCostRun(SessionRun):
@@ -54,7 +48,7 @@ class SessionCostRun(SessionRun):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         per_request = round(self.messages / len(self.history), 1)
-        return {**super().figures(cluster), "messages for each request": per_request}
+        return {**super().figures(cluster), "messages per request": per_request}
 
 
 def session_run(
@@ -74,12 +68,6 @@ class StickySessions(Comparison):
     """Compare ways to store sessions and to assign users to servers."""
 
     name = "sticky-sessions"
-    labels = {
-        "sessions in memory": "crash, in-memory sessions",
-        "sessions outside": "crash, external session store",
-        "a sixth, hash modulo": "add a server, hash modulo",
-        "a sixth, consistent hashing": "add a server, consistent hashing",
-    }
 
     def parts(self) -> Sequence[ServiceRun]:
         checked = {"health_check_ms": 200}
@@ -93,13 +81,13 @@ class StickySessions(Comparison):
         not_joined = [(0, Kill("n6"))]
         grown = [
             session_run(
-                f"a sixth, {policy}", behind_balancer(policy, **six), Restart("n6"), not_joined
+                f"add a server, {policy}", behind_balancer(policy, **six), Restart("n6"), not_joined
             )
             for policy in ("hash modulo", "consistent hashing")
         ]
         return [
-            session_run("sessions in memory", in_memory, Kill("n1")),
-            session_run("sessions outside", [*outside, store], Kill("n1")),
+            session_run("crash, in-memory sessions", in_memory, Kill("n1")),
+            session_run("crash, external session store", [*outside, store], Kill("n1")),
             *grown,
         ]
 
@@ -126,7 +114,6 @@ class ClusteringOrBalancing(Comparison):
     """Compare independent servers with servers that replicate their sessions."""
 
     name = "clustering-or-balancing"
-    labels = {"behind a balancer": "independent servers", "a cluster": "replicated sessions"}
 
     def parts(self) -> Sequence[ServiceRun]:
         names = tuple(f"n{i}" for i in range(1, 6))
@@ -134,8 +121,8 @@ class ClusteringOrBalancing(Comparison):
         independent = behind_balancer("sticky sessions", server=SessionServer, **options)
         members = behind_balancer("sticky sessions", server=MemberServer, members=names, **options)
         runs = [
-            session_run("behind a balancer", independent, Kill("n1"), kind=SessionCostRun),
-            session_run("a cluster", members, Kill("n1"), kind=SessionCostRun),
+            session_run("independent servers", independent, Kill("n1"), kind=SessionCostRun),
+            session_run("replicated sessions", members, Kill("n1"), kind=SessionCostRun),
         ]
         runs[0].record = True  # the trace is needed to count its messages
         return runs

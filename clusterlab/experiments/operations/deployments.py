@@ -126,15 +126,10 @@ class RollingRestart(Comparison):
     """Compare restarting servers with and without draining them first."""
 
     name = "rolling-restart"
-    labels = {
-        "drained first": "rolling, with draining",
-        "drained first, all at once": "all at once, with draining",
-        "stopped at once": "rolling, without draining",
-    }
     compared = (
-        RolloutRun("drained first", Version(), stopped_ms=STOPPED_MS),
-        RolloutRun("drained first, all at once", Version(), together=5, stopped_ms=STOPPED_MS),
-        RolloutRun("stopped at once", Version(), drains=False, stopped_ms=STOPPED_MS),
+        RolloutRun("rolling, with draining", Version(), stopped_ms=STOPPED_MS),
+        RolloutRun("all at once, with draining", Version(), together=5, stopped_ms=STOPPED_MS),
+        RolloutRun("rolling, without draining", Version(), drains=False, stopped_ms=STOPPED_MS),
     )
 
     def compare(self) -> Iterable[Check]:
@@ -157,10 +152,6 @@ class VersionSkew(Comparison):
     """
 
     name = "version-skew"
-    labels = {
-        "first read it, then write it": "two-phase rollout",
-        "the new format at once": "single rollout",
-    }
 
     def __init__(self, plan: Sequence[tuple[int, int]] = ()) -> None:
         try:
@@ -176,8 +167,8 @@ class VersionSkew(Comparison):
             return [RolloutRun("my plan", *self.plan)]
         reader, writes = Version(2, reads=2), Version(3, reads=2, writes=2)
         return [
-            RolloutRun("first read it, then write it", reader, writes),
-            RolloutRun("the new format at once", Version(2, reads=2, writes=2)),
+            RolloutRun("two-phase rollout", reader, writes),
+            RolloutRun("single rollout", Version(2, reads=2, writes=2)),
         ]
 
     def compare(self) -> Iterable[Check]:
@@ -202,11 +193,13 @@ class Canary(Comparison):
     """Compare rolling out a broken version with and without a canary."""
 
     name = "canary"
-    labels = {"a canary": "with a canary", "no canary": "without a canary"}
 
     def parts(self) -> Sequence[RolloutRun]:
         broken = Version(2, broken=True)
-        return [RolloutRun("a canary", broken, canary=True), RolloutRun("no canary", broken)]
+        return [
+            RolloutRun("with a canary", broken, canary=True),
+            RolloutRun("without a canary", broken),
+        ]
 
     def compare(self) -> Iterable[Check]:
         canary, no_canary = _upgrades(self)

@@ -26,10 +26,6 @@ class GrayFailure(Comparison):
     """Compare health checks with outlier detection when one server has a slow disk."""
 
     name = "gray-failure"
-    labels = {
-        "errors are counted, too": "with outlier detection",
-        "health checks": "health checks only",
-    }
 
     def parts(self) -> Sequence[ServiceRun]:
 
@@ -43,8 +39,8 @@ class GrayFailure(Comparison):
             return ServiceRun(name, nodes, users(100, timeout_ms=500), 8_000)
 
         return [
-            run("errors are counted, too", eject_after=5, eject_ms=30_000),
-            run("health checks"),
+            run("with outlier detection", eject_after=5, eject_ms=30_000),
+            run("health checks only"),
         ]
 
     def compare(self) -> Iterable[Check]:
@@ -93,22 +89,14 @@ class AlertRules(Experiment):
     """
 
     name = "alert-rules"
-    labels = {
-        "one bad minute": "1-minute error rate",
-        "busy processors": "high CPU",
-        "the whole hour": "1-hour error rate",
-        "five minutes": "5-minute error rate",
-        "outages noticed": "outages detected",
-        "after, minutes": "time to alert (min)",
-    }
     network = Network(delay_ms=(1, 1))
 
     def __init__(self, custom: Mapping[str, type[alerts.Alarm]] | None = None) -> None:
         self.rules: dict[str, type[alerts.Alarm]] = {
-            "one bad minute": alerts.OneBadMinute,
-            "busy processors": alerts.HighCpu,
-            "the whole hour": alerts.WholeHour,
-            "five minutes": alerts.Alarm,
+            "1-minute error rate": alerts.OneBadMinute,
+            "high CPU": alerts.HighCpu,
+            "1-hour error rate": alerts.WholeHour,
+            "5-minute error rate": alerts.Alarm,
             **(custom or {}),
         }
 
@@ -121,13 +109,12 @@ class AlertRules(Experiment):
         return [Metrics("metrics", listeners=(*self.rules,), samples=self.nights.samples), *alarms]
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
-        cluster.trace.meta["labels"] = {name: self.labels.get(name, name) for name in self.rules}
         last = len(self.nights.samples)
         cluster.run_until(lambda: cluster.state("metrics")["sent"] == last, what="the last minute")
         cluster.run(100)
         self.rung = {name: self._score(cluster.trace, name) for name in self.rules}
         for name, score in self.rung.items():
-            context.say(f"{self.labels.get(name, name)}: {len(score.false)} false alarms")
+            context.say(f"{name}: {len(score.false)} false alarms")
         minute, busy, hour, five = list(self.rung.values())[:4]
         outages = len(self.nights.outages)
         late = min((minutes for minutes in hour.noticed if minutes is not None), default=0)
@@ -162,6 +149,6 @@ def _row(score: AlertScore) -> Row:
     noticed = [minutes for minutes in score.noticed if minutes is not None]
     return {
         "false alarms": len(score.false),
-        "outages noticed": f"{len(noticed)} of {len(score.noticed)}",
-        "after, minutes": sum(noticed) / len(noticed) if noticed else "never",
+        "outages detected": f"{len(noticed)} of {len(score.noticed)}",
+        "time to alert (min)": sum(noticed) / len(noticed) if noticed else "never",
     }

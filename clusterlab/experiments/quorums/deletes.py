@@ -15,7 +15,6 @@ class MissedDeleteRun(Experiment):
     """A server crashes, a key is deleted, and the server restarts."""
 
     group = DeletingStore.group(3, grace_ms=GRACE_MS)
-    labels = {"away, ms": "downtime (ms)", "a read finds": "read result"}
 
     def __init__(self, name: str, away_ms: int) -> None:
         self.name = name  # each downtime is a separate experiment
@@ -33,7 +32,7 @@ class MissedDeleteRun(Experiment):
         found = cluster.invoke("c1", Get(KEY))
         detail = f"n3 was down for {self.away_ms:,} ms; after it restarts, a read returns {found!r}"
         context.say(detail)
-        yield {"away, ms": self.away_ms, "a read finds": found or "nothing"}
+        yield {"downtime (ms)": self.away_ms, "read result": found or "nothing"}
         if self.away_ms < GRACE_MS:
             yield Check("the deleted value stays deleted", found is None, detail)
             return
@@ -45,7 +44,6 @@ class TombstoneExpiry(Comparison):
 
     name = "tombstone-expiry"
     compared = (
-        MissedDeleteRun("back in time", GRACE_MS // 4),
-        MissedDeleteRun("back too late", 2 * GRACE_MS),
+        MissedDeleteRun("within the grace period", GRACE_MS // 4),
+        MissedDeleteRun("after the grace period", 2 * GRACE_MS),
     )
-    labels = {"back in time": "within the grace period", "back too late": "after the grace period"}

@@ -62,7 +62,6 @@ class MerkleTrees(Comparison):
     """Compare two kinds of anti-entropy: sending every key, and using Merkle trees."""
 
     name = "merkle-trees"
-    labels = {"everything": "full transfer", "hash trees": "Merkle trees"}
 
     def __init__(self, differing_keys: int = 3) -> None:
         """`differing_keys` is how many of the 2,000 keys differ between the replicas."""
@@ -70,6 +69,6 @@ class MerkleTrees(Comparison):
 
     def parts(self) -> Sequence[Experiment]:
         return [
-            AntiEntropyRun("everything", QuorumStore, self.differing_keys),
-            AntiEntropyRun("hash trees", TreeStore, self.differing_keys),
+            AntiEntropyRun("full transfer", QuorumStore, self.differing_keys),
+            AntiEntropyRun("Merkle trees", TreeStore, self.differing_keys),
         ]

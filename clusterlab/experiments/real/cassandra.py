@@ -94,7 +94,7 @@ class CassandraStaleReads(CassandraExperiment):
             "QUORUM, with n2": joined[1],
         }
         yield metrics
-        detail = summary(metrics, {})
+        detail = summary(metrics)
         yield Check("reads at ONE are stale", alone[0] == joined[0] == "old", detail)
         unavailable = alone[1] in (REJECTED, TIMED_OUT)
         yield Check("reads at QUORUM fail without a majority", unavailable, detail)
@@ -106,7 +106,6 @@ class CassandraLostWrite(CassandraExperiment):
 
     name = "cassandra-lost-write"
     skew_ms = 1500
-    labels = {"at once": "read after Bob's write", "later": "read after Bob's retry"}
 
     def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         cluster.skew("n1", self.skew_ms)
@@ -118,9 +117,9 @@ class CassandraLostWrite(CassandraExperiment):
         step(cluster, "bob", PutAt("x", "second", "ALL"))
         context.say("Bob writes again, after n3's clock has passed the timestamp of Ann's write")
         later = step(cluster, "bob", GetAt("x", "ALL"))
-        metrics = {"at once": at_once, "later": later}
+        metrics = {"read after Bob's write": at_once, "read after Bob's retry": later}
         yield metrics
-        detail = summary(metrics, self.labels)
+        detail = summary(metrics)
         yield Check("the later write is acknowledged and lost", at_once == "first", detail)
         yield Check("the same write succeeds once the skew has elapsed", later == "second", detail)
         yield linearizable(cluster, "the history is not linearizable", expected=False)
@@ -155,7 +154,7 @@ class CassandraHandoff(CassandraExperiment):
             found[f"after a read at {level}"] = cluster.stored("n3", "b")
         metrics = {f"b on n3 {when}": value for when, value in found.items()}
         yield metrics
-        detail = summary(metrics, {})
+        detail = summary(metrics)
         handoff, one, quorum = found.values()
         yield Check("no hint delivers the write made after the window", handoff == "old", detail)
         yield Check("a read at ONE repairs nothing", one == "old", detail)
@@ -169,7 +168,6 @@ class CassandraZombie(CassandraExperiment):
     grace_s = 20
     """How long tombstones are kept (`gc_grace_seconds`). Cassandra's default is ten days."""
     settings = {"hinted_handoff_enabled": False}  # as in an outage that outlasts the hint window
-    labels = {"a": "a (tombstone expired)", "b": "b (tombstone kept)"}
 
     def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         cluster.ask("n1", f"ALTER TABLE {TABLE} WITH gc_grace_seconds = {self.grace_s}")
@@ -187,9 +185,12 @@ class CassandraZombie(CassandraExperiment):
         cluster.heal()
         cluster.run_until_detected()
         found = {key: step(cluster, "ann", GetAt(key, "ALL")) for key in "ab"}
-        metrics = {key: value or "deleted" for key, value in found.items()}
+        metrics = {
+            "a (tombstone expired)": found["a"] or "deleted",
+            "b (tombstone kept)": found["b"] or "deleted",
+        }
         yield metrics
-        detail = summary(metrics, self.labels)
+        detail = summary(metrics)
         is_back = deleted is None and found["a"] == "old" == cluster.stored("n1", "a")
         yield Check("the row whose tombstone expired comes back", is_back, detail)
         stays = found["b"] is None and cluster.stored("n3", "b") is None
@@ -223,7 +224,7 @@ class CassandraLwt(CassandraExperiment):
             "Bob's retry": retry,
         }
         yield metrics
-        detail = summary(metrics, {})
+        detail = summary(metrics)
         yield Check("with a read and a write at ONE, both get the name", len(plain) == 2, detail)
         yield Check("an LWT fails on the minority side", bob in (REJECTED, TIMED_OUT), detail)
         one_winner = (ann, retry, owner) == ("applied", "not applied", "ann")

@@ -36,8 +36,6 @@ def _writes(key: str, number: int) -> Message:
 class FiftyFaults(RealServerExperiment):
     """Inject crashes, pauses and partitions one at a time, and wait for recovery after each."""
 
-    labels = {"acknowledged": "acknowledged operations", "slowest return s": "slowest recovery (s)"}
-
     def __init__(self, faults: int = 50) -> None:
         self.faults = faults
 
@@ -72,8 +70,8 @@ class FiftyFaults(RealServerExperiment):
             cluster.get(f"w{number}", "auditor")
         yield {
             "faults": self.faults,
-            "acknowledged": len(cluster.history.ok()),
-            "slowest return s": round(slowest_s, 1),
+            "acknowledged operations": len(cluster.history.ok()),
+            "slowest recovery (s)": round(slowest_s, 1),
         }
         lost = missing_writes(cluster.history).lost
         acknowledged = sum(isinstance(op.call, Put) for op in cluster.history.ok())

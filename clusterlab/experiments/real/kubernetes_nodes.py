@@ -45,11 +45,6 @@ class KubernetesNodeCrash(KubernetesExperiment):
     """Crash a node that runs one Deployment pod and one StatefulSet pod."""
 
     name = "kubernetes-node-crash"
-    labels = {
-        "counts as dead after s": "time to NotReady (s)",
-        "web whole after s": "time to replace web pod (s)",
-        "db whole after the machine's return s": "db recovery after node restart (s)",
-    }
 
     def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.deployment("web", 3))
@@ -76,9 +71,9 @@ class KubernetesNodeCrash(KubernetesExperiment):
         back_s = (cluster.now_ms - back_ms) / 1000
         context.say(f"db-0 is running again {back_s:.1f} s later")
         yield {
-            "counts as dead after s": round(noticed_s, 1),
-            "web whole after s": round(replaced_s, 1),
-            "db whole after the machine's return s": round(back_s, 1),
+            "time to NotReady (s)": round(noticed_s, 1),
+            "time to replace web pod (s)": round(replaced_s, 1),
+            "db recovery after node restart (s)": round(back_s, 1),
         }
         yield Check("the Deployment's pod is replaced", replaced_s > 0, f"{replaced_s:.1f} s")
         yield Check(
@@ -90,7 +85,6 @@ class KubernetesForceDelete(KubernetesExperiment):
     """Force-delete a pod whose node is partitioned but still running."""
 
     name = "kubernetes-force-delete"
-    labels = {"pods called db-0": "pods named db-0", "together for s": "overlap (s)"}
 
     def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.stateful_set("db", 1))
@@ -110,7 +104,7 @@ class KubernetesForceDelete(KubernetesExperiment):
         cluster.run_until(lambda: "db-0" not in cluster.running(old), what="the old db-0 to stop")
         both_s = (cluster.now_ms - began_ms) / 1000
         context.say(f"the partition heals, and {old} stops its db-0")
-        yield {"pods called db-0": len(both), "together for s": round(both_s, 1)}
+        yield {"pods named db-0": len(both), "overlap (s)": round(both_s, 1)}
         detail = f"on {' and '.join(both)}"
         yield Check("two processes have the same identity", len(both) == 2, detail)
         yield Check("the old process stops when its node reconnects", both_s > 0, "")
@@ -120,12 +114,6 @@ class KubernetesNoMajority(KubernetesExperiment):
     """Crash two of the three etcd members, so that etcd loses its quorum."""
 
     name = "kubernetes-no-majority"
-    labels = {
-        "answered": "succeeded",
-        "more pods": "scale-up request",
-        "it was done": "accepted",
-        "no answer": "no response",
-    }
     stores = 3
     what = "two of the three etcd members"
 
@@ -154,12 +142,12 @@ class KubernetesNoMajority(KubernetesExperiment):
         context.say(f"a container on {machine} crashed, and the kubelet restarted it")
         try:
             cluster.api.patch("deployments", "web", {"spec": {"replicas": 5}})
-            answer = "it was done"
+            answer = "accepted"
         except ApiError as error:
             answer = str(error)
         except NO_ANSWER:
-            answer = "no answer"
-        context.say(f"request to add two pods: {self.labels.get(answer, answer)}")
+            answer = "no response"
+        context.say(f"request to add two pods: {answer}")
         cluster.run(2000)
         ended_ms = cluster.now_ms
         for name in self.victims(cluster):
@@ -170,15 +158,15 @@ class KubernetesNoMajority(KubernetesExperiment):
         context.say("the control plane is back, and the Deployment scales to five pods")
         during = [op for op in cluster.history if began_ms < op.invoked_ms < ended_ms - 1000]
         answered, asked = sum(op.outcome == "ok" for op in during), len(during)
-        yield {"requests": asked, "answered": answered, "more pods": answer}
+        yield {"requests": asked, "succeeded": answered, "scale-up request": answer}
         yield Check(
             "existing pods keep serving requests",
             answered > 0.6 * asked > 0,
             f"{answered} of {asked}",
         )
         yield Check("a crashed container is restarted", bool(pod), pod)
-        rejected = answer != "it was done"
-        yield Check("the desired state can't be changed", rejected, self.labels.get(answer, answer))
+        rejected = answer != "accepted"
+        yield Check("the desired state can't be changed", rejected, answer)
 
 
 class KubernetesNoApi(KubernetesNoMajority):

@@ -15,7 +15,6 @@ class KubernetesTwoLeaders(KubernetesExperiment):
     """Pause an operator's leader for longer than its lease, and then resume the leader."""
 
     name = "kubernetes-two-leaders"
-    labels = {"before": "counter before resume", "lowest after": "lowest value afterward"}
     machines = 2
     grace_s = 20  # long enough that the paused node isn't marked NotReady
     fenced = False
@@ -52,7 +51,7 @@ class KubernetesTwoLeaders(KubernetesExperiment):
             if self.count() != seen[-1]:
                 seen.append(self.count())
         context.say(f"counter values after that: {', '.join(map(str, seen))}")
-        yield {"before": before, "lowest after": min(seen)}
+        yield {"counter before resume": before, "lowest value afterward": min(seen)}
         went_back = min(seen) < before
         detail = f"counter values: {', '.join(map(str, seen))}"
         if self.fenced:
@@ -85,7 +84,6 @@ class KubernetesController(KubernetesExperiment):
     """Run two replicas of a controller while pods are deleted and a node crashes."""
 
     name = "kubernetes-controller"
-    labels = {"pods at most": "max pods", "made twice, refused": "duplicate creates rejected"}
 
     def __init__(self, controller: type[Controller] = Controller) -> None:
         self.controller = controller
@@ -121,7 +119,7 @@ class KubernetesController(KubernetesExperiment):
             context.say(f"{victim} crashed; after a force-delete, other nodes took over {names}")
         finally:
             self.going = False
-        yield {"pods at most": self.most, "made twice, refused": self.refused}
+        yield {"max pods": self.most, "duplicate creates rejected": self.refused}
         yield Check("there are never more than three pods", self.most == 3, f"at most {self.most}")
 
     def keep(self, api: Api, number: int) -> None:

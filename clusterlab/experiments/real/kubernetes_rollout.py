@@ -18,7 +18,6 @@ class KubernetesRollout(KubernetesExperiment):
     """Roll out a new version under load, without probes."""
 
     name = "kubernetes-rollout"
-    labels = {"took s": "rollout time (s)"}
     fields: Mapping[str, Any] = {}
     errors_expected = (10, 100_000)
 
@@ -46,7 +45,7 @@ class KubernetesRollout(KubernetesExperiment):
         context.say(f"the rollout took {took_s:.1f} s")
         after = [op for op in cluster.history if op.invoked_ms > began_ms]
         errors, requests = sum(op.outcome != "ok" for op in after if op.returned_ms), len(after)
-        yield {"took s": round(took_s, 1), "requests": requests, "errors": errors}
+        yield {"rollout time (s)": round(took_s, 1), "requests": requests, "errors": errors}
         least, most = self.errors_expected
         expectation = "users get no errors" if not most else "users get errors"
         yield Check(expectation, least <= errors <= most, f"{errors} of {requests} requests")
@@ -125,7 +124,6 @@ class KubernetesLiveness(KubernetesExperiment):
     """Pause a database for a few seconds. The web pods' liveness probes depend on the database."""
 
     name = "kubernetes-liveness"
-    labels = {"nobody served for s": "downtime (s)"}
     asks_database = True
     grace_s = 10  # long enough that the database's node isn't marked NotReady
 
@@ -160,7 +158,7 @@ class KubernetesLiveness(KubernetesExperiment):
         context.say(f"restarts per web pod: {', '.join(map(str, restarts))}")
         answered = [op.returned_ms or 0.0 for op in cluster.history.ok()]
         downtime_s = max((b - a for a, b in pairwise(answered)), default=0.0) / 1000
-        yield {"restarts": sum(restarts), "nobody served for s": round(downtime_s, 1)}
+        yield {"restarts": sum(restarts), "downtime (s)": round(downtime_s, 1)}
         detail = f"restarts: {restarts}; downtime: {downtime_s:.1f} s"
         if self.asks_database:
             yield Check("all pods are restarted", min(restarts) > 0, detail)

@@ -52,7 +52,6 @@ class MongodbReads(RealServerExperiment):
     """Pause the primary until it is replaced. Then let the old primary serve the waiting reads."""
 
     name = "mongodb-reads"
-    labels = {**{f"old values, {level}": f"stale reads ({level})" for level in READ_CONCERNS}}
     readers: int = 4
     """The number of readers for each read concern."""
 
@@ -88,18 +87,18 @@ class MongodbReads(RealServerExperiment):
         context.say(f"{old} resumes; {len(names)} clients sent reads while it was paused")
         cluster.run(1500)
         metrics = {
-            f"old values, {level}": self.old_values(cluster, level) for level in READ_CONCERNS
+            f"stale reads ({level})": self.stale_reads(cluster, level) for level in READ_CONCERNS
         }
         yield metrics
-        detail = summary(metrics, self.labels)
-        local, committed, newest = (self.old_values(cluster, level) for level in READ_CONCERNS)
+        detail = summary(metrics)
+        local, committed, newest = (self.stale_reads(cluster, level) for level in READ_CONCERNS)
         strict = [op for op in cluster.history if not op.client.startswith(READ_CONCERNS[:2])]
         yield Check("`local` reads can be stale", local > 0, detail)
         yield Check("`majority` reads can be stale too", committed > 0, detail)
         yield Check("`linearizable` reads are never stale", newest == 0, detail)
         yield linearizable(History(strict), "the history of `linearizable` reads is linearizable")
 
-    def old_values(self, cluster: BaseCluster, level: str) -> int:
+    def stale_reads(self, cluster: BaseCluster, level: str) -> int:
         """Count the stale reads with this read concern.
 
         A read is stale if it began after the write but didn't see the write.
@@ -124,14 +123,6 @@ class MongodbPriorities(RealServerExperiment):
     """
 
     name = "mongodb-priorities"
-    labels = {
-        "among equals": "equal priorities",
-        "preferred": "higher priority",
-        "elections, among equals": "elections (equal priorities)",
-        "elections, preferred": "elections (higher priority)",
-        "s at a standstill, among equals": "downtime in s (equal priorities)",
-        "s at a standstill, preferred": "downtime in s (higher priority)",
-    }
     outages: int = 2
     pause_ms = 300
     """If the gap between two writes is longer than this, it counts as downtime."""
@@ -151,8 +142,8 @@ class MongodbPriorities(RealServerExperiment):
             cluster.run_until(lambda: cluster.leader() == flaky, what=f"{flaky} to become primary")
             cluster.run(500)
 
-        for half in ("among equals", "preferred"):
-            if half == "preferred":
+        for half in ("equal priorities", "higher priority"):
+            if half == "higher priority":
                 cluster.reconfigure(flaky, priority=2)
                 comes_back()
             begin_ms = cluster.now_ms
@@ -160,21 +151,18 @@ class MongodbPriorities(RealServerExperiment):
                 cluster.isolate(flaky)
                 cluster.run(1.5 * TIMEOUT_MS)
                 cluster.heal()
-                if half == "preferred":
+                if half == "higher priority":
                     comes_back()
                 else:
                     cluster.run(2.5 * TIMEOUT_MS)
             self.halves[half] = (begin_ms, cluster.now_ms)
-            context.say(f"elections with {self.labels[half]}: {self.elected(cluster, half)}")
+            context.say(f"elections with {half}: {self.elected(cluster, half)}")
         metrics = {
-            **{f"elections, {half}": self.elected(cluster, half) for half in self.halves},
-            **{
-                f"s at a standstill, {half}": self.standstill_s(cluster, half)
-                for half in self.halves
-            },
+            **{f"elections ({half})": self.elected(cluster, half) for half in self.halves},
+            **{f"downtime in s ({half})": self.downtime_s(cluster, half) for half in self.halves},
         }
         yield metrics
-        detail = summary(metrics, self.labels)
+        detail = summary(metrics)
         equal, preferred = (self.elected(cluster, half) for half in self.halves)
         holds = preferred >= 2 * self.outages > equal
         yield Check("each outage of the high-priority member causes two elections", holds, detail)
@@ -186,7 +174,7 @@ class MongodbPriorities(RealServerExperiment):
         terms = {event.data["epoch"] for event in seen if begin_ms < event.at_ms < end_ms}
         return len(terms - {event.data["epoch"] for event in seen if event.at_ms <= begin_ms})
 
-    def standstill_s(self, cluster: BaseCluster, half: str) -> float:
+    def downtime_s(self, cluster: BaseCluster, half: str) -> float:
         """Return the number of seconds without successful writes in one half of the experiment."""
         begin_ms, end_ms = self.halves[half]
         written = [op.returned_ms or 0.0 for op in cluster.history.ok()]

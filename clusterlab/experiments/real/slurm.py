@@ -13,12 +13,6 @@ class _Jobs(RealServerExperiment):
     """The base class for experiments that run a job on two of three nodes and inject a crash."""
 
     for_s = 8.0
-    labels = {
-        "taken for dead after, s": "time to DOWN (s)",
-        "begun anew after, s": "time to job restart (s)",
-        "knows the end after, s": "time to job status (s)",
-        "begun anew": "requeues",
-    }
 
     def servers(self, **options: Any) -> SlurmCluster:
         return SlurmCluster(3, **options)
@@ -38,7 +32,7 @@ class _Jobs(RealServerExperiment):
 
         def is_there() -> bool:
             row = self.row(cluster)
-            return (row.get("state"), row.get("begun anew")) == (state, times)
+            return (row.get("state"), row.get("requeues")) == (state, times)
 
         cluster.run_until(is_there, 120_000, f"{self.job} to be {state.lower()}")
 
@@ -67,8 +61,8 @@ class SlurmDeadMachine(_Jobs):
         self.wait_for(cluster, "COMPLETED", times=1)
         self.victim = victim
         yield {
-            "taken for dead after, s": round(noticed_s, 1),
-            "begun anew after, s": round(restarted_s, 1),
+            "time to DOWN (s)": round(noticed_s, 1),
+            "time to job restart (s)": round(restarted_s, 1),
         }
         detail = f"crash detected after {noticed_s:.0f} s, job restarted after {restarted_s:.0f} s"
         yield Check(
@@ -101,8 +95,8 @@ class SlurmDeadController(_Jobs):
         knows_s = (cluster.now_ms - back_ms) / 1000
         end = dict(self.row(cluster))
         context.say(f"after {knows_s:.1f} s, it reports that {self.job} is {end['state']}")
-        yield {"knows the end after, s": round(knows_s, 1), "begun anew": end["begun anew"]}
-        completed_once = (end["state"], end["begun anew"]) == ("COMPLETED", 0)
+        yield {"time to job status (s)": round(knows_s, 1), "requeues": end["requeues"]}
+        completed_once = (end["state"], end["requeues"]) == ("COMPLETED", 0)
         yield Check(
             "the job completes without the controller",
             completed_once,

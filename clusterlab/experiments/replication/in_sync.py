@@ -17,11 +17,6 @@ BETWEEN_MS = 1_500
 class ShrinkingIsrRun(Experiment):
     """Kill both followers, then destroy the primary and its disk, and count the lost writes."""
 
-    labels = {
-        "acknowledged by the primary alone": "unreplicated writes acknowledged",
-        "lost with its disk": "lost writes",
-    }
-
     def __init__(self, min_in_sync: int) -> None:
         self.min_in_sync = min_in_sync
         self.name = f"at least {min_in_sync} in sync"
@@ -48,7 +43,7 @@ class ShrinkingIsrRun(Experiment):
         context.say(
             f"{primary} and its disk are destroyed, and {self.lost} acknowledged writes are lost"
         )
-        yield {"acknowledged by the primary alone": alone, "lost with its disk": self.lost}
+        yield {"unreplicated writes acknowledged": alone, "lost writes": self.lost}
 
 
 class InSyncReplicas(Comparison):

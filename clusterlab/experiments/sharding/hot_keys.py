@@ -20,7 +20,6 @@ class HotKey(Comparison):
     """Compare two responses to a hot key: adding servers, and splitting the key."""
 
     name = "hot-key"
-    labels = {"5 servers, the key in 10 parts": "5 servers, key split 10 ways"}
 
     def parts(self) -> Sequence[ServiceRun]:
         make = partial(behind_balancer, service_ms=SERVICE_MS)
@@ -30,7 +29,7 @@ class HotKey(Comparison):
             for name, policy, servers in (
                 ("5 servers", "hash modulo", 5),
                 ("20 servers", "hash modulo", 8 if self.live else 20),
-                ("5 servers, the key in 10 parts", SplitKeys, 5),
+                ("5 servers, key split 10 ways", SplitKeys, 5),
             )
         ]
         for run in runs:

@@ -106,11 +106,6 @@ class PausedMoverRun(Experiment):
     A second mover finishes the move, and then the first mover resumes.
     """
 
-    labels = {
-        "entries there": "entries stored",
-        "any mover is obeyed": "no fencing",
-        "numbers are compared": "fencing by configuration number",
-    }
     network = SLOW
 
     def __init__(self, name: str, server: type[SlotServer]) -> None:
@@ -143,7 +138,7 @@ class PausedMoverRun(Experiment):
             f"mover-1 resumes; {self.acknowledged} entries were acknowledged, and {self.there} are "
             "stored"
         )
-        yield {"entries acknowledged": self.acknowledged, "entries there": self.there}
+        yield {"entries acknowledged": self.acknowledged, "entries stored": self.there}
 
 
 class StaleMover(Comparison):
@@ -155,8 +150,8 @@ class StaleMover(Comparison):
     name = "stale-mover"
     models = sharding_models.STALE_MOVER
     compared = (
-        PausedMoverRun("any mover is obeyed", Unfenced),
-        PausedMoverRun("numbers are compared", SlotServer),
+        PausedMoverRun("no fencing", Unfenced),
+        PausedMoverRun("fencing by configuration number", SlotServer),
     )
 
     def compare(self) -> Iterable[Check]:

@@ -27,7 +27,7 @@ from clusterlab.protocols.systems.cassandra import CassandraNode
 from clusterlab.protocols.systems.mongodb import ReplicaSetMember
 from clusterlab.real import EtcdCluster, MongodbCluster, ValkeyCluster
 
-SERVED = "smaller side served, % of the cut"
+SERVED = "minority available (% of partition)"
 UNSEEN = "no stale read seen"
 ELECTION_MS = 1500
 """The failure timeout for Redis and MongoDB. Their defaults are 15 s and 10 s."""
@@ -37,13 +37,6 @@ class SystemRun(PartitionRun):
     """Partition a store, and measure how long the minority side stays available."""
 
     kind: str = "model"
-    labels = {
-        "is": "type",
-        "ours": "clusterlab",
-        "write, ms": "write latency (ms)",
-        "read, ms": "read latency (ms)",
-        "smaller side served, % of the cut": "minority available (% of partition)",
-    }
 
     def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         return super().execute("sim", seed, say, **options)
@@ -57,9 +50,9 @@ class SystemRun(PartitionRun):
     def figures(self, cluster: BaseCluster) -> Metrics:
         m = self.measures
         return {
-            "is": self.kind,
-            "write, ms": m.write_ms,
-            "read, ms": m.read_ms,
+            "type": self.kind,
+            "write latency (ms)": m.write_ms,
+            "read latency (ms)": m.read_ms,
             SERVED: self.served(cluster),
             "linearizable": self.is_linearizable(m.linearizable),
             "lost updates": m.lost,
@@ -70,7 +63,7 @@ class SystemRun(PartitionRun):
 
         A single run can't prove that a system is linearizable.
         """
-        return UNSEEN if seen and self.kind != "ours" else seen
+        return UNSEEN if seen and self.kind != "clusterlab" else seen
 
     def served(self, cluster: BaseCluster) -> int:
         """Return the percentage of the partition during which the minority side was available."""
@@ -101,7 +94,7 @@ class SystemRun(PartitionRun):
 class ModelRun(SystemRun):
     """One of clusterlab's own stores from lab 12."""
 
-    kind = "ours"
+    kind = "clusterlab"
 
 
 class RealSystemRun(SystemRun):

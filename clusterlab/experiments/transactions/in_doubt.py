@@ -58,10 +58,6 @@ class CommitInDoubt(Experiment):
         _bounded_model(Participant, "an in-doubt participant waits", None),
     )
     group = Participant.group(len(SERVERS))
-    labels = {
-        "away, ms": "coordinator downtime (ms)",
-        "in doubt at its return": "participants still in doubt",
-    }
 
     def script(self, cluster: BaseCluster, run: RunContext) -> Results:
         waited = [
@@ -71,7 +67,7 @@ class CommitInDoubt(Experiment):
         run.say(
             "Both times, the participants learn the decision only after the coordinator restarts."
         )
-        yield {"away, ms": DOWNTIME_MS, "in doubt at its return": min(waited)}
+        yield {"coordinator downtime (ms)": DOWNTIME_MS, "participants still in doubt": min(waited)}
         booked = [sorted(cluster.state(name)["booked"]) for name in SERVERS]
         ok = waited == [len(SERVERS)] * 2
         detail = (

@@ -46,14 +46,6 @@ RESTART_LOOP = ("/bin/sh", "-c", 'while :; do "$@"; sleep 0.5; done', "again")
 
 Components exit if etcd or the API server is unavailable.
 """
-LABELS = {
-    "API server says": "reported status",
-    "its process": "process",
-    "runs": "running",
-    "does not run": "not running",
-    "nothing": "not listed",
-}
-"""The text to display in the table of pods."""
 DEFAULT_GRACE_S, DEFAULT_TOLERATION_S = 50, 300
 """Kubernetes' default delays for handling an unresponsive node.
 
@@ -459,14 +451,14 @@ class KubernetesCluster(EtcdCluster):
             if pod["status"].get("reason") == UNSUPPORTED:
                 status += f": {pod['status']['message']}"
             rows[f"{name} on {machine or 'no machine'}"] = {
-                "API server says": status, "its process": "runs" if process else "does not run"
+                "reported status": status, "process": "running" if process else "not running"
             }  # fmt: skip
         for machine, others in running.items():
             for name in others:
                 rows[f"{name} on {machine}"] = {
-                    "API server says": "nothing", "its process": "runs"
+                    "reported status": "not listed", "process": "running"
                 }  # fmt: skip
-        return Table(rows, LABELS)
+        return Table(rows)
 
     @property
     def kubectl(self) -> str:

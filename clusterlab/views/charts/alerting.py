@@ -32,9 +32,7 @@ def alarms(trace: Trace, hours: float = 8) -> Chart:
         raise ScenarioError(
             'This trace has no measurements. Use run_experiment("alert-rules").trace.'
         )
-    labels = trace.meta.get("labels", {})
-    by_node = _firing_periods(trace, samples[-1][0] + 1)
-    periods = [(labels.get(node, node), spans) for node, spans in by_node.items()]
+    periods = list(_firing_periods(trace, samples[-1][0] + 1).items())
     summary = ", ".join(f"{name} {_fired(len(spans))}" for name, spans in periods)
     figure = figure_of("Alerts", summary or "no alerts were configured", "Error rate (%)")
     figure.add_scatter(

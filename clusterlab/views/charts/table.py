@@ -55,8 +55,6 @@ def bars(table: Rows, *panels: Sequence[str], title: str = "Comparison") -> Char
     from clusterlab.views.charts.chart import Chart  # noqa: PLC0415 - Plotly is slow to import
 
     table = _as_table(table)
-    panels = tuple([table.label(column) for column in panel] for panel in panels)
-    table = table.displayed()
     shown = list(panels) or [(name,) for name in table.columns if _is_number(table, name)]
     if not shown or not table.rows:
         raise ScenarioError("This table has no numbers to plot. Run the experiment first.")
@@ -195,8 +193,6 @@ def scatter(
         ScenarioError: A column doesn't exist, or no row has numbers in both columns.
     """
     has_names, table = isinstance(table, Table | Mapping), _as_table(table)
-    x, y, kind = table.label(x), table.label(y), kind and table.label(kind)
-    table = table.displayed()
     for column in (x, y, *([kind] if kind else ())):
         check_name(column, table.columns, "column")
     points: dict[str, list[_Point]] = {}

@@ -55,5 +55,5 @@ def test_a_minimum_of_two_in_sync_replicas_prevents_the_loss(lab):
 def test_only_the_synchronous_modes_pay_for_the_far_replica(lab):
     code = lab.source_with("FAR_MS = 50")
     near, far = (lab.run(code.replace("= 50", f"= {ms}")).value.rows for ms in (50, 150))
-    slower = {mode for mode in near if far[mode]["a write, ms"] > near[mode]["a write, ms"] + 100}
+    slower = {mode for mode in near if far[mode]["write (ms)"] > near[mode]["write (ms)"] + 100}
     assert slower == {"Synchronous", "Chain"}

@@ -115,7 +115,7 @@ def test_a_position_satisfies_everyone_only_if_the_writes_stop_after_the_deletio
 
 
 def test_the_plans_lose_tickets_and_pause_as_the_text_says():
-    table = drills.region_drill(run_cell("plans = {", "results =")["plans"]).displayed()
+    table = drills.region_drill(run_cell("plans = {", "results =")["plans"])
 
     def row(name):
         return [*table.rows[name].values()]
