@@ -64,12 +64,6 @@ NEW_QUESTION_NAMES = {
 }
 """Renamed prediction questions of the labs."""
 
-NEW_ROW_NAMES = {
-    "an error is an answer": "errors do not count",
-    "an error is load": "errors count as load",
-}
-"""Renamed rows in the `figures` of experiments."""
-
 OLD_PROPERTY_NAMES = {
     "OneUncommittedConfiguration": "CommittedHeldByQuorum",
     "ConfigurationsIntersect": "CommittedHeldByQuorum",

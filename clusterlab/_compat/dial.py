@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from clusterlab.core.display.tables import Table
 from clusterlab.experiments.cap.comparison import CapComparison
-from clusterlab.experiments.cap.partition_run import LABELS, StoreMetrics
+from clusterlab.experiments.cap.partition_run import StoreMetrics
 
 if TYPE_CHECKING:
     from clusterlab.views.charts.chart import Chart
@@ -28,13 +28,13 @@ def turn_dial(engine: str) -> list[StoreMetrics]:
 
 def dial_table(measures: Sequence[StoreMetrics]) -> Table:
     """Return a table of each store's availability, lost updates and latency."""
-    return Table({one.store: one.figures() for one in measures}, LABELS)
+    return Table({one.store: one.figures() for one in measures})
 
 
 def dial_chart(measures: Sequence[StoreMetrics]) -> Chart:
     """Return the results as a bar chart."""
     from clusterlab.views import charts  # noqa: PLC0415 - plotly is heavy, and loads when used
 
-    answered = ("smaller side answered, %", "larger side answered, %")
+    answered = ("minority availability (%)", "majority availability (%)")
     wrong = ("stale reads", "divergent keys", "lost updates")
-    return charts.bars(dial_table(measures), answered, ("read, ms", "write, ms"), wrong)
+    return charts.bars(dial_table(measures), answered, ("read (ms)", "write (ms)"), wrong)

@@ -43,7 +43,7 @@ def power_cut(run: "DesignRun | Verdict") -> str | None:
 
 def active_active(results: Table) -> str | None:
     """Compare the tickets that the two asynchronous plans lost."""
-    lost = results.rows.get(LOST, {})
+    lost = results.rows.get(f"us fails, {LOST}", {})
     active, passive = lost.get("active-active"), lost.get("active-passive")
     if not isinstance(active, int) or not isinstance(passive, int):
         return None

@@ -126,10 +126,10 @@ def bars(table: Rows, *panels: Sequence[str], title: str = "Comparison") -> Char
 def _titles(columns: Sequence[str]) -> tuple[str, list[str]]:
     """Return a panel's title and its bar labels. Words that all columns share go in the title.
 
-    >>> _titles(["found at night, ms", "found by day, ms"])
-    ('found, ms', ['at night', 'by day'])
-    >>> _titles(["this side answered, %", "that side answered, %"])
-    ('%', ['this side answered', 'that side answered'])
+    >>> _titles(["latency at night, ms", "latency by day, ms"])
+    ('latency, ms', ['at night', 'by day'])
+    >>> _titles(["minority available, %", "majority available, %"])
+    ('%', ['minority available', 'majority available'])
     >>> _titles(["night: detection (ms)", "day: detection (ms)"])
     ('detection (ms)', ['night', 'day'])
     >>> _titles(["stale at 0 ms (%)", "stale at 10 ms (%)"])
