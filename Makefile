@@ -51,12 +51,6 @@ extra-check: setup  ## run the further cases that `.ci/run` leaves out, in under
 release-check: setup  ## try every lab, exercise, experiment and Python version, which takes hours (ARGS=--resume continues; ARGS=--help: other options)
 	@$(PY) -m tests.ci release $(ARGS)
 
-pythons: setup  ## run the quick tests on each installed Python from 3.11 to 3.14 (ARGS=3.13 selects one; ARGS=--lowest tests the dependencies' lowest versions)
-	@$(PY) -m tests.pythons $(ARGS)
-
-windows: setup  ## test a Windows Python under Wine (ARGS="-k answers" selects a part)
-	@$(PY) -m tests.windows $(ARGS)
-
 check: setup lint-js  ## check lint, formatting, types, import rules and wording (ARGS=--write fixes what it can)
 	@$(if $(ARGS),$(BIN)/nbstripout --keep-id solutions/*/*.ipynb)
 	@$(BIN)/ruff format $(if $(ARGS),,--check) || { echo "Run 'make check ARGS=--write' to fix the formatting." >&2; exit 1; }
@@ -80,75 +74,11 @@ golden: setup  ## regenerate the expected output of the golden scenarios and of 
 labs: setup  ## generate labs/ from solutions/
 	@$(PY) -m clusterlab._authoring.release
 
-cell-order: setup  ## run every lab with skipped and repeated cells (ARGS="09 12" selects labs; ARGS="--engine live" uses Ray)
-	@$(PY) -m tests.labs.cell_order $(ARGS)
-
-screenshots: setup  ## retake the screenshots of the README and the manual
-	@$(PY) -m tests.views.state_screenshots
-	@$(PY) -m tests.game.screenshots
-	@$(PY) -m tests.views.animation
-	@$(PY) -m tests.views.chart_screenshots
-	@$(PY) -m tests.labs.manual_screenshots
-	@$(PY) -m tests.website.screenshots
-
-answers: setup  ## test the exercises with hundreds of correct and incorrect answers (ARGS="14/acceptor --verbose" selects one)
-	@$(PY) -m clusterlab._authoring.answers $(ARGS)
-
-planted-bugs: setup  ## check that every planted bug is found (ARGS="R1 R2" selects some; ARGS="--traces FOLDER" saves the counterexamples)
-	@$(PY) -m clusterlab._authoring.planted_bugs $(ARGS)
-
-game: setup  ## solve the game's levels, and store each par and each verdict (ARGS=split-brain selects a level)
-	@$(PY) -m clusterlab._authoring.game_answers $(ARGS)
-
-hunts: setup  ## confirm every bug of the personal bug hunts (ARGS="--add paxos" searches for more)
-	@$(PY) -m clusterlab._authoring.hunt_bugs $(ARGS)
-
-project: setup  ## run the term project's tests on the reference solution (ARGS="5 --effort 10" selects a stage and tries harder)
-	@$(BIN)/clusterlab project test --folder solutions/project $(ARGS)
-
-project-bugs: setup  ## check that the project's tests catch each planted bug and point to it (ARGS="5 figure-8" selects stages or bugs)
-	@PYTHONHASHSEED=0 $(PY) -m tests.project.planted_bugs $(ARGS)
-
-fuzz: setup  ## fuzz every protocol for a minute, and report which features met which faults (TARGETS="raft paxos" selects some)
-	@names="$(or $(TARGETS),$$($(PY) -c 'from clusterlab.fuzz.targets import TARGETS; print(*TARGETS)'))" || exit 1; \
-	failed=""; for name in $$names; do \
-	  echo "$$name:"; $(BIN)/clusterlab check $$name --seconds 60 --pairs $(ARGS) || { \
-	    code=$$?; [ $$code != 130 ] || exit 130; failed="$$failed $$name"; \
-	  }; \
-	done; [ -z "$$failed" ] || { echo "Failed:$$failed" >&2; exit 1; }
-
-mutants: setup  ## mutate the core protocols, and list the changes that `clusterlab check` misses (ARGS="raft --sample 50" selects some)
-	@$(PY) -m tests.fuzz.mutants $(ARGS)
-
-experiments: setup  ## run every experiment with fifty seeds (ARGS="--engine live" or "--engine real" runs each once; EXPERIMENT=name selects one)
-	@$(BIN)/clusterlab run $(or $(EXPERIMENT),all) $(if $(ARGS),$(ARGS),--seeds 50)
-
-queueing: setup  ## compare simulated latency at 50 to 95% load with queueing theory (ARGS="--seeds 50 --requests 50000")
-	@$(PY) -m tests.protocols.queueing $(ARGS)
-
 bench: setup  ## benchmark the kit against its peers (ARGS="--only install" measures the time to the first leader)
 	@$(PY) -m tests.bench $(ARGS)
 
 site: setup  ## build the website in dist/site (ARGS=--manual: only the pages, quickly; ARGS=--help: other options)
 	@$(PY) -m website $(ARGS)
-
-browsers: setup  ## test the built site in Firefox and WebKit (ARGS=--game plays only one level)
-	@$(PY) -m tests.website.other_browsers $(ARGS)
-
-binder: setup  ## install from binder/ and run lab 00 within Binder's resource limits (ARGS="--engine live" uses Ray)
-	@$(PY) -m tests.binder $(ARGS)
-
-grades: setup  ## grade thirty generated submissions, including wrong and hostile ones, twice (ARGS=14 selects another lab)
-	@$(PY) -m tests.sample_class $(ARGS)
-
-shared-server: setup  ## measure memory per student and test their isolation (needs root; ARGS="--simulated 10 --live 3")
-	@$(PY) -m tests.shared_server $(ARGS)
-
-machines: setup  ## kill and partition emulated machines under a live cluster (needs root; ARGS="--times 10")
-	@$(PY) -m tests.machines $(ARGS)
-
-set-urls: setup  ## write the project's URLs into README.md and the package (OWNER=the account that publishes it, or account/repository)
-	@$(PY) -m website.publishing $(OWNER)
 
 # Binder comes with its own Notebook, which accepts only an older JupyterLab, so we pin ours there.
 lock: setup  ## regenerate all lock files (ARGS=--upgrade picks newer versions)
@@ -160,8 +90,8 @@ lock: setup  ## regenerate all lock files (ARGS=--upgrade picks newer versions)
 	@$(COMPILE) website/browser.in $(IN_BROWSER) -c requirements.lock -o website/browser.lock $(ARGS)
 	@git --no-pager diff --stat --exit-code -- requirements.lock binder/requirements.txt $(REAL) $(CASSANDRA) website && echo "No versions changed."; true
 
-lock-jars: setup  ## regenerate the checksums of Cassandra's jars from its pom.xml
-	@$(PY) -m clusterlab.real.cassandra.install --lock
+tool: setup  ## list the tools for authors and maintainers, or run one (ARGS="answers 14/acceptor")
+	@$(PY) -m tests.tools $(ARGS)
 
 clean:  ## remove .venv and build artifacts, but keep your labs and progress
 	@rm -rf .venv 2>/dev/null || [ -z "$$(ls -A .venv)" ]  # in the dev container, it is a mount point

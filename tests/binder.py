@@ -1,10 +1,10 @@
-"""`make binder`: lab 00 on a machine like mybinder.org's, installed and started by `binder/` alone.
+"""Run lab 00 on a machine like mybinder.org's, installed and started by `binder/` alone.
 
 The limits take control groups (version 1, writable, as root on Linux); elsewhere there are none.
 
 It says how long the first leader takes, on the simulator as Binder has it, and with
-`ARGS="--engine live"` on Ray. The notebook is opened as it is, by a browser outside that machine.
-With `ARGS=--finale`, it works through the finale instead, with labs 15 and 16 solved.
+`--engine live` on Ray. The notebook is opened as it is, by a browser outside that machine.
+With `--finale`, it works through the finale instead, with labs 15 and 16 solved.
 """
 
 import argparse
@@ -222,7 +222,7 @@ def _measure(machine: Container, peak: list[int], done: threading.Event) -> None
 
 def main() -> None:
     """Install the project and try lab 00."""
-    parser = argparse.ArgumentParser(prog="make binder", description=__doc__)
+    parser = argparse.ArgumentParser(prog="binder", description=__doc__)
     parser.add_argument("--engine", choices=("sim", "live"), help="default: what binder/start says")
     parser.add_argument("--no-limits", action="store_true", help="create no control group")
     parser.add_argument("--finale", action="store_true", help="try the finale instead of lab 00")

@@ -1,4 +1,4 @@
-"""`make machines`: live clusters on three emulated machines that crash or lose their network.
+"""Run live clusters on three emulated machines that crash or lose their network.
 
 Each machine is a set of Linux namespaces with its own processes, files and network, connected to a
 virtual switch, and runs Ray as its manual describes. Killing a machine's first process kills all of
@@ -241,7 +241,7 @@ class RayMachines:
 
 def main() -> None:
     """Run all parts, and print what was measured."""
-    parser = argparse.ArgumentParser(prog="make machines", description=__doc__)
+    parser = argparse.ArgumentParser(prog="machines", description=__doc__)
     parser.add_argument("--times", type=int, default=1, metavar="N", help="repeat the crashes")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="save the run with 50 nodes")
     parser.add_argument("--only", choices=("commits", "crashes", "faults", "modules"))

@@ -1,4 +1,4 @@
-"""The program that `make machines` runs on its first machine, with clusters on all machines.
+"""The program that `machines.py` runs on its first machine, with clusters on all machines.
 
 An output line that begins with `>` is a request to `machines.py`, which replies with one line.
 """

@@ -1,4 +1,4 @@
-"""Run the quick tests on the Python versions that pyproject.toml supports: `make pythons`.
+"""Run the quick tests on the Python versions that pyproject.toml supports.
 
 Each version gets its own environment in `.pythons/`, installed from the lock files. A version that
 is named but missing is installed from conda-forge. With --lowest, each dependency has the lowest
@@ -120,7 +120,7 @@ def lowest_environment(version: str, python: str) -> Path:
 
 def main() -> int:
     """Run the tests; returns the number of versions that failed."""
-    parser = argparse.ArgumentParser(prog="make pythons", description=__doc__)
+    parser = argparse.ArgumentParser(prog="pythons", description=__doc__)
     parser.add_argument("--install", action="store_true", help="install them, and run no tests")
     parser.add_argument(
         "versions", nargs="*", help="such as 3.13 (default: all that are installed)"

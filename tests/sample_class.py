@@ -1,4 +1,4 @@
-"""`make grades`: builds a class of thirty students and grades it twice.
+"""`make tool ARGS=grades`: builds a class of thirty students and grades it twice.
 
 The class has correct answers, known mistakes, empty and damaged notebooks, and wrong answers that
 try to pass anyway. The script reports whether every grade is correct, how long grading took, and
@@ -175,7 +175,7 @@ def class_of_thirty(folder: Path, lab: str) -> dict[str, int | None]:
 
 def main() -> int:
     """Grade the class twice; returns 1 if a grade is wrong or differs."""
-    parser = argparse.ArgumentParser(prog="python -m tests.sample_class", description=__doc__)
+    parser = argparse.ArgumentParser(prog="grades", description=__doc__)
     parser.add_argument("lab", nargs="?", default="15")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="leave the class there")
     parser.add_argument("--once", action="store_true", help="don't compare with a second grading")

@@ -1,4 +1,4 @@
-"""`make shared-server`: several learners on this machine, each a separate user, as on JupyterHub.
+"""Run several learners on this machine, each as a separate user, as on JupyterHub.
 
 They share a read-only environment. The script reports each learner's memory and CPU use, and
 whether one can stop another's cluster, read its files, or join its Ray. It needs root to switch
@@ -185,7 +185,7 @@ def _files_of(learner: Learner) -> Iterator[Path]:
 
 def main() -> int:
     """Run a class; returns 1 if a learner's cluster is not protected from others."""
-    parser = argparse.ArgumentParser(prog="make shared-server", description=__doc__)
+    parser = argparse.ArgumentParser(prog="shared-server", description=__doc__)
     parser.add_argument("--simulated", type=int, default=10, metavar="N")
     parser.add_argument("--live", type=int, default=3, metavar="N")
     parser.add_argument(

@@ -15,6 +15,7 @@ from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.raft import Raft
 from tests import pages
 from tests.pages import BLOCK
+from tests.tools import TOOLS
 
 ROOT = Path(__file__).parent.parent
 PAGES = [ROOT / "README.md", ROOT / "labs" / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -59,6 +60,8 @@ def test_commands_flags_and_targets_exist(page: Path) -> None:
         if program == "make":
             named = [word for word in words if "=" not in word]
             assert set(named) <= set(targets), words
+            if named == ["tool"] and words[1:]:
+                assert words[1].removeprefix("ARGS=").split()[0] in TOOLS, words
         else:
             assert pages.is_accepted(words), words
 

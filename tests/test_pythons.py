@@ -1,4 +1,4 @@
-"""`make pythons` knows which Pythons may install the project, and finds those that are here."""
+"""`pythons.py` knows which Pythons may install the project, and finds those that are here."""
 
 import re
 import subprocess

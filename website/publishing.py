@@ -1,7 +1,7 @@
-"""Write the project's public URLs into its files: `make set-urls OWNER=name`.
+"""Write the project's public URLs into its files: `make tool ARGS="set-urls NAME"`.
 
 The URLs depend on the GitHub account that publishes the project, so they aren't checked in before.
-`OWNER=name/repository` names a repository that isn't called clusterlab.
+`NAME/REPOSITORY` names a repository that isn't called clusterlab.
 """
 
 import re
@@ -11,7 +11,7 @@ from typing import NamedTuple
 from website.paths import ROOT
 from website.topics import TOPICS
 
-MARK = "<!-- written by `make set-urls` -->"
+MARK = "<!-- written by `make tool ARGS=set-urls` -->"
 RUN = "run/lab/index.html?path=my-labs/00_start_here/00_start_here.ipynb"
 BINDER = "HEAD?urlpath=lab/tree/labs/00_start_here/00_start_here.ipynb"
 
@@ -75,7 +75,9 @@ def main() -> int:
     """Update the files, and return the exit code."""
     given = sys.argv[1] if len(sys.argv) > 1 else ""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9-]*(/[\w.-]+)?", given):
-        sys.stderr.write("Specify the GitHub account: make set-urls OWNER=name[/repository]\n")
+        sys.stderr.write(
+            'Specify the GitHub account: make tool ARGS="set-urls NAME[/REPOSITORY]"\n'
+        )
         return 2
     files = {"README.md": readme, "docs/install.md": commands, "pyproject.toml": project}
     for name, write in files.items():

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 22
-      - run: make set-urls OWNER="$GITHUB_REPOSITORY"
+      - run: make tool ARGS="set-urls $GITHUB_REPOSITORY"
       - run: make site
       - uses: actions/upload-pages-artifact@v5
         with:

@@ -47,7 +47,7 @@ jobs:
           tests/runtime
           tests/workspace ${{ runner.arch == 'ARM64' && 'tests/live' || '' }}
   windows:
-    # The checks that `make windows` runs under Wine, after the installation that the manual describes.
+    # The checks that `make tool ARGS=windows` runs under Wine, after the installation that the manual describes.
     runs-on: windows-latest
     timeout-minutes: 90
     steps:

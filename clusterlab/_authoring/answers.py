@@ -1,4 +1,4 @@
-"""Tests the exercises themselves: `make answers` checks hundreds of correct and wrong answers.
+"""Test the exercises themselves, with hundreds of correct and wrong answers.
 
 Each exercise is tested in its own process and must meet these requirements:
 
@@ -14,9 +14,10 @@ Each exercise is tested in its own process and must meet these requirements:
 Any other outcome is a gap in the exercise. Typical causes are a model that is too small, a single
 example that can be passed by luck, or a missing liveness property.
 
-`make answers ARGS="14/acceptor --verbose"` tests one exercise and lists every answer. `ARGS=14`
-tests a whole lab, and `ARGS="--speed 14"` measures how long its feedback takes. docs/write-a-lab.md
-explains how to write an exercise. `clusterlab course test` does the same for a lecturer's course.
+`make tool ARGS="answers 14/acceptor --verbose"` tests one exercise and lists every answer.
+`answers 14` tests a whole lab, and `answers --speed 14` measures how long its feedback takes.
+docs/write-a-lab.md explains how to write an exercise. `clusterlab course test` does the same for a
+lecturer's course.
 """
 
 import argparse
@@ -166,7 +167,7 @@ def _timed_verdict(exercise: Exercise, answer: Answer) -> tuple[dict[str, Any], 
 
 def main(arguments: list[str] | None = None) -> int:
     """Run the command. Returns 1 if an exercise has a gap, and otherwise 0."""
-    parser = argparse.ArgumentParser(prog="python -m clusterlab._authoring.answers")
+    parser = argparse.ArgumentParser(prog="answers")
     parser.add_argument(
         "names",
         nargs="*",

@@ -1,4 +1,4 @@
-"""`make answers ARGS=--speed`: measures how long a learner waits for an exercise's feedback."""
+"""Measure how long a learner waits for feedback: `make tool ARGS="answers --speed"`."""
 
 import os
 import statistics

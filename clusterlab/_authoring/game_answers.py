@@ -1,4 +1,4 @@
-"""Solve the levels of the game, and store each par and each verdict. `make game` runs this."""
+"""Solve the game's levels, and store each par and each verdict: `make tool ARGS=game`."""
 
 import argparse
 import sys
@@ -12,7 +12,7 @@ from clusterlab.game.solver import solve_level
 
 def main(arguments: list[str] | None = None) -> int:
     """Rewrite the stored answers, and return the exit code."""
-    parser = argparse.ArgumentParser(prog="make game", description=__doc__)
+    parser = argparse.ArgumentParser(prog="game", description=__doc__)
     parser.add_argument("levels", nargs="*", metavar="LEVEL", help="solve only these levels")
     chosen = parser.parse_args(arguments).levels
     if unknown := [name for name in chosen if name not in GAME.levels]:

@@ -1,4 +1,4 @@
-"""`make hunts`: confirms the bugs of the personal bug hunts, or searches for more.
+"""`make tool ARGS=hunts`: confirms the bugs of the personal bug hunts, or searches for more.
 
 A mutant of a protocol counts as a bug if:
 
@@ -240,8 +240,8 @@ def check(protocol: str, *, add: bool) -> Iterator[Bug]:
 
 
 def main() -> None:
-    """Run `make hunts`."""
-    parser = argparse.ArgumentParser(description=__doc__)
+    """Run `make tool ARGS=hunts`."""
+    parser = argparse.ArgumentParser(prog="hunts", description=__doc__)
     parser.add_argument("protocols", nargs="*", default=PROTOCOLS, help="default: all")
     parser.add_argument("--add", action="store_true", help="append new bugs to bugs.toml")
     options = parser.parse_args()

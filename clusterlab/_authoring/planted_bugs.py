@@ -1,4 +1,4 @@
-"""`make planted-bugs`: check that the kit's checkers find every planted bug, with no false alarms.
+"""Check that the kit's checkers find every planted bug, with no false alarms.
 
 This is mutation testing. A mutant is killed if the search finds a violation of the expected
 property within the time limit. The violating run must be replayable and no longer than the
@@ -200,7 +200,7 @@ def _choose(names: Sequence[str], known: dict[str, PlantedBug]) -> list[PlantedB
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
-        prog="python -m clusterlab._authoring.planted_bugs",
+        prog="planted-bugs",
         description="Check that every planted bug is found.",
     )
     parser.add_argument("names", nargs="*", metavar="NAME", help="mutants such as R1; default: all")

@@ -1,4 +1,4 @@
-"""Derives variants of a correct answer, which `make answers` checks for every exercise.
+"""Derives variants of a correct answer, which `make tool ARGS=answers` checks for every exercise.
 
 The wrong variants lose durable state in a restart, or hard-code a size, name or setting. The
 correct variants keep extra state of their own. A third kind defines a method whose name clashes

@@ -266,7 +266,7 @@ def _answers(lab: Lab, name: str) -> tuple[tuple[type[Any], ...], tuple[Mistake,
 def harmless(name: str) -> dict[str, str]:
     """Return the harmless mutants of the solution, each with the reason why it is harmless.
 
-    `make answers` accepts these mutants.
+    `make tool ARGS=answers` accepts these mutants.
     """
     return {
         mutant: entry["reason"]

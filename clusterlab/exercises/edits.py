@@ -55,7 +55,7 @@ class CorrectEntry(EditedAnswer):
 
 
 class HarmlessEntry(TypedDict):
-    """Mutants that are still correct. Each is identified by text from the `make answers` output."""
+    """Mutants that are still correct. Each is identified by text that the tool `answers` prints."""
 
     reason: str
     mutants: list[Code]

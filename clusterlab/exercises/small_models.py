@@ -12,9 +12,9 @@ A core exercise compares running nodes' steps with the reference solution's. `Sm
 every step of one node in a lab's `models.py`, and `in_simulated_runs` samples larger clusters.
 Large cases catch arbitrary limits. Their `StepRule` must allow every choice that a correct answer
 can make differently, such as how to break a tie. After changing a model, a run or their protocol,
-check that lab with `make answers`. The feedback of a `RuleToInvent` must not state its rule.
-`clusterlab/course/decisions` turns known mistakes into "be the node" questions, and finds each by a
-quote from its feedback.
+check that lab with `make tool ARGS=answers`. The feedback of a `RuleToInvent` must not state its
+rule. `clusterlab/course/decisions` turns known mistakes into "be the node" questions, and finds
+each by a quote from its feedback.
 """
 
 from collections import deque

@@ -29,7 +29,7 @@ Answers: TypeAlias = dict[str, dict[str, Answer]]
 
 
 def read_answers(path: Path) -> Answers:
-    """Read the file that `make game` writes."""
+    """Read the file that `make tool ARGS=game` writes."""
     answers: Answers = json.loads(path.read_text(encoding="utf-8"))
     return answers
 

@@ -1,7 +1,7 @@
 """Finds the lines of Python that a fix changes, in the source of the classes that really run.
 
-`make game` stores the result, because the site has only compiled modules. A field or a method
-whose first line ends with the comment `display only` serves the game, and is left out.
+`make tool ARGS=game` stores the result, because the site has only compiled modules. A field or a
+method whose first line ends with the comment `display only` serves the game, and is left out.
 """
 
 import ast

@@ -50,7 +50,7 @@ def site_page(
 
 
 def project_url(kind: str = "Homepage") -> str | None:
-    """One of the project's URLs, if `make set-urls` has named it."""
+    """One of the project's URLs, if `make tool ARGS=set-urls` has named it."""
     urls = dict(url.split(", ", 1) for url in metadata("clusterlab").get_all("Project-URL") or ())
     return urls.get(kind)
 

@@ -1,7 +1,7 @@
 """The protocols of the bug hunts, and the list of bugs that can be planted in them.
 
-`make hunts` maintains the list in `bugs.toml`. Students' files refer to a bug by its position, so
-bugs may be appended but never removed or reordered.
+`make tool ARGS=hunts` maintains the list in `bugs.toml`. Students' files refer to a bug by its
+position, so bugs may be appended but never removed or reordered.
 """
 
 import ast

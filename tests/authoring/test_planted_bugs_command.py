@@ -1,4 +1,4 @@
-"""The searches for planted bugs, and how `make planted-bugs` scores them."""
+"""The searches for planted bugs, and how `make tool ARGS=planted-bugs` scores them."""
 
 import dataclasses
 from collections.abc import Callable, Sequence

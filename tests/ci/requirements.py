@@ -43,7 +43,7 @@ def python(version: str) -> Requirement:
     return Requirement(
         lambda: pythons.find(version),
         f"Python {version} is missing, and conda-forge didn't provide it",
-        install=f"make pythons ARGS='--install {version}'",
+        install=f"make tool ARGS='pythons --install {version}'",
     )
 
 
@@ -79,7 +79,7 @@ OTHER_BROWSERS = (
     Requirement(
         webdriver.GECKODRIVER.exists,
         "geckodriver is missing, and conda-forge didn't provide it",
-        install=".venv/bin/python -m tests.website.webdriver",
+        install="make tool ARGS=geckodriver",
     ),
 )
 NODE = debian("Node.js", "npm", "node", "npm", "npx")

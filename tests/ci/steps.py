@@ -42,6 +42,8 @@ FOR_SITE = (BROWSER, NODE)
 FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
 OWN_STEPS = "not cassandra and not slurm"
 """Leaves out the tests that have their own steps, because they need more than the others."""
+RUN = ".venv/bin/clusterlab run"
+TEST_PROJECT = ".venv/bin/clusterlab project test --folder solutions/project"
 NOTEBOOKS = "tests/labs/test_notebooks.py"
 """These tests run whole labs, and have their own steps in the second lane."""
 VERSION_SENSITIVE = ("cli", "core", "engines", "exercises", "programs", "releases", "replay")
@@ -63,7 +65,7 @@ def folders(*packages: str) -> tuple[str, ...]:
 
 
 def on_newest_python(*packages: str) -> str:
-    return f"make pythons ARGS='{OTHER_PYTHONS[-1]} --tests {' '.join(folders(*packages))}'"
+    return f"make tool ARGS='pythons {OTHER_PYTHONS[-1]} --tests {' '.join(folders(*packages))}'"
 
 
 COMPUTING = (
@@ -83,18 +85,18 @@ COMPUTING = (
     Step(
         "content-tools",
         script(
-            "make project ARGS=1",  # the tests try a seed in every stage
-            "make answers ARGS=14/acceptor",
-            "make planted-bugs ARGS=R1",
-            "make project-bugs ARGS=1",
-            "make hunts ARGS=mutex",
-            "make mutants ARGS='paxos --sample 3 --runs 4'",
-            "make fuzz TARGETS=raft ARGS='--seconds 2'",
-            "make experiments EXPERIMENT=raft-failover ARGS='--seeds 2'",
-            "make queueing ARGS='--loads 0.5 --seeds 8 --requests 500'",
-            "make cell-order ARGS=00",
-            "make cell-order ARGS='09 --stray 1'",
-            "make grades ARGS='--once --every 15'",
+            f"{TEST_PROJECT} 1",  # the tests try a seed in every stage
+            "make tool ARGS='answers 14/acceptor'",
+            "make tool ARGS='planted-bugs R1'",
+            "make tool ARGS='project-bugs 1'",
+            "make tool ARGS='hunts mutex'",
+            "make tool ARGS='mutants paxos --sample 3 --runs 4'",
+            "make tool ARGS='fuzz raft --seconds 2'",
+            f"{RUN} raft-failover --seeds 2",
+            "make tool ARGS='queueing --loads 0.5 --seeds 8 --requests 500'",
+            "make tool ARGS='cell-order 00'",
+            "make tool ARGS='cell-order 09 --stray 1'",
+            "make tool ARGS='grades --once --every 15'",
         ),
         budget_minutes=3,
     ),
@@ -126,7 +128,7 @@ CI = (
     ),
     Step(
         "site",
-        script("make site ARGS=--smoke", "make browsers ARGS=--game"),
+        script("make site ARGS=--smoke", "make tool ARGS='browsers --game'"),
         (*FOR_SITE, *OTHER_BROWSERS),
         budget_minutes=8.3,
     ),
@@ -135,11 +137,11 @@ CI = (
         script(
             "make labs",
             "make bundle",
-            "make game ARGS=split-brain",  # the long tests confirm every level
+            "make tool ARGS='game split-brain'",  # the long tests confirm every level
             "make golden ARGS='-k scenario'",
             "git diff --exit-code",
             "make lock",
-            "make set-urls OWNER=someone",
+            "make tool ARGS='set-urls someone'",
             "make clean",
         ),
         (NODE,),
@@ -149,20 +151,20 @@ CI = (
     Step("benchmarks", "make bench ARGS='--quick --only sim'", budget_minutes=0.2),
     Step(
         "binder",
-        "make binder ARGS=--no-limits",
+        "make tool ARGS='binder --no-limits'",
         (BROWSER, python(BINDER_PYTHON)),
         budget_minutes=1,
     ),
     Step(
         "machines",
-        "make machines ARGS='--only commits'",
+        "make tool ARGS='machines --only commits'",
         FOR_MACHINES,
         budget_minutes=0.6,
         needs_root=True,
     ),
     Step(
         "shared-server",
-        "make shared-server ARGS='--simulated 2 --live 0'",
+        "make tool ARGS='shared-server --simulated 2 --live 0'",
         (LINUX, SYSTEM_PYTHON),
         budget_minutes=1.2,
         needs_root=True,
@@ -176,14 +178,14 @@ EXTRA = (
     Step("races", "make test ARGS='--races 1'", FOR_TESTS, budget_minutes=10),
     Step(
         "project",
-        "make project ARGS='5 10'",
+        f"{TEST_PROJECT} 5 10",
         budget_minutes=5,
         concerns=folders("project", "runner", "sim"),
         in_background=True,
     ),
     Step(
         "grades",
-        "make grades ARGS=--once",
+        "make tool ARGS='grades --once'",
         budget_minutes=3,
         concerns=folders("classroom", "exercises", "runner"),
         in_background=True,
@@ -220,14 +222,14 @@ EXTRA = (
 )
 
 ON_ONE_CORE = (
-    Step("experiments", "make experiments", (), 5 * HOURS),
-    Step("planted-bugs", "make planted-bugs", (), 2 * HOURS),
-    Step("mutants", "make mutants", (), 2 * HOURS),
-    Step("project-bugs", "make project-bugs", (), 2 * HOURS),
-    Step("hunts", "make hunts", (), 2 * HOURS),
-    Step("queueing", "make queueing", (), 2 * HOURS),
-    Step("cell-order", "make cell-order", (), 3 * HOURS),
-    Step("stray-clicks", "make cell-order ARGS='--stray 50 --seeds 1 2 3'", (), 2 * HOURS),
+    Step("experiments", f"{RUN} all --seeds 50", (), 5 * HOURS),
+    Step("planted-bugs", "make tool ARGS=planted-bugs", (), 2 * HOURS),
+    Step("mutants", "make tool ARGS=mutants", (), 2 * HOURS),
+    Step("project-bugs", "make tool ARGS=project-bugs", (), 2 * HOURS),
+    Step("hunts", "make tool ARGS=hunts", (), 2 * HOURS),
+    Step("queueing", "make tool ARGS=queueing", (), 2 * HOURS),
+    Step("cell-order", "make tool ARGS=cell-order", (), 3 * HOURS),
+    Step("stray-clicks", "make tool ARGS='cell-order --stray 50 --seeds 1 2 3'", (), 2 * HOURS),
 )
 """The steps of `make release-check` that use one core and don't depend on real time."""
 
@@ -238,16 +240,20 @@ RELEASE = (
     Step("installation", "make bench ARGS='--only install'", (BROWSER,), 1 * HOURS),
     Step(
         "binder",
-        script("make binder", "make binder ARGS='--engine live'", "make binder ARGS=--finale"),
+        script(
+            "make tool ARGS=binder",
+            "make tool ARGS='binder --engine live'",
+            "make tool ARGS='binder --finale'",
+        ),
         (BROWSER, python(BINDER_PYTHON)),
     ),
-    Step("machines", "make machines", FOR_MACHINES, 1 * HOURS, needs_root=True),
+    Step("machines", "make tool ARGS=machines", FOR_MACHINES, 1 * HOURS, needs_root=True),
     *(replace(step, in_background=True) for step in ON_ONE_CORE),
     # These leave a core to the second lane.
-    Step("experiments-live", "make experiments ARGS='--engine live'", (), 3 * HOURS),
+    Step("experiments-live", f"{RUN} all --engine live", (), 3 * HOURS),
     Step(
         "experiments-real",
-        on_localhost("make experiments ARGS='--engine real'"),
+        on_localhost(f"{RUN} all --engine real"),
         (LINUX, NAMESPACES, SERVERS, CASSANDRA, SLURM),
         3 * HOURS,
         needs_root=True,
@@ -271,23 +277,28 @@ RELEASE = (
     ),
     Step(
         "browsers",
-        script("make site ARGS=--game", "make site ARGS=--lite", "make browsers"),
+        script("make site ARGS=--game", "make site ARGS=--lite", "make tool ARGS=browsers"),
         (*FOR_SITE, *OTHER_BROWSERS),
         1 * HOURS,
     ),
-    Step("windows", "make windows ARGS=\"-k 'not other_'\"", (LINUX, WINE), 2 * HOURS),
+    Step("windows", "make tool ARGS=\"windows -k 'not other_'\"", (LINUX, WINE), 2 * HOURS),
     *(
         Step(
             f"lowest-{version}",
-            f"make pythons ARGS='{version} --lowest'",
+            f"make tool ARGS='pythons {version} --lowest'",
             (python(version), BROWSER),
         )
         for version in (pythons.named()[0], pythons.named()[-1])
     ),
     Step("uvx", "make thorough ARGS='-n 0 tests/ci/installed_wheel.py -k uvx'"),
-    Step("shared-server", "make shared-server", (LINUX, SYSTEM_PYTHON), needs_root=True),
-    Step("screenshots", "make screenshots", FOR_SITE, in_copy=True),
-    Step("jars", script("make lock-jars", "git diff --exit-code"), (CASSANDRA,), in_copy=True),
+    Step("shared-server", "make tool ARGS=shared-server", (LINUX, SYSTEM_PYTHON), needs_root=True),
+    Step("screenshots", "make tool ARGS=screenshots", FOR_SITE, in_copy=True),
+    Step(
+        "jars",
+        script("make tool ARGS=lock-jars", "git diff --exit-code"),
+        (CASSANDRA,),
+        in_copy=True,
+    ),
     # These use both cores.
     Step(
         "thorough",
@@ -296,12 +307,17 @@ RELEASE = (
         4 * HOURS,
     ),
     Step("thorough-labs", "make thorough ARGS=tests/labs", FOR_TESTS, 4 * HOURS),
-    Step("answers", "make answers", (), 3 * HOURS),
-    Step("project", "make project ARGS='--effort 5'", (), 3 * HOURS),
-    Step("fuzz", "make fuzz", (), 4 * HOURS),
-    Step("grades", script("make grades", "make grades ARGS=14"), (), 1 * HOURS),
+    Step("answers", "make tool ARGS=answers", (), 3 * HOURS),
+    Step("project", f"{TEST_PROJECT} --effort 5", (), 3 * HOURS),
+    Step("fuzz", "make tool ARGS=fuzz", (), 4 * HOURS),
+    Step("grades", script("make tool ARGS=grades", "make tool ARGS='grades 14'"), (), 1 * HOURS),
     *(
-        Step(f"python-{version}", f"make pythons ARGS={version}", (python(version),), 1 * HOURS)
+        Step(
+            f"python-{version}",
+            f"make tool ARGS='pythons {version}'",
+            (python(version),),
+            1 * HOURS,
+        )
         for version in OTHER_PYTHONS
     ),
 )

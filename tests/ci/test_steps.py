@@ -1,6 +1,7 @@
 """Every make target, command and kind of test is run by `.ci/run` or by `make release-check`."""
 
 import argparse
+import importlib.util
 import re
 import shlex
 import subprocess
@@ -12,6 +13,7 @@ import yaml
 from clusterlab.cli import parser
 from tests.ci.installed_wheel import SESSIONS
 from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, ROOT, SUITES
+from tests.tools import TOOLS
 
 MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
 PREREQUISITES = {
@@ -24,7 +26,8 @@ RUN_INDIRECTLY = {
     "release-check": (".github/workflows/release-check.yml", "make release-check"),
 }
 """Targets that no step names, with the file that runs each one and the text that does."""
-ONLY_BEFORE_A_RELEASE = {"thorough", "lock-jars", "windows", "screenshots"}
+ONLY_BEFORE_A_RELEASE = {"thorough"}
+TOOLS_WITHOUT_A_STEP = {"walkthrough", "record-lab-31", "record-lab-32", "record-links"}
 
 
 def targets_of(steps) -> set[str]:
@@ -41,6 +44,21 @@ def test_ci_runs_every_make_target_that_a_release_check_does_not() -> None:
     assert targets_of(RELEASE) >= ONLY_BEFORE_A_RELEASE
     for path, text in RUN_INDIRECTLY.values():
         assert text in (ROOT / path).read_text(encoding="utf-8")
+
+
+def test_make_lists_every_target_and_at_most_twenty() -> None:
+    assert PREREQUISITES.keys() == DOCUMENTED
+    assert len(DOCUMENTED) <= 20
+
+
+def test_every_tool_exists_and_a_step_runs_it() -> None:
+    steps = [step for suite in SUITES.values() for step in suite]
+    scripts = [step.script for step in steps]
+    scripts += [needed.install or "" for step in steps for needed in step.requires]
+    run = set(re.findall(r"make tool ARGS=['\"]?([\w-]+)", "\n".join(scripts)))
+    assert run == TOOLS.keys() - TOOLS_WITHOUT_A_STEP
+    for tool in TOOLS.values():
+        assert all(importlib.util.find_spec(module.split()[0]) for module in tool.modules)
 
 
 def commands(parent: argparse.ArgumentParser) -> Iterator[list[str]]:

@@ -28,7 +28,7 @@ TASK = "02/lamport"
 
 @pytest.mark.long
 def test_only_correct_answers_get_points(tmp_path, capsys):
-    """One student of each kind. `make grades` has a larger class."""
+    """One student of each kind. `make tool ARGS=grades` has a larger class."""
     folder, out = tmp_path / "class", tmp_path / "graded"
     correct, (mistake, *_) = answers(TASK)
     cheats = (

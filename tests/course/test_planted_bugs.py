@@ -1,6 +1,6 @@
 """The planted bugs that have quick searches are found, and their correct classes pass.
 
-`make planted-bugs` checks all of them.
+`make tool ARGS=planted-bugs` checks all of them.
 """
 
 import inspect

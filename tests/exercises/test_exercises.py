@@ -42,7 +42,7 @@ def test_a_correct_answer_passes_and_the_checks_are_listed():
 @pytest.mark.extra(except_for=["18/plan", "25/ring", "08/bully", "08/lease"])
 @pytest.mark.parametrize("name", CLASSES)
 def test_known_mistakes_are_caught_and_named(name):
-    """Checks each exercise's first mistake. `make answers` checks all of them."""
+    """Checks each exercise's first mistake. `make tool ARGS=answers` checks all of them."""
     # This runs in the test's own process, to avoid starting an examiner for each mistake.
     # `search_s=0` skips the search for a counterexample, which the next test covers.
     for mistake in mistakes(name)[: None if THOROUGH else 1]:

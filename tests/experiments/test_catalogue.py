@@ -15,7 +15,7 @@ from tests.effort import THOROUGH, sample
 from tests.labs.notebooks import experiments_of_labs
 
 SEED = 1
-"""Notebooks run with seed 0, and `make experiments` with fifty."""
+"""Notebooks run with seed 0, and `make release-check` with fifty."""
 IN_LABS = set() if THOROUGH else experiments_of_labs()
 LONGEST_ON_RAY_MS = 5 * 60_000
 

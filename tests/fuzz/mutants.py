@@ -1,4 +1,4 @@
-"""Mutation testing for the targets of `clusterlab check`: `make mutants`.
+"""Mutation testing for the targets of `clusterlab check`: `make tool ARGS=mutants`.
 
 Each mutant changes one expression or statement of a built-in protocol. Many changes are harmless,
 so read the survivors. An unsafe one shows that an invariant or a variant is missing. The run fails
@@ -120,7 +120,7 @@ def measure(family, options):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="mutants", description=__doc__)
     parser.add_argument("families", nargs="*", help=f"some of: {', '.join(FAMILIES)}")
     parser.add_argument("--sample", type=int, default=20, help="the mutants per family")
     parser.add_argument("--runs", type=int, default=16, help="the effort of each deep search")

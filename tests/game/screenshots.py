@@ -1,4 +1,4 @@
-"""Take the game's screenshots for the README and the manual. `make screenshots` runs this."""
+"""Take the game's screenshots for the README and the manual."""
 
 import os
 import re

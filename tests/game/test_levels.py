@@ -61,7 +61,7 @@ def test_every_system_has_a_stored_answer():
 )
 def test_the_search_and_the_model_checker_confirm_the_stored_answer(level, fix):
     stored = {key: value for key, value in GAME.answers[level][fix].items() if key != "diff"}
-    assert solve(GAME.match(level, fix)) == stored, "Run `make game`."
+    assert solve(GAME.match(level, fix)) == stored, "Run `make tool ARGS=game`."
 
 
 @pytest.mark.parametrize("level", GAME.levels)

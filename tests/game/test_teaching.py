@@ -21,7 +21,9 @@ def test_the_two_jobs_of_the_cap_level_have_opposite_answers():
 def test_the_stored_diffs_are_those_of_the_code_that_runs(level):
     for fix in level.fixes:
         answer = GAME.answers[level.id][fix.id]
-        assert answer["diff"] == diff_of(level.nodes(), fix.nodes()), "Run `make game ARGS=crash`."
+        assert answer["diff"] == diff_of(level.nodes(), fix.nodes()), (
+            "Run `make tool ARGS='game crash'`."
+        )
         assert answer["diff"] or answer["verdict"] != "correct"
 
 

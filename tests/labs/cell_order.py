@@ -1,4 +1,4 @@
-"""Run the cells of labs in a wrong order, and report where that is not handled: `make cell-order`.
+"""Run the cells of labs in a wrong order, and report where that is not handled.
 
 Every code cell is run before the two above it, twice, after the first cells were rerun, and after a
 kernel restart. Each must either work or say what to do, and that advice is then followed. A cell
@@ -181,7 +181,7 @@ def run_out_of_order(lab: str, client: NotebookClient, folder: Path) -> list[str
 
 def main() -> int:
     """Check all labs, or those that are named; returns 1 if there are troubles."""
-    parser = argparse.ArgumentParser(prog="make cell-order", description=__doc__)
+    parser = argparse.ArgumentParser(prog="cell-order", description=__doc__)
     parser.add_argument("labs", nargs="*", default=[name[:2] for name in NAMES])
     parser.add_argument("--engine", choices=("sim", "live"), default="sim")
     parser.add_argument("--stray", type=int, metavar="RUNS", help="runs for each view and seed")

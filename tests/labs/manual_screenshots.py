@@ -1,4 +1,4 @@
-"""Take the screenshots of the manual that need JupyterLab. `make screenshots` runs this."""
+"""Take the screenshots of the manual that need JupyterLab."""
 
 import tempfile
 from collections.abc import Iterator

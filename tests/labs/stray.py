@@ -1,4 +1,4 @@
-"""A learner who follows a lab, but presses extra buttons: `make cell-order ARGS="--stray 20"`.
+"""A learner who follows a lab, but presses extra buttons: `make tool ARGS="cell-order --stray 20"`.
 
 An *episode* is a live view with the cells that use its cluster. Each run forks from the undisturbed
 episode before one of these cells, presses one to three buttons (perhaps while the cell is running),

@@ -1,4 +1,4 @@
-"""A part of `make cell-order`, in the first lab."""
+"""A part of `make tool ARGS=cell-order`, in the first lab."""
 
 import nbformat
 import pytest

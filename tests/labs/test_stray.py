@@ -1,4 +1,4 @@
-"""A fixed sample of `make cell-order ARGS="--stray 50 --seeds 1 2 3"`."""
+"""A fixed sample of `make tool ARGS="cell-order --stray 50 --seeds 1 2 3"`."""
 
 import os
 import re

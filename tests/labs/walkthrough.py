@@ -1,6 +1,6 @@
 """Work through a lab in a real JupyterLab as a learner would, and take a screenshot of every page.
 
-`python -m tests.labs.walkthrough 09 FOLDER --scheme dark --width 900` runs the cells in order,
+`make tool ARGS="walkthrough 09 FOLDER --scheme dark"` runs the cells in order,
 answers each question, drags each slider, and does with the mouse what the text asks for. A tag in a
 cell's metadata says what that is:
 
@@ -79,7 +79,7 @@ POSITIONS = """
 def main() -> int:
     """Run one lab; returns 1 if a cell ended in an error."""
     parser = argparse.ArgumentParser(
-        prog="python -m tests.labs.walkthrough",
+        prog="walkthrough",
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )

@@ -1,6 +1,6 @@
 """Where the processes of a cluster go, what comes back from there, and what is said when it fails.
 
-`make machines` tries the same with a Ray on several machines.
+`make tool ARGS=machines` tries the same with a Ray on several machines.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Plants each bug of `planted_bugs.toml` in the reference solution, and runs its stage's tests.
 
-Run this with `make project-bugs`. Each bug's run ends at the first failing test. That failure is
-then explained, to see whether the report shows the faulty code. `--solution` and
+Run this with `make tool ARGS=project-bugs`. Each bug's run ends at the first failing test. That
+failure is then explained, to see whether the report shows the faulty code. `--solution` and
 `--bugs` apply the same measurement to other code.
 """
 
@@ -125,7 +125,7 @@ def locate(bug, report, solution=REFERENCE):
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="project-bugs", description=__doc__)
     parser.add_argument("names", nargs="*", help="bug names or stage numbers (default: all)")
     parser.add_argument("--effort", type=int, default=1, help="multiplies the number of seeds")
     parser.add_argument("--solution", type=Path, default=REFERENCE, help="a correct project folder")

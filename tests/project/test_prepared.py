@@ -35,7 +35,7 @@ def with_bug(name, folder):
 
 
 def test_every_hint_has_a_planted_bug_in_its_own_stage():
-    """`make project-bugs` then checks that the stage catches the bug."""
+    """`make tool ARGS=project-bugs` then checks that the stage catches the bug."""
     hints = {
         (stage.number, title)
         for stage in STAGES

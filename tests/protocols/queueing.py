@@ -1,7 +1,8 @@
 """Compare the simulator with formulas of queueing theory.
 
-`make queueing` prints each measured value, the formula's value, and how many standard errors they
-are apart. The errors are those of the mean over seeds, so correlation within a run doesn't matter.
+`make tool ARGS=queueing` prints each measured value, the formula's value, and how many standard
+errors they are apart. The errors are those of the mean over seeds, so correlation within a run
+doesn't matter.
 """
 
 import argparse
@@ -133,7 +134,7 @@ def compare(system: System, load: float, requests: int, seeds: range) -> Compare
 
 def main() -> int:
     """Print the table; returns 1 if a difference is too large for chance."""
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="queueing", description=__doc__)
     parser.add_argument("--seeds", type=int, default=20)
     parser.add_argument("--requests", type=int, default=20_000, help="in each run")
     parser.add_argument("--loads", type=float, nargs="+", default=LOADS, help="between 0 and 1")

@@ -1,7 +1,7 @@
 """Each of these buggy servers must fail at least one test of the papers' rules.
 
 A test that passes on every server says nothing. Most of them are planted bugs of the labs, which
-searches must find as well (`make planted-bugs`); a few more are defined here.
+searches must find as well (`make tool ARGS=planted-bugs`); a few more are defined here.
 """
 
 import itertools

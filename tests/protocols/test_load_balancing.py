@@ -35,7 +35,7 @@ NO_DELAY = Network(delay_ms=(0.0, 0.0))
 @pytest.mark.extra(except_for=["one server (M/M/1)"])
 @pytest.mark.parametrize("system", SYSTEMS[:3], ids=lambda system: system.name)
 def test_measured_response_times_match_queueing_theory(system: System) -> None:
-    """`make queueing` runs more systems, loads, seeds and requests."""
+    """`make tool ARGS=queueing` runs more systems, loads, seeds and requests."""
     found = compare(system, 0.8, 2500, range(4))
     assert found.errors < ERRORS_MAX, found
     assert found.error < 0.15 * found.formula, "too few requests to say anything"

@@ -1,4 +1,4 @@
-"""Record the README's animation of a pause and a well-timed crash. `make screenshots` runs this.
+"""Record the README's animation of a pause and a well-timed crash.
 
 The cluster runs on Ray, behind its real view. This script passes the messages between the kernel's
 side and the page, and decides when real time passes, so that the frames are evenly spaced.

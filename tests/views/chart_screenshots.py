@@ -1,4 +1,4 @@
-"""Take the screenshots of docs/charts.md and docs/design-studio.md, for `make screenshots`."""
+"""Take the screenshots of docs/charts.md and docs/design-studio.md."""
 
 import ast
 import re

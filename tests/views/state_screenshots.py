@@ -1,4 +1,4 @@
-"""Take the screenshot of the nodes' state in docs/pictures.md. `make screenshots` runs this."""
+"""Take the screenshot of the nodes' state in docs/pictures.md."""
 
 import argparse
 import sys

@@ -1,4 +1,4 @@
-"""The pages and anchors that the site has had. `python -m tests.website.old_links` adds today's."""
+"""The pages and anchors that the site has had. `make tool ARGS=record-links` adds today's."""
 
 import re
 from collections.abc import Iterable, Sequence

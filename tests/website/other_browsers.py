@@ -1,4 +1,4 @@
-"""Test the built site in Firefox and WebKitGTK: `make browsers`.
+"""Test the built site in Firefox and WebKitGTK: `make tool ARGS=browsers`.
 
 The game, a shared link, a recorded run and lab 00 each run to their end. `visit.py` tests
 everything else, in Chromium.
@@ -146,7 +146,7 @@ def check_the_rest(names: Sequence[str], address: str) -> int:
 
 def main() -> int:
     """Run the checks that the arguments select, and return the number of failures."""
-    parser = argparse.ArgumentParser(prog="make browsers", description=__doc__)
+    parser = argparse.ArgumentParser(prog="browsers", description=__doc__)
     parser.add_argument("--only", choices=NAMES, help="use only this browser")
     parser.add_argument("--game", action="store_true", help="only play the game's first level")
     options = parser.parse_args()

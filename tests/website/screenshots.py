@@ -1,4 +1,4 @@
-"""Take the pictures of docs/teach.md, and the site's preview picture, for `make screenshots`."""
+"""Take the pictures of docs/teach.md, and the site's preview picture."""
 
 import subprocess
 import sys

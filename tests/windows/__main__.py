@@ -1,4 +1,4 @@
-"""Run `checks.py` on a Windows build of Python under Wine: `make windows`.
+"""Run `checks.py` on a Windows build of Python under Wine: `make tool ARGS=windows`.
 
 The arguments go to pytest. Python, Wine's prefix and a virtual environment are kept in
 `.pythons/wine`, and clusterlab's wheel is installed again on every run.

@@ -1,8 +1,8 @@
 """Use an installed clusterlab as a learner on Windows would.
 
 These tests need a Windows Python, in a virtual environment that has the wheel and pytest-timeout.
-`make windows` runs them under Wine, and the Windows job of `test.yml` runs them directly. The
-file's name keeps them out of `make test`. They use clusterlab only in other processes.
+`make tool ARGS=windows` runs them under Wine, and the Windows job of `test.yml` runs them directly.
+The file's name keeps them out of `make test`. They use clusterlab only in other processes.
 """
 
 import json

@@ -33,7 +33,7 @@ from tests.labs.notebooks import ROOT
 NEED_WSL = (
     *("live/", "real/", "programs/inside/", "programs/processes.py", "maelstrom/"),
     *("cli/maelstrom.py", "course/lab_32_ray/machines.py", "experiments/real/"),
-    "_authoring/hunt_bugs.py",  # only for `make hunts`
+    "_authoring/hunt_bugs.py",  # only for `make tool ARGS=hunts`
 )
 """The code behind `require_unix`."""
 UNIX_ONLY = re.compile(
@@ -89,7 +89,9 @@ def test_every_call_that_needs_unix_has_been_reviewed():
         for call in set(UNIX_ONLY.findall(text))
         if f" {call} " not in f" {REVIEWED.get(name, '')} "
     ]
-    assert not found, "Guard each call, try it with `make windows`, and add it to REVIEWED."
+    assert not found, (
+        "Guard each call, try it with `make tool ARGS=windows`, and add it to REVIEWED."
+    )
 
 
 def without_encoding(text: str) -> list[int]:

@@ -1,6 +1,6 @@
 """The levels of "Break the cluster". `chapters.py` puts them in order.
 
-`GAME` answers the requests of the game's page. `make game` generates `answers.json`.
+`GAME` answers the requests of the game's page. `make tool ARGS=game` generates `answers.json`.
 
 >>> GAME.respond({"type": "play", "level": "crash", "moves": ["crash-the-shop"]})["sentence"]
 'The shop crashes.'

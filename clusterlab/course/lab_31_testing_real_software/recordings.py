@@ -13,7 +13,7 @@ from clusterlab.core.errors import UnsupportedProgram
 from clusterlab.programs.nodes import ProgramNode
 
 RECORDINGS = Path(__file__).with_name("recordings.json")
-"""The solution's runs. `python -m tests.course.programs_lab` rewrites this file."""
+"""The solution's runs. `make tool ARGS=record-lab-31` rewrites this file."""
 _FEATURE = "simulating ordinary programs"
 
 

@@ -17,7 +17,7 @@ from clusterlab.course.lab_32_ray.transcript import RayRun, with_short_names
 __all__ = ["run_on_ray"]
 
 RECORDINGS = Path(__file__).with_name("recordings.json")
-"""Each experiment's journal, from the solution. `python -m tests.course.ray_lab` rewrites it."""
+"""Each experiment's journal, from the solution. `make tool ARGS=record-lab-32` rewrites it."""
 
 
 def run_on_ray(experiment: Callable[[Any], object]) -> RayRun:

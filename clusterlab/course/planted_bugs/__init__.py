@@ -1,4 +1,4 @@
-"""Deliberately broken protocols, used to test the checkers. `make planted-bugs` searches for them.
+"""Deliberately broken protocols, which `make tool ARGS=planted-bugs` uses to test the checkers.
 
 Each planted bug is a subclass that overrides a line or two of a correct protocol. Its decorator
 (see `registry.py`) gives a source, the property that must catch the bug, and a search that finds

@@ -1,4 +1,4 @@
-<!-- Selects the Cassandra release. After changing it, run `make lock-jars` to update jars.lock. -->
+<!-- Selects the Cassandra release. After changing it, run `make tool ARGS=lock-jars` to update jars.lock. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>clusterlab</groupId>

@@ -1,0 +1,121 @@
+"""The tools for authors and maintainers: `make tool ARGS="NAME [ARGUMENT ...]"`."""
+
+import argparse
+import os
+import shlex
+import subprocess
+import sys
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True)
+class Tool:
+    """One or more modules that run as programs, each with any fixed arguments."""
+
+    summary: str
+    modules: list[str]
+    takes_arguments: bool = True
+    environment: dict[str, str] = field(default_factory=dict)
+
+
+TOOLS = {
+    "answers": Tool(
+        "test the exercises with hundreds of correct and incorrect answers",
+        ["clusterlab._authoring.answers"],
+    ),
+    "cell-order": Tool("run the labs with skipped and repeated cells", ["tests.labs.cell_order"]),
+    "walkthrough": Tool("save screenshots of a lab, cell by cell", ["tests.labs.walkthrough"]),
+    "game": Tool(
+        "solve the game's levels, and store each par and each verdict",
+        ["clusterlab._authoring.game_answers"],
+    ),
+    "hunts": Tool(
+        "confirm the bugs of the bug hunts, or search for more", ["clusterlab._authoring.hunt_bugs"]
+    ),
+    "planted-bugs": Tool(
+        "check that every planted bug is found", ["clusterlab._authoring.planted_bugs"]
+    ),
+    "project-bugs": Tool(
+        "check that the term project's tests catch each planted bug",
+        ["tests.project.planted_bugs"],
+        environment={"PYTHONHASHSEED": "0"},
+    ),
+    "fuzz": Tool("fuzz every protocol for a minute", ["tests.fuzz.every_target"]),
+    "mutants": Tool(
+        "list the changes to protocols that `clusterlab check` misses", ["tests.fuzz.mutants"]
+    ),
+    "queueing": Tool(
+        "compare simulated latency with queueing theory", ["tests.protocols.queueing"]
+    ),
+    "grades": Tool("grade thirty generated submissions", ["tests.sample_class"]),
+    "pythons": Tool("run the quick tests on other versions of Python", ["tests.pythons"]),
+    "windows": Tool("test a Windows Python under Wine, with pytest's options", ["tests.windows"]),
+    "browsers": Tool("test the built site in Firefox and WebKit", ["tests.website.other_browsers"]),
+    "binder": Tool("run lab 00 as Binder would", ["tests.binder"]),
+    "shared-server": Tool(
+        "measure memory per student, and test their isolation (needs root)", ["tests.shared_server"]
+    ),
+    "machines": Tool(
+        "kill and partition emulated machines under Ray (needs root)", ["tests.machines"]
+    ),
+    "screenshots": Tool(
+        "retake the screenshots of the README and the manual",
+        [
+            "tests.views.state_screenshots",
+            "tests.game.screenshots",
+            "tests.views.animation",
+            "tests.views.chart_screenshots",
+            "tests.labs.manual_screenshots",
+            "tests.website.screenshots",
+        ],
+        takes_arguments=False,
+    ),
+    "record-lab-31": Tool(
+        "record the runs that lab 31 shows on Windows",
+        ["tests.course.programs_lab"],
+        takes_arguments=False,
+    ),
+    "record-lab-32": Tool(
+        "record lab 32's experiments on Ray", ["tests.course.ray_lab"], takes_arguments=False
+    ),
+    "record-links": Tool(
+        "add the site's links to those that must keep working",
+        ["tests.website.old_links"],
+        takes_arguments=False,
+    ),
+    "geckodriver": Tool(
+        "install Firefox's driver into .site/", ["tests.website.webdriver"], takes_arguments=False
+    ),
+    "lock-jars": Tool(
+        "regenerate the checksums of Cassandra's jars from its pom.xml",
+        ["clusterlab.real.cassandra.install --lock"],
+        takes_arguments=False,
+    ),
+    "set-urls": Tool("write the project's public URLs into its files", ["website.publishing"]),
+}
+
+
+def main(words: list[str]) -> None:
+    """Run the tool that the first word names, or list the tools."""
+    parser = argparse.ArgumentParser(
+        prog="make tool",
+        usage='make tool ARGS="NAME [ARGUMENT ...]"',
+        description="\n".join(f"  {name:15}{tool.summary}" for name, tool in TOOLS.items()),
+        epilog='For a tool\'s own options, run make tool ARGS="NAME --help".',
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("name", choices=TOOLS, metavar="NAME", help="one of the tools above")
+    name = parser.parse_args(words[:1] or ["--help"]).name
+    tool, arguments = TOOLS[name], words[1:]
+    if not tool.takes_arguments:
+        argparse.ArgumentParser(prog=name, description=tool.summary).parse_args(arguments)
+    os.environ.update(tool.environment)
+    *first, last = ([sys.executable, "-m", *shlex.split(module)] for module in tool.modules)
+    for command in first:
+        if code := subprocess.call(command):
+            sys.exit(code)
+    os.execv(sys.executable, last + arguments)  # so that the tool itself handles an interrupt
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
