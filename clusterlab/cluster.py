@@ -8,7 +8,7 @@ import textwrap
 import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable
-from functools import cache
+from functools import cache, partial
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
@@ -119,7 +119,7 @@ class Cluster(BaseCluster):
             engine, client = "sim", client or host.default_client
         cluster = None if real is None else _real_servers(real, nodes, engine or default_engine())
         if cluster is None:
-            client = client or getattr(next(iter(nodes), None), "_default_client", _client)
+            client = client or partial(_client, _client_class(nodes))
             options |= {"seed": seed, "network": network, "client": client}
             options["speed"] = _effective_speed(speed)
             if isinstance(network, Network):
@@ -260,8 +260,13 @@ def _effective_speed(speed: float) -> float:
         ) from None
 
 
-def _client(name: NodeId, servers: tuple[NodeId, ...]) -> Node:
-    return Client(name, servers=servers)
+def _client_class(nodes: list[Node]) -> Callable[..., Node]:
+    first = next(iter(nodes), None)  # the engine refuses a list that is empty or has other things
+    return (first.default_client_class() if isinstance(first, Node) else None) or Client
+
+
+def _client(cls: Callable[..., Node], name: NodeId, servers: tuple[NodeId, ...]) -> Node:
+    return cls(name, servers=servers)
 
 
 def _start(engine: str, nodes: list[Node], options: dict[str, Any]) -> BaseCluster:

@@ -82,13 +82,16 @@ def test_no_function_is_too_long() -> None:
 
 
 def test_every_protocol_function_has_a_docstring() -> None:
-    for_pictures = {
+    overridden = {
         "status",
         "gauges",
         "marks",
         "drawing",
         "describe_change",
-    }  # documented in `Node`
+        "tag_in_views",
+        "required_server_ids",
+        "default_client_class",
+    }  # documented in the base class
     silent = [
         f"{path}:{node.name}"
         for path, text in sources(".py")
@@ -97,7 +100,7 @@ def test_every_protocol_function_has_a_docstring() -> None:
         if isinstance(whole, ast.Module | ast.ClassDef)
         for node in whole.body
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("_")
-        if node.name not in for_pictures and ast.get_docstring(node) is None
+        if node.name not in overridden and ast.get_docstring(node) is None
     ]
     assert silent == [], "give each a docstring that says what it does"
 
@@ -223,27 +226,16 @@ def test_clever_expressions_are_told_from_plain_ones(clever: str, plain: str) ->
 # Users subclass these classes, so their members have underscores to stay clear of users' names.
 SHARED_MEMBERS = {
     "Node": {
-        "_accepts", "_assignable", "_components", "_config", "_durable", "_handlers",
+        "_assignable", "_components", "_config", "_durable", "_handlers",
         "_held_timers", "_outbox", "_reject_return_value", "_volatile",
     },
-    "some subclasses of Node": {
-        "_awaits_player", "_class_name", "_default_client", "_epoch_name", "_fixed_members",
-        "_is_auxiliary", "_is_drawn", "_member_change", "_narrator", "_newcomer", "_ranges",
-        "_lease_round", "_refuses_clients", "_rounds",
-        "_read_state", "_takes_any_message", "_takes_no_clients", "_unread_state",
-    },
+    "some subclasses of Node": {"_class_name", "_lease_round", "_rounds"},
     "the proxies that a node's methods get as `self`": {
         "_node_class", "_prefix", "_recorded",
     },
     "Message": {
         "_container_fields", "_field_names", "_field_values", "_has_mutable_parts",
-        "_is_sent_often",
     },
-    "some subclasses of Message": {
-        "_health_check", "_needed_servers", "_needs", "_refused_with", "_stake", "_tag",
-        "_wraps_operation",
-    },
-    "Fault": {"_replacement_key"},
 }  # fmt: skip
 
 OTHER_LIBRARIES = {

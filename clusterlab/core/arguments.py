@@ -17,6 +17,7 @@ from typing import Any, Literal, ParamSpec, TypeVar, Union, get_args, get_origin
 from clusterlab.core.delays import Distribution
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.own_names import is_built_in
+from clusterlab.core.node_support.hooks import NodeHooks
 from clusterlab.core.values import copy_value
 
 P = ParamSpec("P")
@@ -132,11 +133,11 @@ def example(call: str) -> Callable[[Callable[P, T]], Callable[P, T]]:
     return decorate
 
 
-def _as_delay(cls: type, name: str, value: Any) -> Any:
-    """Turn a list into a range, and also a number if the class lists the setting in `_ranges`."""
+def _as_delay(cls: type[NodeHooks], name: str, value: Any) -> Any:
+    """Turn a list into a range, and also a number if the setting must be a range."""
     if name == "heartbeat_ms" and value == 0 and is_built_in(cls):
         raise BadValue("With heartbeat_ms=0, time would never advance. Use at least 1.")
-    if isinstance(value, Real) and name in getattr(cls, "_ranges", ()):
+    if isinstance(value, Real) and name in cls.delay_range_settings:
         return (value, value)
     return tuple(value) if isinstance(value, list) else value
 
@@ -144,8 +145,7 @@ def _as_delay(cls: type, name: str, value: Any) -> Any:
 def with_checked_settings(initialize: Callable[..., None]) -> Callable[..., None]:
     """Wrap a node's generated constructor, so that it refuses and explains invalid settings.
 
-    The constructor also takes durable fields. A class can name its related classes in `_variants`,
-    for users who look for such a setting.
+    The constructor also takes durable fields.
     """
 
     @wraps(initialize)
@@ -169,7 +169,7 @@ def with_checked_settings(initialize: Callable[..., None]) -> Callable[..., None
                 raise
             if hasattr(cls, "group"):
                 problem += f" {cls.__name__}.group(3) creates three servers."
-            raise TypeError(f"{problem} {vars(cls).get('_variants', '')}".strip()) from None
+            raise TypeError(f"{problem} {cls.related_classes_advice}".strip()) from None
         if state:
             start_from(self, state)
 
@@ -177,13 +177,9 @@ def with_checked_settings(initialize: Callable[..., None]) -> Callable[..., None
 
 
 def start_from(node: Any, state: dict[str, Any]) -> None:
-    """Give a node that hasn't started these durable fields, or explain what is wrong with them.
-
-    A class that accepts a shorter form of its fields converts it in `_read_state`.
-    """
+    """Give a node that hasn't started these durable fields, or explain what is wrong with them."""
     cls = type(node)
-    if hasattr(node, "_read_state"):
-        state = node._read_state(state)
+    state = node.expand_initial_state(state)
     if problem := type_problem(cls, state):
         raise BadValue(problem)
     for name, value in state.items():

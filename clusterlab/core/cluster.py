@@ -630,12 +630,12 @@ class BaseCluster(ABC):
             self._start_server(cast("Node", node))
             return
         group = reconfiguration.reconfigurable(peer)
-        newcomer = group._newcomer(node)
+        newcomer = group.create_joining_server(node)
         if newcomer.id in self.servers:
             self.restart(newcomer.id)
         else:
             self._start_server(newcomer)
-        reconfiguration.ask_leader(self, group._member_change(newcomer.id, joins=True))
+        reconfiguration.ask_leader(self, group.membership_change_operation(newcomer.id, joins=True))
 
     def remove_server(self, node: NodeId) -> None:
         """Remove a voter from a Raft cluster with `Membership`, and then shut the server down.
@@ -648,7 +648,7 @@ class BaseCluster(ABC):
         """
         check_name(node, self.servers)
         group = reconfiguration.reconfigurable(self._initial_node(node))
-        reconfiguration.ask_leader(self, group._member_change(node, joins=False))
+        reconfiguration.ask_leader(self, group.membership_change_operation(node, joins=False))
         self.kill(node)
 
     def _initial_nodes(self) -> tuple[Node, ...]:
@@ -792,7 +792,8 @@ class BaseCluster(ABC):
             routing.check_servers_of(asked, known)
             return name
         servers = self._initial_servers()
-        if name in self.clients or self._client_factory is None or hasattr(operation, "_needs"):
+        needs_servers = routing.required_cluster(operation)
+        if name in self.clients or self._client_factory is None or needs_servers:
             raise routing.refusal(operation, asked, servers)
         if asked is None:
             client = self._client_factory(name, self.servers)
@@ -807,7 +808,7 @@ class BaseCluster(ABC):
                 client = self._client_factory(name, usable)
         else:
             client = self._client_factory(LOCAL_CLIENT + name, (name,))
-            if not routing.serves(asked, client) or hasattr(asked, "_is_auxiliary"):
+            if not routing.serves(asked, client) or asked.is_auxiliary_node:
                 raise routing.refusal(operation, asked, servers)
         if client.id not in self.clients:
             self.add_client(client)
@@ -817,7 +818,7 @@ class BaseCluster(ABC):
         """Refuse an operation whose fields are invalid, or that needs a server that is missing."""
         problem = type_problem(type(operation), vars(operation))
         if problem is None:
-            missing = [name for name in operation._needed_servers() if name not in self.servers]
+            missing = [name for name in operation.required_server_ids() if name not in self.servers]
             if not missing:
                 return
             problem = f"There is no server {missing[0]!r}. Call add_server({missing[0]!r})."
@@ -1067,7 +1068,7 @@ def check_nodes(nodes: list[Node]) -> None:
             raise ScenarioError(
                 f"{node!r} has the ID {node.id!r}. An ID must be a nonempty string, such as 'n1'."
             )
-        if hasattr(node, "_unread_state") and (assigned := node._unread_state()):
+        if assigned := node.unexpanded_initial_state():
             start_from(node, assigned)
     names = [node.id for node in nodes]
     duplicates = sorted({name for name in names if names.count(name) > 1})

@@ -113,8 +113,11 @@ class Fault(KeepsOwnNames):
         return None
 
     @property
-    def _replacement_key(self) -> Hashable:
-        """A fault replaces any earlier fault that has the same key."""
+    def replacement_key(self) -> Hashable:
+        """A fault replaces any earlier fault that has the same key.
+
+        :meta private:
+        """
         return self.kind, self.affected_node
 
 
@@ -212,13 +215,13 @@ class ActiveFaults:
         """Record that a fault has taken effect."""
         if isinstance(fault, Heal):
             for healed in self.network_faults():
-                del self._latest[healed._replacement_key]
+                del self._latest[healed.replacement_key]
         else:
-            self._latest[fault._replacement_key] = fault
+            self._latest[fault.replacement_key] = fault
 
     def replaced_by(self, fault: Fault) -> Fault | None:
         """Return the active fault that a new fault would replace, if there is one."""
-        return self._latest.get(fault._replacement_key)
+        return self._latest.get(fault.replacement_key)
 
     def network_faults(self) -> tuple[Fault, ...]:
         """Return the faults that `Heal` would end."""
@@ -418,7 +421,11 @@ class Link(LinkFault):
         return (active.replaced_by(self) or Link(self.src, self.dst),)
 
     @property
-    def _replacement_key(self) -> Hashable:
+    def replacement_key(self) -> Hashable:
+        """Each direction of a link has its own fault.
+
+        :meta private:
+        """
         return self.kind, self.src, self.dst
 
 

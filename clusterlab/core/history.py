@@ -52,8 +52,8 @@ class Returned(Message):
     """The operation that finished. This is needed if several operations are in flight.
 
     Operations that are in flight at the same time must all be distinct. To tell equal ones apart,
-    a client can wrap each in a numbered message that sets `_wraps_operation`. The history then
-    lists that message's `operation`.
+    a client can wrap each in a numbered message that sets `is_operation_wrapper`. The history
+    then lists that message's `operation`.
     """
 
 
@@ -138,9 +138,18 @@ def _mark_started(calls: list[C], operation: Message) -> None:
 class AdminOperation(Message):
     """The base class for operations that administer the cluster. Histories omit them."""
 
-    def _needed_servers(self) -> tuple[NodeId, ...]:
-        """The servers that must exist, because this operation causes messages to them."""
+    def required_server_ids(self) -> tuple[NodeId, ...]:
+        """The servers that must exist, because this operation causes messages to them.
+
+        :meta private:
+        """
         return ()
+
+
+def unwrapped(call: Any) -> Any:
+    """Return the operation that a history lists for a call. See `Message.is_operation_wrapper`."""
+    is_wrapper = isinstance(call, Message) and call.is_operation_wrapper
+    return call.operation if is_wrapper else call
 
 
 @guesses(
@@ -237,7 +246,7 @@ class History:
                     open_calls[event.node].begin(call, None)
                     continue
                 open_calls[event.node].begin(call, len(operations))
-                call = call.operation if getattr(call, "_wraps_operation", False) else call
+                call = unwrapped(call)
                 operations.append(Operation(event.node, call, event.at_ms, invoke_seq=event.seq))
             elif event.kind == "return":
                 index = open_calls[event.node].finish(event.data.get("operation"))

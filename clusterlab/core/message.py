@@ -8,7 +8,7 @@ import re
 import sys
 from collections.abc import Callable, Sequence
 from operator import attrgetter
-from typing import Any, ClassVar, NamedTuple, TypeAlias, dataclass_transform
+from typing import Any, ClassVar, Literal, NamedTuple, TypeAlias, dataclass_transform
 from zlib import crc32
 
 from clusterlab.core.errors import DeclarationError
@@ -16,6 +16,7 @@ from clusterlab.core.node_support.autoreload import support_autoreload
 from clusterlab.core.node_support.declarations import (
     declared_fields,
     drop_declarations,
+    drop_inherited,
     keep_declarations,
 )
 from clusterlab.core.values import PLAIN_TYPES, canonical_key, equal_fields, repr_fields, sort_key
@@ -41,6 +42,17 @@ _message_classes: list[type[Message]] = []
 def snake_case(name: str) -> str:
     """Convert a class name to its handler suffix: `RequestVote` becomes `request_vote`."""
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
+
+
+class Tag(NamedTuple):
+    """What a view writes on a message. See `Message.tag_in_views`."""
+
+    verb: str
+    value: Any = None
+    """What the message carries. In a reply, `...` stands for what the request carried."""
+    note: str = ""
+    without_value: str = ""
+    """The verb to use instead if the request carried nothing."""
 
 
 @dataclass_transform(frozen_default=True)
@@ -74,10 +86,63 @@ class Message:
 
     _field_names: ClassVar[tuple[str, ...]] = ()
     _has_mutable_parts = False  # see `sealed`
-    _is_sent_often: ClassVar[bool] = False
-    """Whether one object is sent many times, so that it pays to remember that it is immutable."""
-    _hashed_field: ClassVar[str | None] = None
-    """An int field that nearly identifies a message. Hashing it alone is faster."""
+
+    # --- Hooks for general tools. Their names are long, so that they don't clash with fields. ---
+
+    handled_as_class: ClassVar[type[Message] | None] = None
+    """The base class whose handler takes this class, but not its subclasses, if it has none.
+
+    :meta private:
+    """
+    health_check_role: ClassVar[Literal["asks", "passes"] | None] = None
+    """Whether views draw this message as a health check, or as the reply that passes one.
+
+    :meta private:
+    """
+    traffic_kind_in_views: ClassVar[Literal["", "hit", "miss", "job", "replication"]] = ""
+    """The kind of traffic as which a design's picture counts this message.
+
+    :meta private:
+    """
+    is_operation_wrapper: ClassVar[bool] = False
+    """Whether a history lists the field `operation` in place of this message.
+
+    :meta private:
+    """
+    false_means_refused: ClassVar[bool] = False
+    """Whether views show this operation as refused when it returns False.
+
+    :meta private:
+    """
+    required_cluster_example: ClassVar[str] = ""
+    """If no client can send this operation, a call that creates servers that take it.
+
+    :meta private:
+    """
+    is_sent_repeatedly: ClassVar[bool] = False
+    """Whether one object is sent many times, so that it pays to remember that it is immutable.
+
+    :meta private:
+    """
+    hashed_field_name: ClassVar[str | None] = None
+    """An int field that nearly identifies a message, and is faster to hash than all fields.
+
+    :meta private:
+    """
+
+    def tag_in_views(self) -> Tag | None:
+        """Return what views write on this message, or None to use its name and fields.
+
+        :meta private:
+        """
+        return None
+
+    def stake_in_views(self) -> tuple[str, str] | None:
+        """Return what this operation asks for and for whom, which views draw if it succeeds.
+
+        :meta private:
+        """
+        return None
 
     @staticmethod
     def _field_values(_message: Any) -> tuple[Any, ...]:
@@ -88,6 +153,7 @@ class Message:
     ) -> None:
         super().__init_subclass__(**options)
         support_autoreload(Message)
+        drop_inherited(cls, Message, "handled_as_class")
         _freeze_containers(cls)
         if "__dataclass_fields__" not in vars(cls):  # `slots=True` creates the class a second time
             _make_dataclass(cls)
@@ -100,8 +166,8 @@ class Message:
             # Unlike a lambda, this method of an int runs in C.
             cls.__hash__ = crc32(cls.__name__.encode()).__index__  # type: ignore[assignment,method-assign]
             cls.__eq__ = _same_class  # type: ignore[method-assign]
-        elif cls._hashed_field is not None:
-            cls.__hash__ = _hash_of_field(cls._hashed_field)  # type: ignore[assignment,method-assign]
+        elif cls.hashed_field_name is not None:
+            cls.__hash__ = _hash_of_field(cls.hashed_field_name)  # type: ignore[assignment,method-assign]
         if says is not None:
             _declare_sentence(cls, says)
         is_placeholder = "_origin" in vars(cls)

@@ -29,8 +29,8 @@ Handlers are looked up by the name of the message's class, not with `isinstance`
 notebook cell, messages of the old class still reach the new handler.
 
 The rest of the contract is in `message.py` (messages and timers), `effects.py` (the inputs and
-outputs of a step), and in `node_support/`, `fields.py` (field declarations) and `components.py`
-(nodes inside nodes).
+outputs of a step), and in `node_support/`, `fields.py` (field declarations), `components.py`
+(nodes inside nodes) and `hooks.py` (declarations for views and other general tools).
 """
 
 import dataclasses
@@ -79,6 +79,7 @@ from clusterlab.core.node_support.components import (
 from clusterlab.core.node_support.declarations import has_setter
 from clusterlab.core.node_support.fields import NodeBase, durable, volatile, wrong_type_hint
 from clusterlab.core.node_support.held_timers import timer_for_engine
+from clusterlab.core.node_support.hooks import NodeHooks
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
 from clusterlab.core.values import (
     ATOMIC_TYPES,
@@ -137,7 +138,7 @@ T = TypeVar("T")
 _FRAMEWORK_FILES = (__file__, components.__file__)
 
 
-class Node(NodeBase):
+class Node(NodeBase, NodeHooks):
     """The base class for protocols. Each instance is one member of a cluster.
 
     Fields declared with `durable(...)` or `volatile(...)` hold the node's state. Other annotated

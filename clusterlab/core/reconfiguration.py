@@ -1,7 +1,7 @@
 """The steps of an operator who adds a server to a replicated group, or removes one.
 
 A class whose members can change implements `Reconfigurable`. A class whose members are fixed has
-`_fixed_members`, which tells the user what to do instead.
+`fixed_membership_advice`, which tells the user what to do instead.
 """
 
 from collections.abc import Sequence
@@ -19,16 +19,16 @@ RETRIES, RETRY_MS = 5, 200
 class Reconfigurable(Protocol):
     """A server whose group can gain and lose members."""
 
-    def _newcomer(self, server: Node | NodeId) -> Node:
+    def create_joining_server(self, server: Node | NodeId) -> Node:
         """Return a server that waits for this group's leader to add it."""
 
-    def _member_change(self, server: NodeId, *, joins: bool) -> Message:
+    def membership_change_operation(self, server: NodeId, *, joins: bool) -> Message:
         """Return the operation that asks the leader to add or remove a server."""
 
 
 def group_to_join(node: Node, servers: Sequence[Node]) -> Node | None:
     """Return a server that a new node counts as a peer, but that hasn't heard of the node."""
-    has_fixed_members = hasattr(node, "_fixed_members") and is_built_in(type(node))
+    has_fixed_members = node.fixed_membership_advice and is_built_in(type(node))
     if not (has_fixed_members or isinstance(node, Reconfigurable)):
         return None
     peers = (server for server in servers if server.id in getattr(node, "members", ()))
@@ -39,7 +39,7 @@ def reconfigurable(server: Node) -> Reconfigurable:
     """Return the server, or raise ScenarioError if its group can't change."""
     if isinstance(server, Reconfigurable):
         return server
-    advice = getattr(server, "_fixed_members", "Start a new cluster with the size that you need.")
+    advice = server.fixed_membership_advice or "Start a new cluster with the size that you need."
     raise ScenarioError(f"{type(server).__name__} has no membership changes. {advice}")
 
 

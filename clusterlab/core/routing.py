@@ -1,8 +1,7 @@
 """Which nodes can take a user's operation, either directly or from a client.
 
-A class whose `on_invoke` takes only certain operations lists them in `_operations`. There,
-`AdminOperation` stands for each administrative operation that the class has a handler for. An
-operation that no client can send has `_needs`, which is a call that creates servers for it.
+Nodes declare this with the hooks in `node_support/hooks.py`. In `invokable_operation_types`,
+`AdminOperation` stands for each administrative operation that the class has a handler for.
 """
 
 from collections.abc import Hashable, Sequence
@@ -30,6 +29,11 @@ def check_operation(operation: object) -> None:
         raise ScenarioError(f"{operation.key!r} can't be a key. Use a string, such as 'x'.")
 
 
+def required_cluster(operation: object) -> str:
+    """If no client can send an operation, return a call that creates servers that take it."""
+    return operation.required_cluster_example if isinstance(operation, Message) else ""
+
+
 def may_handle(node: Node, message: type[Message]) -> bool:
     """Whether a node has a handler for a kind of message, or might dispatch it by itself."""
     cls = type(node)
@@ -44,7 +48,7 @@ def may_handle(node: Node, message: type[Message]) -> bool:
     is_ours = all(
         name.startswith(("clusterlab.core.", "clusterlab.protocols.")) for name in dispatchers
     )
-    return not is_ours or hasattr(cls, "_takes_any_message")
+    return not is_ours or cls.dispatches_any_message
 
 
 def takes(node: Node, operation: Message) -> bool:
@@ -58,19 +62,19 @@ def takes(node: Node, operation: Message) -> bool:
 
 
 def declared_operations(node: Node) -> list[type[Message]] | None:
-    """Return the operations that a built-in node takes, or None if its class doesn't list them."""
+    """Return the operations that a node takes, or None if its class doesn't list them."""
     owner = next((cls for cls in type(node).__mro__ if "on_invoke" in vars(cls)), Node)
-    declared = vars(owner).get("_operations") if is_built_in(owner) else None
+    declared = owner.invokable_operation_types if issubclass(owner, Node) else None
     if declared != (AdminOperation,):
-        return declared and list(declared)
+        return None if declared is None else list(declared)
     administrative = (cls for cls in message_classes() if issubclass(cls, AdminOperation))
     return [cls for cls in administrative if has_handler(type(node), cls)]
 
 
 def serves(server: Node, client: Node) -> bool:
     """Whether a server understands a client's requests, as far as the client declares them."""
-    request = vars(type(client)).get("_request_class")
-    if hasattr(server, "_refuses_clients"):
+    request = client.client_request_class
+    if server.refuses_client_requests:
         return False
     return request is None or may_handle(server, request)
 
@@ -95,14 +99,14 @@ def short_timeouts(nodes: Sequence[Node], limit_ms: float, *, built_in: bool = F
 
 def _is_built_in_default(node: Node, name: str, value: object) -> bool:
     cls = type(node)
-    if name == "retry_ms" or hasattr(node, "_is_auxiliary"):
+    if name == "retry_ms" or node.is_auxiliary_node:
         return False
     return cls.__module__.startswith("clusterlab.protocols") and getattr(cls, name, None) == value
 
 
 def check_servers_of(client: Node, known: Sequence[str]) -> None:
     """Raise UnknownName if a standard client lists a server that doesn't exist."""
-    if "_request_class" in vars(type(client)):
+    if client.client_request_class is not None:
         for server in getattr(client, "servers", ()):
             check_name(server, known)
 
@@ -116,10 +120,10 @@ def refusal(operation: Message, asked: Node | None, servers: Sequence[Node]) -> 
 def _advice(operation: Message, servers: Sequence[Node]) -> str:
     if takers := [server.id for server in servers if takes(server, operation)]:
         return f"Send it to {' or '.join(takers)}, as in invoke({takers[0]!r}, {operation!r})."
-    if needed := getattr(operation, "_needs", None):
+    if needed := required_cluster(operation):
         return f"That operation needs a cluster such as {needed}."
     for server in servers:
-        if hasattr(server, "on_request") and not hasattr(server, "_is_auxiliary"):
+        if hasattr(server, "on_request") and not server.is_auxiliary_node:
             return f"Use a call such as put('x', 1, at={server.id!r})."
     for server in servers:
         if declared := declared_operations(server):

@@ -40,7 +40,7 @@ class CompareAndSet(Message, says="If {key} is {expected}, write {key}={new}"):
     expected: Any
     new: Any
 
-    _refused_with: ClassVar[Any] = False
+    false_means_refused = True
 
 
 class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
@@ -62,8 +62,11 @@ class Buy(CompareAndSet, says="{customer} wants seat {seat}"):
     expected: ClassVar[None] = None  # type: ignore[misc]
     new: ClassVar[Any] = property(lambda buy: buy.customer)  # type: ignore[misc]
 
-    def _stake(self) -> tuple[str, str]:
-        """What the order asks for, and for whom. Views draw the stakes of successful operations."""
+    def stake_in_views(self) -> tuple[str, str]:
+        """Return the seat and the customer.
+
+        :meta private:
+        """
         return f"seat {self.seat}", str(self.customer)
 
     if TYPE_CHECKING:
@@ -102,7 +105,7 @@ class Acquire(Message):
 
     owner: str
 
-    _refused_with: ClassVar[Any] = False
+    false_means_refused = True
 
 
 class Release(Message):
@@ -110,7 +113,7 @@ class Release(Message):
 
     owner: str
 
-    _refused_with: ClassVar[Any] = False
+    false_means_refused = True
 
 
 class Txn(Message):

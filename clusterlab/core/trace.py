@@ -94,7 +94,7 @@ class Trace:
     :meta private:
     """
     epoch_names: dict[NodeId, str | None] | None = None
-    """For such a run, the `_epoch_name` of each node's class.
+    """For such a run, the `epoch_name_in_views` of each node's class.
 
     :meta private:
     """

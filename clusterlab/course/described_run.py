@@ -191,7 +191,7 @@ def _ends(fault: Fault, earlier: Fault) -> bool:
         return isinstance(earlier, LinkFault)
     if isinstance(fault, Kill | Restart | Resume) and isinstance(earlier, Kill | Pause):
         return fault.node == earlier.node
-    return fault._replacement_key == earlier._replacement_key
+    return fault.replacement_key == earlier.replacement_key
 
 
 def _is_repair(fault: Fault) -> bool:

@@ -9,6 +9,7 @@ from typing import Any
 
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Fault, Isolate, Link, Partition
+from clusterlab.core.message import Message
 from clusterlab.core.node import NodeId
 from clusterlab.design.backups import Backups
 from clusterlab.design.cache import Cache
@@ -270,7 +271,7 @@ class LivePicture:
 class MessageSorter:
     """Decides which kind of dot each message is, and counts the work on each link.
 
-    A message can name its kind in the attribute `traffic`: "hit", "miss", "job" or "replication".
+    A message can name its kind in `traffic_kind_in_views`.
     """
 
     def __init__(self, sim: DesignSimulation, tracker: HopTracker) -> None:
@@ -309,7 +310,7 @@ class MessageSorter:
 
     def _classify(self, link: tuple[str, str], message: Any) -> tuple[str, int]:
         """Return a message's kind, or "" if it isn't drawn, and how much work it carries."""
-        kind = getattr(message, "traffic", "")
+        kind = message.traffic_kind_in_views if isinstance(message, Message) else ""
         if link in self._calls and isinstance(message, Work):
             return kind or "request", 1
         if isinstance(message, Rejected):

@@ -90,7 +90,7 @@ class _FailedCheck:
             check.trace_lines = list(result.trace.lines())
             check.packed_nodes = pack(result.trace.nodes, answer)
             for node in result.trace.nodes:
-                check.epoch_names[node.id] = getattr(type(node), "_epoch_name", None)
+                check.epoch_names[node.id] = node.epoch_name_in_views
         return check
 
     def as_json(self) -> dict[str, Any]:

@@ -23,7 +23,7 @@ _DISPLAY = {
     "pair",
     "with_witness",
     "why_phrases",
-    "_narrator",
+    "narrator_class",
 }
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import fields
 from functools import partial, wraps
 from types import MethodType
-from typing import Any, ClassVar, Concatenate, NamedTuple, ParamSpec, TypeAlias, TypeVar
+from typing import Any, Concatenate, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, volatile
@@ -184,7 +184,7 @@ class Caller(Node):
 
     procedures: dict[Key, Suspended] = volatile({})
 
-    _accepts: ClassVar[tuple[type[Message], ...]] = (CallReply,)
+    extra_message_types = (CallReply,)
 
     def call(
         self,

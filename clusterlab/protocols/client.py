@@ -21,9 +21,8 @@ from dataclasses import dataclass
 from itertools import count
 from typing import Any, ClassVar, Self, TypeAlias
 
-from clusterlab.core.display.sentences import Tag
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
-from clusterlab.core.message import LOCAL_CLIENT
+from clusterlab.core.message import LOCAL_CLIENT, Tag
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply
@@ -55,7 +54,7 @@ class Request(Message, says="{operation}"):
     serial: int
     operation: Message
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag(type(self.operation).__name__, self.operation)
 
 
@@ -65,7 +64,7 @@ class Reply(CallReply, says=lambda m: "Done" if m.result is None else f"The resu
     serial: int
     result: Any
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         if self.result is None or isinstance(self.result, bool):
             return Tag({None: "Done", True: "Yes", False: "No"}[self.result], ...)
         return Tag("Answer", self.result)
@@ -82,7 +81,7 @@ class NotLeader(
     serial: int
     leader: NodeId | None
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Not the leader", note=f"try {self.leader}" if self.leader else "")
 
 
@@ -92,7 +91,7 @@ class Refused(CallReply, says="I refuse: {reason}"):
     serial: int
     reason: str
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Refused", ..., self.reason)
 
 
@@ -359,7 +358,7 @@ class Client(BaseClient):
     `BaseClient` describes its arguments.
     """
 
-    _request_class: ClassVar = Request
+    client_request_class = Request
 
     def on_reply(self, src: NodeId, m: Reply) -> None:
         """Complete the operation."""

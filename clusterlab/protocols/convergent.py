@@ -18,8 +18,8 @@ from __future__ import annotations
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
 from clusterlab.core.display.words import pluralize
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -42,7 +42,7 @@ class Rumor(Message, says=lambda m: f"Here is an update: {name_registers(m.regis
 
     registers: Registers
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Update", [name_registers([register]) for register in self.registers])
 
 

@@ -132,7 +132,7 @@ class LockService(AuxiliaryNode):
 
     lease_ms: int = 400
 
-    _epoch_name = "token"
+    epoch_name_in_views = "token"
 
     sessions: dict[int, NodeId] = durable({})
     opened: int = durable(0)

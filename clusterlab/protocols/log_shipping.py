@@ -8,8 +8,9 @@ the primary of an epoch writes records in that epoch, and its first record is al
 
 from typing import ClassVar
 
-from clusterlab.core.display.sentences import Tag, name_operation
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, NodeId, Timer, durable
 from clusterlab.protocols.records import LogServer, Record
 
@@ -29,7 +30,7 @@ class Replicate(Message, says=_replicate):
     at: int
     records: tuple[Record, ...]
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         operations = [record.operation for record in self.records if record.operation]
         return Tag("Store" if operations else "Heartbeat", operations, f"epoch {self.epoch}")
 
@@ -40,7 +41,7 @@ class ReplicateAck(Message, says="I have your log up to record {length} (epoch {
     epoch: int
     length: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Stored", ..., f"up to entry {self.length}", "OK")
 
 

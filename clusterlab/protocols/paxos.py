@@ -25,9 +25,9 @@ from typing import Any, ClassVar, NamedTuple, Self, cast
 
 from clusterlab.core.delays import scaled
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.message import Tag
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import Flexible, is_majority
 from clusterlab.protocols.paxos_narrator import PaxosNarrator
@@ -112,7 +112,7 @@ class Promise(Message, says=_promise):
     ballot: Ballot
     accepted: Proposal | None
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         if self.accepted is None:
             return Tag("Promise, no vote yet", note=f"ballot {self.ballot}")
         return Tag("Promise, voted", self.accepted.value, f"in ballot {self.accepted.ballot}")
@@ -138,7 +138,7 @@ class Nack(Message, says="No to ballot {ballot}. I've promised {promised}"):
     ballot: Ballot
     promised: Ballot
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Rejected", ..., f"promised {self.promised}")
 
 
@@ -171,13 +171,13 @@ class Acceptor(Node):
     learners: tuple[NodeId, ...]
     nacks: bool = True
 
-    _epoch_name = ""  # views show whole ballots instead of their rounds
+    epoch_name_in_views = ""  # views show whole ballots instead of their rounds
 
     # §2.2: "an acceptor must remember this information even if it fails and then restarts"
     promised: Ballot = durable(ZERO)
     accepted: Proposal | None = durable(None)
 
-    _narrator: ClassVar = PaxosNarrator
+    narrator_class = PaxosNarrator
     why_phrases: ClassVar = {
         "reject_ballot": "{node} has promised ballot {self.promised}, which rules out {m.ballot}",
         "on_prepare": "{node} had no promise above {m.ballot} on record",
@@ -221,7 +221,7 @@ class Acceptor(Node):
         # having a number greater than n"
         return ballot >= self.promised
 
-    def _read_state(self, given: dict[str, Any]) -> dict[str, Any]:
+    def expand_initial_state(self, given: dict[str, Any]) -> dict[str, Any]:
         """Accept a number as a ballot, and a pair as a proposal. A vote implies its promise."""
         accepted = given.get("accepted")
         if accepted is not None:
@@ -274,7 +274,7 @@ class Learner(Node):
     acceptors: tuple[NodeId, ...]
     quorums: Flexible | None = None
 
-    _epoch_name = ""  # views show whole ballots instead of their rounds
+    epoch_name_in_views = ""  # views show whole ballots instead of their rounds
 
     votes: dict[Ballot, set[NodeId]] = volatile({})
     chosen: Proposal | None = volatile(None)
@@ -351,8 +351,10 @@ class Proposer(Learner):
     user_request: Propose | None = volatile(None)
     queued_requests: tuple[Message, ...] = volatile(())  # requests that haven't been started yet
 
-    _operations = (Propose,)
-    _variants = "To try a quorum that is too small, subclass Paxos and override has_quorum(votes)."
+    invokable_operation_types = (Propose,)
+    related_classes_advice = (
+        "To try a quorum that is too small, subclass Paxos and override has_quorum(votes)."
+    )
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Queue a user's request. Requests are handled one at a time."""

@@ -26,7 +26,7 @@ Both designs use:
 from typing import Any, ClassVar, Self
 
 from clusterlab.core.delays import scaled
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.naming.guesses import guesses
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
@@ -64,7 +64,7 @@ class Deposed(Message, says="Step down. Epoch {epoch} has begun"):
 
     epoch: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Step down", note=f"epoch {self.epoch}")
 
 
@@ -78,7 +78,7 @@ class Claim(Message, says="Make me the primary of epoch {epoch}. My log has leng
     last: int
     length: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Make me primary", note=f"epoch {self.epoch}")
 
 
@@ -87,7 +87,7 @@ class Granted(Message, says="You are the primary of epoch {epoch}"):
 
     epoch: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("You are primary", note=f"epoch {self.epoch}")
 
 
@@ -97,7 +97,7 @@ class Vouch(Message, says="My log has reached length {length} in epoch {epoch}")
     epoch: int
     length: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Confirm my log", note=f"up to entry {self.length}")
 
 
@@ -107,7 +107,7 @@ class Vouched(Message, says="I won't promote a log shorter than {length} after e
     epoch: int
     length: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Confirmed", note=f"up to entry {self.length}")
 
 
@@ -151,7 +151,7 @@ class PrimaryBackup(Replicator):
         "replicate_all": "{node}'s backup may lack records, so it sends the whole log",
     }
 
-    _variants = f"For a witness, use {_WITNESSED}."
+    related_classes_advice = f"For a witness, use {_WITNESSED}."
 
     @classmethod
     def pair(cls, **options: Any) -> list[Self]:

@@ -42,7 +42,7 @@ class Record(NamedTuple):
 class AuxiliaryNode(Node):
     """A supporting node that doesn't serve clients, such as a witness, a disk or a manager."""
 
-    _is_auxiliary = True
+    is_auxiliary_node = True
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Redirect the client, so that it tries another node."""

@@ -28,7 +28,7 @@ replicates its controller with Raft.
 from typing import Any, ClassVar
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.client import Request
@@ -73,7 +73,7 @@ class Lead(Message, says="{leader} leads in epoch {epoch}"):
     standbys: tuple[NodeId, ...] = ()  # the standbys that synchronous replication waits for
     sent_ms: int = 0
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag(f"{self.leader} is primary", note=f"epoch {self.epoch}")
 
 
@@ -84,7 +84,7 @@ class Led(Message, says="I'm up, and in epoch {epoch}"):
     standbys: tuple[NodeId, ...] = ()
     sent_ms: int = 0
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("I'm up", note=f"epoch {self.epoch}")
 
 

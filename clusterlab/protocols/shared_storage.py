@@ -25,7 +25,8 @@ server too late.
 from typing import Any, ClassVar, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag, name_operation
+from clusterlab.core.display.sentences import name_operation
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (
@@ -66,7 +67,7 @@ class ReadAll(Message, says="Send me all blocks. My token is {token}"):
 
     token: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Mount the disk", note=f"token {self.token}")
 
 
@@ -93,7 +94,7 @@ class WriteBlock(
     record: Record
     token: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Write", self.record.operation, f"token {self.token}")
 
 
@@ -103,7 +104,7 @@ class BlockWritten(Message, says=lambda m: f"I have written the {_half(m.block)}
     block: int
     token: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Written", ..., f"token {self.token}")
 
 
@@ -112,7 +113,7 @@ class Fenced(Message, says="No. I've already seen token {newest}"):
 
     newest: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Rejected", ..., f"has seen token {self.newest}")
 
 
@@ -140,7 +141,7 @@ class Storage(AuxiliaryNode):
     The token of each write is recorded in the trace as an `applied` note.
     """
 
-    _epoch_name = ""  # views don't label this disk with a token, because it ignores them
+    epoch_name_in_views = ""  # views don't label this disk with a token, because it ignores them
 
     blocks: tuple[Record | None, ...] = durable(())
     newest: int = durable(0)  # the highest token seen so far
@@ -210,7 +211,7 @@ class FencedStorage(Storage):
     arrived first, much like a SCSI reservation.
     """
 
-    _epoch_name = "highest token"
+    epoch_name_in_views = "highest token"
     why_phrases: ClassVar = {
         "Fenced": "{node} has already seen token {self.newest} from {self.owner}",
     }
@@ -279,7 +280,7 @@ class DiskServer(LogServer):
     heartbeat_ms: int = 50
     disk_ms: int = 3000
 
-    _epoch_name = "token"
+    epoch_name_in_views = "token"
 
     epoch: int = durable(0)
     mounting: bool = volatile(False)

@@ -98,7 +98,7 @@ class Coordinator(Node):
     decided: dict[str, bool] = durable({})  # trip -> True if committed, False if aborted
     voted: dict[str, frozenset[NodeId]] = volatile({})  # undecided trip -> yes voters so far
 
-    _operations = (Book,)
+    invokable_operation_types = (Book,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Start phase 1 for a new trip. If the trip is already decided, return the decision."""

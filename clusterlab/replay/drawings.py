@@ -64,7 +64,7 @@ class Change(NamedTuple):
 
 def declaring_class(node: Node) -> type | None:
     """Return the class that defines the node's figures, or None if the node has no figures."""
-    if not getattr(node, "_is_drawn", True):
+    if not node.is_drawn_in_views:
         return None
     for methods in (("drawing", "marks"), ("replica_state",)):
         for cls in type(node).__mro__:

@@ -13,6 +13,7 @@ from clusterlab.core.display.reprs import brief, format_call
 from clusterlab.core.display.sentences import answer_of, declared_sentence
 from clusterlab.core.display.words import truncate
 from clusterlab.core.faults import Link
+from clusterlab.core.message import Message
 from clusterlab.core.trace import FAULT_KINDS, epoch_of
 from clusterlab.core.trace_events import AnyEvent, SaveData, SendData, StateData, is_external
 from clusterlab.core.values import Patch, Splice
@@ -55,16 +56,16 @@ def _sent(d: SendData) -> dict[str, Any]:
 
 def stake_of(operation: Any) -> tuple[str, str] | None:
     """What an operation asks for and for whom, such as `("seat 7", "Ada")`, if it declares that."""
-    if not hasattr(type(operation), "_stake"):
+    if not isinstance(operation, Message) or (stake := operation.stake_in_views()) is None:
         return None
-    thing, owner = operation._stake()
+    thing, owner = stake
     return truncate(thing), truncate(owner)
 
 
 def _invoked(operation: Any) -> dict[str, Any]:
     data: dict[str, Any] = {"text": format_call(operation)}
-    if hasattr(type(operation), "_refused_with"):
-        data["refusal"] = brief(operation._refused_with)
+    if isinstance(operation, Message) and operation.false_means_refused:
+        data["refusal"] = brief(False)
     if stake := stake_of(operation):
         data["stake"] = stake
     return data

@@ -326,11 +326,11 @@ def _describe_group(names: list[NodeId], predicate: str) -> str:
 
 
 def epoch_names(trace: Trace) -> dict[NodeId, str]:
-    """Return what nodes call their epochs, if their classes say so in `_epoch_name`.
+    """Return what nodes call their epochs, if their classes say so in `epoch_name_in_views`.
 
     An empty name means that the epoch has no effect on the node, and isn't shown.
     """
-    names = trace.epoch_names or {n.id: getattr(n, "_epoch_name", None) for n in trace.nodes}
+    names = trace.epoch_names or {n.id: n.epoch_name_in_views for n in trace.nodes}
     return {node: name for node, name in names.items() if isinstance(name, str)}
 
 

@@ -1,14 +1,14 @@
 """The few words with which a view labels a message: a verb, the value that it carries, and a note.
 
-They come from the message's name and fields, unless its class has a method `_tag`.
+They come from the message's name and fields, unless its class overrides `tag_in_views`.
 """
 
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
-from clusterlab.core.display.sentences import Tag, answer_of
-from clusterlab.core.message import Message, snake_case
+from clusterlab.core.display.sentences import answer_of
+from clusterlab.core.message import Message, Tag, snake_case
 from clusterlab.replay.figures import TERM_FIELDS, label_of, one_line
 
 VERB_CHARS, NOTE_CHARS = 24, 26
@@ -29,7 +29,7 @@ def tag_of(msg: Any) -> list[str | bool]:
     """
     if isinstance(msg, Message):
         with suppress(Exception):  # a buggy or lying sender may have put anything into the fields
-            verb, value, note, plain = getattr(type(msg), "_tag", _from_fields)(msg)
+            verb, value, note, plain = msg.tag_in_views() or _from_fields(msg)
             if _is_sequence(value) and len(value) > 1:
                 note = ", ".join(filter(None, [f"last of {len(value)}", note]))
             text = value is ... or _value_text(value)

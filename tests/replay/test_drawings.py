@@ -85,7 +85,7 @@ def test_the_log_of_replica_state_is_drawn_and_saved():
     trace = run(Rewrite(0, ()), keeper=Replica).trace
     assert (figure(trace)["cells"], figure(trace)["committed"]) == ([[1, "add"]], 1)
     assert module.for_file(trace)["peers"] == ["n1"]
-    Replica._is_drawn = False
+    Replica.is_drawn_in_views = False
     assert module.for_file(trace) is None
 
 

@@ -5,7 +5,7 @@ these sentences to the ones that they derive from the code.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 NARRATED_KINDS = ("ballot", "duel", "request", "lost request")
 """The kinds of moments that narrators add to those that a view finds by itself."""
@@ -40,7 +40,9 @@ class Point(NamedTuple):
 
 
 class Narrator(Protocol):
-    """Tells a run in its protocol's terms. A node's `_narrator` creates one from a trace."""
+    """Tells a run in its protocol's terms. A node names one in `narrator_class`."""
+
+    def __init__(self, trace: Any) -> None: ...  # `Trace` imports this module
 
     @property
     def points(self) -> Mapping[int, Point]:

@@ -5,7 +5,7 @@ A class declares its sentence with the keyword `says` (see `Message`).
 
 import re
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.message import Message, snake_case
@@ -15,17 +15,6 @@ REPLY_SUFFIXES = ("Reply", "Response", "Result", "Answer", "Ack", "Vote")
 """The endings of the names of messages that can be drawn with a yes or a no."""
 _APPROVAL = re.compile(r"grant|succe|accept|agree|approv|(^|_)(ok|yes)$")
 _REFUSAL = re.compile(r"reject|refus|denied|fail|error|conflict|stale")
-
-
-class Tag(NamedTuple):
-    """What a view writes on a message. A message's method `_tag` may return one."""
-
-    verb: str
-    value: Any = None
-    """What the message carries. In a reply, `...` stands for what the request carried."""
-    note: str = ""
-    without_value: str = ""
-    """The verb to use instead if the request carried nothing."""
 
 
 def sentence(message: Any) -> str:

@@ -107,11 +107,10 @@ def formerly(old_name: str) -> Callable[[C], C]:
 def class_names(cls: type) -> tuple[str, ...]:
     """The name of a class, followed by its other name if it has one.
 
-    A class has another name if it was renamed, or if it is a message that sets `_handled_as` to the
-    base class whose handlers it uses.
+    A class has another name if it was renamed, or if it is a message that sets `handled_as_class`.
     """
     own = vars(cls)
-    other = OLD_CLASSES.get(cls) or own.get("_current_class") or own.get("_handled_as")
+    other = OLD_CLASSES.get(cls) or own.get("_current_class") or own.get("handled_as_class")
     return (cls.__name__,) if other is None else (cls.__name__, other.__name__)
 
 

@@ -289,7 +289,7 @@ def components_accepting(node_class: Any, message_class: type) -> list[str]:
     return [
         name
         for name, part in node_class._components.items()
-        if issubclass(message_class, part.node_class._accepts)
+        if issubclass(message_class, part.node_class.extra_message_types)
         or components_accepting(part.node_class, message_class)
     ]
 

@@ -32,6 +32,13 @@ def drop_declarations(cls: type) -> None:
                 delattr(base, name)
 
 
+def drop_inherited(cls: type, base: type, *names: str) -> None:
+    """Give a new class the defaults of `base` for hooks that describe only their own class."""
+    for name in names:
+        if name not in vars(cls) and getattr(cls, name) != getattr(base, name):
+            setattr(cls, name, getattr(base, name))
+
+
 def adopt_mixin_fields(cls: type) -> None:
     """Declare the state fields and components of a class's plain mixins in the class itself."""
     annotations, adopted = annotations_of(cls), {}

@@ -120,8 +120,6 @@ class NodeBase:
     _assignable: ClassVar[frozenset[str]] = frozenset()
     _handlers: ClassVar[dict[type[Message], Callable[..., Any]]] = {}
     _components: ClassVar[dict[str, Component]] = {}
-    _accepts: ClassVar[tuple[type[Message], ...]] = ()
-    """The kinds of messages that `on_message` accepts even if they have no handler."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

@@ -432,7 +432,7 @@ def _is_deeply_immutable(value: Any) -> bool:
 
 def has_immutable_parts(message: Any) -> bool:
     """Like `is_immutable`, but faster, since it remembers only the messages that are sent often."""
-    if message._is_sent_often:
+    if message.is_sent_repeatedly:
         return id(message) in KNOWN_IMMUTABLE or is_immutable(message)
     for part in message._field_values(message):
         if (

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.game_levels.cap import ReportsErrors
@@ -41,7 +41,7 @@ class Replica(ReportsErrors):
 class Request(client.Request):
     """Names only the time, because there is only one key."""
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Set", self.operation.value) if isinstance(self.operation, Put) else Tag("When?")
 
 

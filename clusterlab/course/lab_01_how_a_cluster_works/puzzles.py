@@ -10,9 +10,9 @@ Seat 7 is sold twice. Only n1 knew that Ada has it, so n2 sold it to Bob.
 from collections.abc import Iterable
 from typing import Any
 
-from clusterlab.core.display.sentences import Tag
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.history import Invoke
+from clusterlab.core.message import Tag
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Buy
@@ -50,7 +50,7 @@ class Sales(Message, says="Here are my sales"):
 
     log: tuple[Record, ...]
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Copy", self.log[0].operation)
 
 

@@ -1,15 +1,14 @@
 """The shop's search: a scatter-gather cluster whose view uses the words of the lab."""
 
-from typing import Any, ClassVar
+from typing import Any
 
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display import draw
 from clusterlab.core.display.narration import Caption, Remark
-from clusterlab.core.display.sentences import Tag
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.history import Invoked
-from clusterlab.core.message import Message
+from clusterlab.core.message import Message, Tag
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, volatile
 from clusterlab.core.trace import Trace
@@ -34,7 +33,7 @@ class Search(Message):
 class Query(Work, says="Find concerts for me"):
     """Ada's request."""
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Search")
 
 
@@ -43,14 +42,14 @@ class Part(Work, says=lambda m: f"Search part {m.key + 1} of the catalog"):
 
     key: Any = None
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag(f"Part {self.key + 1}")
 
 
 class Result(Done, says="Here are the concerts that I found"):
     """A worker's result, or the leader's answer."""
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         part = self.request
         return Tag(f"Result {part.key + 1}" if isinstance(part, Part) else "Answer")
 
@@ -156,7 +155,7 @@ class SearchLeader(PlainLabels, Coordinator):
 
     response_shown: str | None = volatile(None)
 
-    _narrator: ClassVar = SearchNarrator
+    narrator_class = SearchNarrator
 
     def on_query(self, src: NodeId, m: Query) -> None:
         self.on_work(src, m)

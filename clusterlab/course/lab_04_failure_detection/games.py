@@ -10,7 +10,7 @@ from math import inf
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.fuzz.monitor import MonitoredSimulation
@@ -37,7 +37,7 @@ class FailOver(Message, says="Declare it dead, and fail over"):
 class Heartbeat(Message, says="I am up"):
     """The primary's message to the detector."""
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Latest heartbeat")  # it stays in the picture during a silence
 
 

@@ -54,8 +54,7 @@ class Customer(Node):
     results: tuple[str, ...] = volatile(())
     ending: str = volatile("")  # "committed", or why the transaction has ended without a commit
 
-    @property
-    def _awaits_player(self) -> bool:
+    def is_waiting_for_player(self) -> bool:
         """Whether every statement so far has its result. "Why?" reads this."""
         return len(self.statements) == len(self.results)
 

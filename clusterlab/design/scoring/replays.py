@@ -149,7 +149,7 @@ def _source_of_stale_value(repetition: _Repetition) -> tuple[Origin | None, str]
     def has_value(event: AnyEvent, kind: str) -> bool:
         data: Any = event.data
         message = data["msg"] if event.kind == kind else None
-        is_miss = getattr(message, "traffic", "") == "miss"
+        is_miss = isinstance(message, Message) and message.traffic_kind_in_views == "miss"
         return not is_miss and getattr(message, "value", ...) == read.operation.value
 
     answer = next((e for e in repetition.events[read.origin] if has_value(e, "send")), None)

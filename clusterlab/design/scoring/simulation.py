@@ -125,8 +125,8 @@ class DesignSimulation(EndlessSimulation):
         if isinstance(fault, Heal):
             self.network_faults = []
         elif isinstance(fault, LinkFault):
-            key = fault._replacement_key
-            kept = [old for old in self.network_faults if old._replacement_key != key]
+            key = fault.replacement_key
+            kept = [old for old in self.network_faults if old.replacement_key != key]
             is_replacement = len(kept) < len(self.network_faults)
             self.network_faults = [*kept, fault]
             if is_replacement:
@@ -140,8 +140,8 @@ class DesignSimulation(EndlessSimulation):
         if isinstance(fault, Link):
             # Isolations and partitions consist of blocked links, which this fault must not replace.
             others = (other for other in self.network_faults if not isinstance(other, Link))
-            cut = {link._replacement_key for other in others for link in expand(other, self.design)}
-            parts = [part for part in parts if part._replacement_key not in cut]
+            cut = {link.replacement_key for other in others for link in expand(other, self.design)}
+            parts = [part for part in parts if part.replacement_key not in cut]
         effects = [self.apply(part) for part in parts]
         return any(effects)
 

@@ -295,7 +295,7 @@ class NetworkGame(Game[Move]):
             return
         count = sum(move.action == "submit" for move in self.moves)
         for node in self._nodes:
-            if self._sim.health(node.id) == "dead" or hasattr(node, "_takes_no_clients"):
+            if self._sim.health(node.id) == "dead" or node.refuses_client_requests:
                 continue
             if isinstance(node, Proposer):
                 yield node.id, Propose(CUSTOMERS[count % len(CUSTOMERS)])

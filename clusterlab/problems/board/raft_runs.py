@@ -21,7 +21,7 @@ class TextbookRaft(Raft):
 
     entries_max: int = 1
 
-    _takes_no_clients = True
+    refuses_client_requests = True
 
     def append(self, entries: tuple[Entry, ...]) -> None:
         """Append the entries, unless they are a new leader's no-op."""

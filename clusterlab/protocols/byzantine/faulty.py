@@ -43,7 +43,7 @@ class Disguised(Node):
     """
 
     why_phrases: ClassVar[dict[str, str]] = {}  # keeps "Why?" from offering the raw fields
-    _takes_any_message = True
+    dispatches_any_message = True
 
     copies: tuple[Node, ...]
 
@@ -265,7 +265,7 @@ class Liar(Node):
     delay_ms: Delay | None = None
     disguised_as: type[Node] | None = None
 
-    _takes_any_message = True
+    dispatches_any_message = True
 
     def on_start(self) -> None:
         """Send or schedule every lie."""

@@ -5,7 +5,7 @@ other part, with the same timeouts.
 """
 
 from dataclasses import replace
-from typing import Any, ClassVar, Self
+from typing import Any, Self
 
 from clusterlab.core.node import Message
 from clusterlab.protocols.load_balancing.messages import Done
@@ -35,8 +35,8 @@ class CacheGet(CacheRequest, says="Do you have {key}?"):
 class Hit(Done, says=lambda m: f"Hit: {describe_entry(m.request.key, m.value)}"):
     """Cache to app: the cached value."""
 
-    traffic: ClassVar[str] = "hit"
-    _handled_as: ClassVar[type[Message]] = Done
+    traffic_kind_in_views = "hit"
+    handled_as_class = Done
 
     def __str__(self) -> str:
         return f"Hit({self.request.key!r}, {self.value!r})"
@@ -50,8 +50,8 @@ class Miss(
 
     lease: int | None = None
 
-    traffic: ClassVar[str] = "miss"
-    _handled_as: ClassVar[type[Message]] = Done
+    traffic_kind_in_views = "miss"
+    handled_as_class = Done
 
     def __str__(self) -> str:
         lease = "" if self.lease is None else f", lease={self.lease}"
@@ -61,8 +61,8 @@ class Miss(
 class TryLater(Done, says="Another reader has the lease. Try again soon"):
     """Cache to app: the key isn't cached, but another reader is about to fill it."""
 
-    traffic: ClassVar[str] = "miss"
-    _handled_as: ClassVar[type[Message]] = Done
+    traffic_kind_in_views = "miss"
+    handled_as_class = Done
 
     def __str__(self) -> str:
         return f"TryLater({self.request.key!r})"
@@ -105,7 +105,7 @@ class CacheUpdate(CacheRequest, says="Replace {key} with {value}"):
 class Confirmed(Done, says="Confirmed"):
     """Cache to app: a delete or an update has been applied."""
 
-    _handled_as: ClassVar[type[Message]] = Done
+    handled_as_class = Done
 
     def __str__(self) -> str:
         return "Confirmed()"

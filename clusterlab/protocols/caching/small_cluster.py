@@ -37,7 +37,7 @@ class DbWrite(Query, says=lambda m: f"Write {m.key}={m.operation.value}"):
 class DbValue(Done, says=lambda m: f"I have {describe_entry(m.request.key, m.value)}"):
     """Database to app: the result of a read."""
 
-    _handled_as: ClassVar[type[Message]] = Done
+    handled_as_class = Done
 
     def __str__(self) -> str:
         return f"DbValue({self.request.key!r}, {self.value!r})"
@@ -46,7 +46,7 @@ class DbValue(Done, says=lambda m: f"I have {describe_entry(m.request.key, m.val
 class DbWritten(Done, says="The write is committed"):
     """Database to app: a write has been committed."""
 
-    _handled_as: ClassVar[type[Message]] = Done
+    handled_as_class = Done
 
     def __str__(self) -> str:
         return "DbWritten()"
@@ -104,7 +104,7 @@ class App(CacheAside):
 
     activity: str = volatile("")
 
-    _operations = (Get, Put)
+    invokable_operation_types = (Get, Put)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Start a read or a write."""

@@ -364,7 +364,7 @@ class Submitter(Node):
         """Submit the job that is due."""
         self.submit(self.jobs[t.place][1])
 
-    _operations = (Job,)
+    invokable_operation_types = (Job,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Submit a job that was invoked manually."""

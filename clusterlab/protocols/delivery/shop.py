@@ -96,7 +96,7 @@ class Shop(Node):
         self.pay(self.price)
         self.await_customer()
 
-    _operations = (Sale,)
+    invokable_operation_types = (Sale,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Handle a sale that was invoked manually."""

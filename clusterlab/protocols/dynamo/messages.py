@@ -6,7 +6,7 @@ incarnation number, because a request sent before a crash may be answered after 
 
 from typing import TypeAlias
 
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, NodeId, Timer
 from clusterlab.protocols.dynamo.versions import Version, name_registers, name_versions
 
@@ -27,7 +27,7 @@ class Fetch(Message, says="What is your value of {key}?"):
     key: str
     claim: tuple[NodeId, int] | None = None  # the client, and the write's serial number
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Read", note=f"key {self.key}")
 
 
@@ -37,7 +37,7 @@ class Fetched(Message, says=lambda m: f"I have {name_versions(m.versions)}"):
     number: Ticket
     versions: tuple[Version, ...]
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("I have", name_versions(self.versions))
 
 
@@ -56,7 +56,7 @@ class ReplicaWrite(Message, says=_replica_write):
     versions: tuple[Version, ...]
     home: NodeId | None = None
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Store", name_versions(self.versions), f"key {self.key}")
 
 
@@ -65,7 +65,7 @@ class ReplicaWriteAck(Message, says="I've stored it"):
 
     number: Ticket
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Stored", ...)
 
 
@@ -75,7 +75,7 @@ class HandOff(Message, says=lambda m: f"You missed {m.key}={name_versions(m.vers
     key: str
     versions: tuple[Version, ...]
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("You missed", f"{self.key}={name_versions(self.versions)}")
 
 
@@ -91,7 +91,7 @@ class Synchronize(Message, says=lambda m: f"Compare your data with mine: {name_r
 
     kept: tuple[tuple[str, tuple[Version, ...]], ...]
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("I have", [name_registers([register]) for register in self.kept])
 
 

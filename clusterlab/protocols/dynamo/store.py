@@ -111,7 +111,7 @@ class QuorumStore(Replica):
     jobs: dict[Ticket, Job] = volatile({})
     done: dict[NodeId, int] = volatile({})  # client -> the serial of its last completed write
 
-    _fixed_members = "Start a new cluster with the size that you need."
+    fixed_membership_advice = "Start a new cluster with the size that you need."
 
     @classmethod
     def group(cls, size: int = 3, **options: Any) -> list[Self]:

@@ -24,7 +24,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.sentences import Tag
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.lock_service import Lease
 from clusterlab.protocols.records import AuxiliaryNode
@@ -51,7 +51,7 @@ class WriteLease(Message, says="Give me the lease, if it is still at version {ve
     version: int
     record: Holder
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Give the lease to", Holder(*self.record).name, f"version {self.version}")
 
 
@@ -61,7 +61,7 @@ class LeaseIs(Message, says=lambda m: f"{m.record.name or 'No one'} holds the le
     version: int
     record: Holder
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Held by", Holder(*self.record).name or "no one", f"version {self.version}")
 
 

@@ -22,7 +22,7 @@ also can't distinguish a crashed leader from a partitioned leader that is still 
 from __future__ import annotations
 
 from inspect import signature
-from typing import Any, ClassVar
+from typing import Any
 
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
@@ -39,7 +39,7 @@ class SwitchOver(AdminOperation):
 
     to: NodeId
 
-    _needs = "Asynchronous.group(2)"
+    required_cluster_example = "Asynchronous.group(2)"
 
 
 class HandOver(Message, says="Stop taking requests, and bring {to} up to date"):
@@ -92,7 +92,7 @@ class FailoverManager(Controller):
     transfer_to: NodeId | None = volatile(None)  # the target of a switchover in progress
     held: bool = volatile(False)
 
-    _narrator: ClassVar = PromotionNarrator
+    narrator_class = PromotionNarrator
 
     def on_start(self) -> None:
         """Appoint the first member as leader, or keep the current leader after a restart."""
@@ -202,7 +202,7 @@ class FailoverManager(Controller):
 
     # --- Switchover ------------------------------------------------------------------------------
 
-    _operations = (SwitchOver,)
+    invokable_operation_types = (SwitchOver,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Start the switchover that an administrator requested, if the target is in sync."""

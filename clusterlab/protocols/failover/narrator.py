@@ -1,6 +1,6 @@
 """Tells why a failover manager promoted one backup instead of another, for "Why?"."""
 
-from clusterlab.core.display.narration import Point, Remark
+from clusterlab.core.display.narration import Caption, Point
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
@@ -21,7 +21,7 @@ class PromotionNarrator:
         self._choices: dict[tuple[NodeId | None, object], Point] = {}
         """The reason for each promotion, by server and epoch."""
 
-    def follow(self, end: int) -> list[tuple[str, list[Remark]]]:
+    def follow(self, end: int) -> list[Caption]:
         """Read the events before `end`. A promotion has no captions of its own."""
         for event in self._trace.events[self._count : end]:
             self._count += 1

@@ -60,7 +60,7 @@ class ElectedManager(CheckQuorum):
 
     decisions: int = volatile(0)  # failovers that this manager has proposed
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     def become_leader(self) -> None:
         """Start monitoring the primary."""

@@ -57,7 +57,7 @@ class Coordinator(RequestNumbering, Server):
     gathered: int = volatile(0)
     hedges: int = volatile(0)
 
-    _narrator: ClassVar = FanOutNarrator
+    narrator_class = FanOutNarrator
     why_phrases: ClassVar = {
         "on_deadline_over": "the deadline passed before all parts of the request had come back",
         "not missing": "{node} had gathered all parts of the request, the last one from {src}",

@@ -25,7 +25,7 @@ class FanOutNarrator:
     def __init__(self, trace: Trace) -> None:
         self.points: dict[int, Point] = {}
         self._trace, self._count = trace, 0
-        leaders: list[Any] = [one for one in trace.nodes if hasattr(one, "_narrator")]
+        leaders: list[Any] = [one for one in trace.nodes if one.narrator_class]
         self._leader = leaders[0].id if len(leaders) == 1 else None
         self._workers: tuple[NodeId, ...] = leaders[0].workers if self._leader else ()
         self._name = "the leader" if self._leader == "leader" else self._leader

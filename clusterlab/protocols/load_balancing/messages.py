@@ -1,7 +1,7 @@
 """The messages between users, load balancers and servers, and unique request numbers."""
 
 from collections.abc import Hashable
-from typing import Any, ClassVar
+from typing import Any
 
 from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
@@ -55,7 +55,7 @@ class CheckHealth(Message):
     who: NodeId
     deep: bool = False
 
-    _health_check: ClassVar[str] = "asks"
+    health_check_role = "asks"
 
 
 class Healthy(Message):
@@ -63,7 +63,7 @@ class Healthy(Message):
 
     who: NodeId
 
-    _health_check: ClassVar[str] = "passes"
+    health_check_role = "passes"
 
 
 NUMBERS_RESERVED = 1000

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from functools import cache
-from typing import Any, ClassVar
+from typing import Any
 
 from clusterlab.core.delays import Delay, check_delay, mean_ms, scaled
 from clusterlab.core.display import draw
@@ -25,8 +25,8 @@ class Finished(Timer):
 
     slot: int
 
-    _is_sent_often: ClassVar[bool] = True
-    _hashed_field: ClassVar[str] = "slot"
+    is_sent_repeatedly = True
+    hashed_field_name = "slot"
 
 
 finished = cache(Finished)  # timers are immutable, so one instance per slot is enough

@@ -85,7 +85,7 @@ class Users(RequestNumbering, RetryingClient):
         number = self._new_number()
         self.issue_request(Work(number, self.id, self.key_of(number) if self.keys else None))
 
-    _operations = (Visit,)
+    invokable_operation_types = (Visit,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Send a manual request."""

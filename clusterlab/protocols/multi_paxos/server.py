@@ -36,7 +36,7 @@ class MultiPaxos(Leadership):
             safe only if this bound holds and no clock jumps.
     """
 
-    _fixed_members = "Start a new cluster with the size that you need."
+    fixed_membership_advice = "Start a new cluster with the size that you need."
 
     @classmethod
     def group(cls, size: int = 5, **options: Any) -> list[Self]:

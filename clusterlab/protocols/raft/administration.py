@@ -21,7 +21,7 @@ def not_leader_reason(server: Raft) -> str:
 class Administered(Raft):
     """A server that accepts administrative requests and reports their outcomes."""
 
-    _operations = (AdminOperation,)
+    invokable_operation_types = (AdminOperation,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Pass an administrative request to its handler, and reject any other operation."""

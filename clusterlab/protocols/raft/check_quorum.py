@@ -23,7 +23,7 @@ class CheckQuorum(LeaderContact):
 
     heard: set[NodeId] = volatile(set())  # followers that responded since the last check
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     def on_message(self, src: NodeId, m: Message) -> None:
         """Drop vote requests while the leader is alive, and record which followers respond."""

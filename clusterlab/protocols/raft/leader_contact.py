@@ -32,7 +32,7 @@ class LeaderContact(Raft):
     in_contact: bool = volatile(False)
     released_term: int = volatile(0)  # the last term in which this server sent TimeoutNow
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     @property
     def has_recent_leader(self) -> bool:

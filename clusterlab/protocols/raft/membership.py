@@ -28,9 +28,9 @@ class AddServer(AdminOperation, says="Add {server} as a voter"):
 
     server: NodeId
 
-    _needs = "Membership.group(5)"
+    required_cluster_example = "Membership.group(5)"
 
-    def _needed_servers(self) -> tuple[NodeId, ...]:
+    def required_server_ids(self) -> tuple[NodeId, ...]:
         return (self.server,)
 
 
@@ -39,7 +39,7 @@ class RemoveServer(AdminOperation, says="Remove {server}"):
 
     server: NodeId
 
-    _needs = "Membership.group(5)"
+    required_cluster_example = "Membership.group(5)"
 
 
 class AddLearner(AdminOperation, says="Add {server} as a learner"):
@@ -47,9 +47,9 @@ class AddLearner(AdminOperation, says="Add {server} as a learner"):
 
     server: NodeId
 
-    _needs = "Membership.group(5)"
+    required_cluster_example = "Membership.group(5)"
 
-    def _needed_servers(self) -> tuple[NodeId, ...]:
+    def required_server_ids(self) -> tuple[NodeId, ...]:
         return (self.server,)
 
 
@@ -58,9 +58,9 @@ class ChangeMembers(AdminOperation, says="Change the voters to {voters}"):
 
     voters: tuple[NodeId, ...]
 
-    _needs = "Membership.group(5)"
+    required_cluster_example = "Membership.group(5)"
 
-    def _needed_servers(self) -> tuple[NodeId, ...]:
+    def required_server_ids(self) -> tuple[NodeId, ...]:
         return self.voters
 
 
@@ -76,7 +76,7 @@ class Membership(Administered, Configurable):
     rounds: int = volatile(0)  # election timeouts that have passed while catching up
     on_time: bool = volatile(True)  # whether this round is still within an election timeout
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     # --- Administrative requests ------------------------------------------------------------------
 
@@ -258,7 +258,7 @@ class Membership(Administered, Configurable):
 
     # --- For the cluster's `add_server` and `remove_server` ---------------------------------------
 
-    def _newcomer(self, server: Node | NodeId) -> Node:
+    def create_joining_server(self, server: Node | NodeId) -> Node:
         name = server if isinstance(server, str) else server.id
         model = server if isinstance(server, Membership) else self
         # Like the others, it starts from the initial configuration, in which it has no vote.
@@ -269,7 +269,7 @@ class Membership(Administered, Configurable):
         }
         return type(model)(**{**model.configuration(), **place})
 
-    def _member_change(self, server: NodeId, *, joins: bool) -> AdminOperation:
+    def membership_change_operation(self, server: NodeId, *, joins: bool) -> AdminOperation:
         return AddServer(server) if joins else RemoveServer(server)
 
     def status(self) -> dict[str, Any]:

@@ -7,8 +7,9 @@ sender of every message.
 
 from typing import NamedTuple
 
-from clusterlab.core.display.sentences import Tag, name_operation
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, NodeId, Timer
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
@@ -51,7 +52,7 @@ class RequestVote(Message, says=_request_vote):
     last_log_index: int = 0
     last_log_term: int = 0
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("Vote for me", note=f"term {self.term}")
 
 
@@ -65,7 +66,7 @@ class VoteReply(Message, says=_vote_reply):
     term: int
     granted: bool
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         return Tag("I vote for you" if self.granted else "Vote refused", note=f"term {self.term}")
 
 
@@ -96,7 +97,7 @@ class AppendEntries(Message, says=_append_entries):
     entries: tuple[Entry, ...] = ()
     leader_commit: int = 0
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         commands = [entry.command for entry in self.entries if entry.command]
         verb = "Store" if commands else "Follow me" if self.entries else "Heartbeat"
         return Tag(verb, commands, f"term {self.term}")
@@ -122,7 +123,7 @@ class AppendReply(Message, says=_append_reply):
     success: bool
     match_index: int
 
-    def _tag(self) -> Tag:
+    def tag_in_views(self) -> Tag:
         if not self.success:
             return Tag("Rejected", note=f"term {self.term}")
         return Tag("Stored", ..., f"up to entry {self.match_index}", "OK")

@@ -172,7 +172,7 @@ class LeaseReads(ReadIndex, CheckQuorum):
     _rounds: dict[int, tuple[int, frozenset[NodeId]]] = volatile({})
     _reads_since: int = volatile(0)  # the first round that can confirm `reads_in_round`
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
     _leases_before_reads = True  # if False, renewals begin with the server's first read
 
     def on_start(self) -> None:

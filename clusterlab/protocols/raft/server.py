@@ -557,11 +557,11 @@ class Raft(Node):
 
     # --- Helpers: the cluster ---------------------------------------------------------------------
 
-    _variants = (
+    related_classes_advice = (
         "Further features are subclasses in clusterlab.protocols.raft, such as PreVote, "
         "CheckQuorum, LeaseReads, Snapshots and Membership."
     )
-    _fixed_members = (
+    fixed_membership_advice = (
         "Start with Cluster(Membership.group(5)), after `from clusterlab import Membership`. Then "
         "call add_server('n6') or remove_server('n1')."
     )
@@ -577,7 +577,7 @@ class Raft(Node):
             return given.group_with_logs(cls, members, **options)
         return [cls(name, members=members, **options) for name in members]
 
-    _read_state, _unread_state = given.read_state, given.unread_state
+    expand_initial_state, unexpanded_initial_state = given.read_state, given.unread_state
 
     @property
     def peers(self) -> tuple[NodeId, ...]:

@@ -16,7 +16,7 @@ class TransferLeadership(AdminOperation):
 
     target: NodeId
 
-    _needs = "ProductionRaft.group(5)"
+    required_cluster_example = "ProductionRaft.group(5)"
 
 
 class TimeoutNow(Message):
@@ -34,7 +34,7 @@ class LeadershipTransfer(Administered, LeaderContact):
 
     transfer_to: NodeId | None = volatile(None)
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     def on_transfer_leadership(self, src: NodeId, m: TransferLeadership) -> None:
         """Start a transfer, or report why it isn't possible."""

@@ -81,10 +81,8 @@ class ReadReplicas(Asynchronous):
         """Reply with the result and the current log position."""
         self.send(client, Stamped(serial, result, self.committed))
 
-    @staticmethod
-    def _default_client(name: NodeId, servers: tuple[NodeId, ...]) -> Client:
-        """Create the client for `put` and `get`, which must understand `Stamped`."""
-        return ReadsAnywhere(name, servers=servers)
+    def default_client_class(self) -> type[Client]:
+        return ReadsAnywhere  # a client must understand `Stamped`
 
     def drawing(self) -> list[draw.Figure]:
         # No record is drawn as committed, because a failover can lose an acknowledged one.

@@ -5,7 +5,7 @@ from `load_balancing`, and every subclass that you wrote for the labs, handles t
 """
 
 from collections.abc import Hashable
-from typing import ClassVar, TypeAlias
+from typing import TypeAlias
 
 from clusterlab.core.node import Message, NodeId
 from clusterlab.protocols.load_balancing.messages import Done, Rejected, Work
@@ -32,10 +32,10 @@ class Query(Work):
     idempotency_key: Hashable = None
     """If not None, a database applies the write once, however many requests carry this key."""
 
-    _handled_as: ClassVar[type[Message]] = Work
-    _wraps_operation: ClassVar[bool] = True
-    _is_sent_often: ClassVar[bool] = True  # it is forwarded, and comes back in the response
-    _hashed_field: ClassVar[str] = "number"
+    handled_as_class = Work
+    is_operation_wrapper = True
+    is_sent_repeatedly = True  # it is forwarded, and comes back in the response
+    hashed_field_name = "number"
 
     def with_attempt(self, attempt: int) -> "Query":
         """Return another attempt at the same request."""
@@ -57,7 +57,7 @@ class Uncertain(Rejected):
     A plain `Rejected` promises that the attempt had no effect.
     """
 
-    _handled_as: ClassVar[type[Message]] = Rejected
+    handled_as_class = Rejected
 
 
 class Redirect(Rejected):
@@ -65,4 +65,4 @@ class Redirect(Rejected):
 
     leader: NodeId | None = None
 
-    _handled_as: ClassVar[type[Message]] = Rejected
+    handled_as_class = Rejected

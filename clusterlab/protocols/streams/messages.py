@@ -1,7 +1,7 @@
 """The records of a partitioned log, and the messages that publish, fetch and commit them."""
 
 from collections.abc import Hashable, Iterable
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, NamedTuple
 
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import Message
@@ -53,7 +53,7 @@ def _name_offsets(offsets: Iterable[tuple[int, int]]) -> str:
 class Publish(Message, says=lambda m: f"Append {name_records(m.records)} to the log"):
     """Producer to broker: append these records. The reply repeats `number`."""
 
-    traffic: ClassVar[str] = "job"
+    traffic_kind_in_views = "job"
     number: int
     records: tuple[Record, ...]
 
@@ -114,7 +114,7 @@ class RecordBatch(
 ):
     """Broker to consumer: consecutive records of one partition, the first of them at `offset`."""
 
-    traffic: ClassVar[str] = "job"
+    traffic_kind_in_views = "job"
     generation: int
     partition: int
     offset: int
@@ -168,7 +168,7 @@ class ApplyRecord(
 ):
     """Worker to sink: carry out the effect of the record at this place in the log."""
 
-    traffic: ClassVar[str] = "job"
+    traffic_kind_in_views = "job"
     group: str
     partition: int
     offset: int

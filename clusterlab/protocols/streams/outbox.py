@@ -13,7 +13,7 @@ are assigned in commit order. A SQL table's auto-incremented IDs aren't, so a re
 higher IDs could skip an event.
 """
 
-from typing import Any, ClassVar
+from typing import Any
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.display import draw
@@ -57,7 +57,7 @@ class ReadChanges(Message, says="Send me the events after the first {position}")
 class Changes(Message, says=lambda m: f"After the first {m.position}: {name_records(m.records)}"):
     """Database to relay: the next events, in the order of their commits."""
 
-    traffic: ClassVar[str] = "job"
+    traffic_kind_in_views = "job"
     position: int
     records: tuple[Record, ...]
 
@@ -93,7 +93,7 @@ class OrderService(Node):
     pending: dict[int, tuple[NodeId, Message]] = volatile({})
     """For each unfinished order, the receiver and the message of its current step."""
 
-    _operations = (PlaceOrder,)
+    invokable_operation_types = (PlaceOrder,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Store an order, together with its event if the service uses the outbox."""

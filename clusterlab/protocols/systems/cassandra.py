@@ -224,7 +224,7 @@ class CassandraNode(QuorumStore):
 
     # --- Repair ---
 
-    _operations = (Repair,)
+    invokable_operation_types = (Repair,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Handle an operator's `Repair` command by sending every key to all of its replicas."""

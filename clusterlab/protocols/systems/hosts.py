@@ -211,7 +211,7 @@ class Manager(Node):
 
     # --- Operator commands ---
 
-    _operations = (AdminOperation,)
+    invokable_operation_types = (AdminOperation,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Dispatch an operator's command to its handler, and then reconcile."""

@@ -65,7 +65,7 @@ class ReplicaSetMember(CheckQuorum):
 
     heard_at: dict[NodeId, int] = volatile({})
 
-    _ranges = ("election_timeout_ms",)
+    delay_range_settings = ("election_timeout_ms",)
 
     @property
     def write_concern(self) -> int | str:

@@ -79,7 +79,7 @@ class Orchestrator(Node):
                 self.set_timer(StepOverdue(trip), self.timeout_ms)
         self.on_relay_due(RelayDue())
 
-    _operations = (Book,)
+    invokable_operation_types = (Book,)
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Start a saga. If it has already ended, return its result."""

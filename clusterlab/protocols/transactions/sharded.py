@@ -115,7 +115,7 @@ class Shard(_Group):
     ballots: dict[TxnId, Vote] = volatile({})  # this shard's vote on each transaction
     latest: int = volatile(0)  # the highest timestamp so far; later prepares get higher ones
 
-    _refuses_clients = True  # it inherits a handler for requests, but they go to the coordinator
+    refuses_client_requests = True  # requests go to the coordinator
 
     def on_prepare(self, src: NodeId, m: Prepare) -> None:
         """Replicate the request. The vote is sent when the entry is applied."""

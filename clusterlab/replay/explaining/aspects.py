@@ -90,7 +90,7 @@ def first_replaced(old: draw.Log, new: draw.Log) -> int | None:
 
 def narrator_of(trace: Trace) -> Narrator | None:
     """Return a new narrator for a run, if its protocol has one."""
-    return next((node._narrator(trace) for node in trace.nodes if hasattr(node, "_narrator")), None)
+    return next((node.narrator_class(trace) for node in trace.nodes if node.narrator_class), None)
 
 
 def entry_aspect(index: int, name: str | None = None) -> Aspect:

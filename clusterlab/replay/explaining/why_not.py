@@ -231,7 +231,7 @@ class Wait:
             return [down]
         if restart := history.restart(node, self.seq, since):
             return [trigger(restart)]
-        if getattr(history.node_at(node, self.seq), "_awaits_player", False):
+        if history.node_at(node, self.seq).is_waiting_for_player():
             return [cause("your move", node=node)]
         sends = [e for e in self._events(since) if e.kind == "send" and e.node == node]
         last = next(reversed(self._requests(sends)), None)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from clusterlab.core.display.reprs import brief
 from clusterlab.core.faults import Restart
-from clusterlab.core.history import AdminOperation, OpenCalls, Operation
+from clusterlab.core.history import AdminOperation, OpenCalls, Operation, unwrapped
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Buy, Get, Read
 from clusterlab.core.trace import Trace
@@ -91,8 +91,8 @@ class Tracker:
             self._open_calls[event.node].begin(call, None)
             return
         self._open_calls[event.node].begin(call, event.seq)
-        if getattr(call, "_wraps_operation", False):
-            call, origin = call.operation, origin_of(getattr(call, "origin", None))
+        if (wrapped := unwrapped(call)) is not call:
+            call, origin = wrapped, origin_of(getattr(call, "origin", None))
         operation = Operation(event.node, call, event.at_ms, invoke_seq=event.seq)
         self._pending[event.seq] = operation, origin
         self._clients.add(event.node)

@@ -9,7 +9,7 @@ from the events:
 - A request that a node makes while it handles another one works for the same user's request.
 - A response is in time if the user's request succeeds in the step that receives it.
 
-A message whose `_health_check` is "asks" or "passes" is a health check or its reply.
+A message whose `health_check_role` is "asks" or "passes" is a health check or its reply.
 """
 
 from bisect import insort
@@ -22,6 +22,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.display.draw import Queue, Request
 from clusterlab.core.display.words import truncate
+from clusterlab.core.message import Message
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.views.traffic.samples import Change, Tracker
@@ -238,8 +239,8 @@ class RequestTracker(Tracker):
             if sent := request_in(message):
                 if attempt := self._attempt_leaving(step, sent):
                     self._send(effect.seq, dst, sent, attempt)
-            elif health_check := getattr(message, "_health_check", None):
-                self._add_change("check", health_check, step.node, dst)
+            elif isinstance(message, Message) and message.health_check_role:
+                self._add_change("check", message.health_check_role, step.node, dst)
         elif effect.kind == "return":
             if effect.data["outcome"] == "ok":
                 step.has_succeeded = True

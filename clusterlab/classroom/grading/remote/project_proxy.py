@@ -179,7 +179,7 @@ class _Proxy(Node):
     _class_name: ClassVar[str]
     _field_names: ClassVar[tuple[str, ...]]
     _is_probed: ClassVar[bool]
-    _is_drawn: ClassVar[bool] = False  # drawing would run every step in the sandbox again
+    is_drawn_in_views = False  # drawing would run every step in the sandbox again
 
     def __post_init__(self) -> None:
         values, replica, status, has_log = self._code.new_node(self)
