@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 
 _T = TypeVar("_T")
 
-ENGINES = ("live", "sim")
 ENGINE_VARIABLE = "CLUSTERLAB_ENGINE"
 """The environment variable that selects the engine if the program doesn't. Binder sets it."""
 SPEED_VARIABLE = "CLUSTERLAB_SPEED"

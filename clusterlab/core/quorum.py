@@ -6,7 +6,7 @@ that count votes share the arithmetic in this module.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from itertools import combinations
 from typing import Protocol
@@ -226,12 +226,3 @@ def _describe_minimal_quorum(system: Quorums, votes: set[NodeId]) -> str:
         if system.is_quorum(votes - {vote}):
             votes = votes - {vote}
     return " ".join(sorted(votes))
-
-
-def describe(quorums: Mapping[str, Quorums]) -> str:
-    """Describe several quorum systems, one per line.
-
-    >>> print(describe({"write": Majority(("a", "b", "c"))}))
-    write: any 2 of 3 nodes; 1 may be down
-    """
-    return "\n".join(f"{name}: {system.describe()}" for name, system in quorums.items())

@@ -39,7 +39,6 @@ from clusterlab.sim import Simulation
 
 __all__ = [
     "choose_bob",
-    "choose_green",
     "choose_two_values",
     "duel",
     "erase_a_write",
@@ -144,11 +143,6 @@ def _choose_second(first: str, second: str) -> NetworkGame:
     return puzzle(
         _paxos(), setup, lambda sim: second in _chosen(sim), goal, cause=cause, dead_end=dead_end
     )
-
-
-def choose_green() -> NetworkGame:
-    """Only a1 has accepted red, and p2 wants green. Get green chosen."""
-    return _choose_second("red", "green")
 
 
 def choose_bob() -> NetworkGame:

@@ -9,7 +9,6 @@ subclass is discovered automatically.
 | Base classes for experiments and comparisons | `base` |
 | Terminal output of `clusterlab run` | `printing` |
 | Multiple-choice questions | `question` |
-| Ready-made simulations for `explorable` | `explorables` |
 | Plots and measurements of a service, for notebooks | `services` |
 | Bounded models for `--engine check` | `bounded_model`, and `models` in each folder |
 | Helpers that send requests and check the history | `client_requests` |

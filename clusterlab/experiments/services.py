@@ -17,7 +17,6 @@ from clusterlab.histories.load import ServiceStats, _omitted
 __all__ = [
     "describe_failover",
     "failovers",
-    "goodput_plot",
     "mean_latency_ms",
     "queue_plot",
     "writes_plot",
@@ -25,8 +24,6 @@ __all__ = [
 
 SAMPLES = 100
 """The number of times that `queue_plot` samples each queue."""
-RECENT_S = 3
-"""The length of the period that the caption of `goodput_plot` summarizes."""
 
 
 def mean_latency_ms(cluster: BaseCluster) -> float:
@@ -112,33 +109,4 @@ def queue_plot(cluster: BaseCluster, ms: float, servers: Sequence[NodeId] = ()) 
             f"{served.mean_ms:,.0f} ms{_omitted(served)}."
         ),
         y_max=60,
-    )
-
-
-def goodput_plot(cluster: BaseCluster, settle_s: int = 1) -> Plot:
-    """Plot the requests that were sent in each second, and how many of them succeeded.
-
-    Args:
-        cluster: A cluster that has been running for a few seconds.
-        settle_s: How many seconds to omit at the end, because their requests may be in flight.
-    """
-    end = int(cluster.now_ms / 1000) - settle_s
-
-    def served(since_s: int, until_s: int) -> ServiceStats:
-        return ServiceStats.of(cluster.history, since_ms=since_s * 1000, until_ms=until_s * 1000)
-
-    seconds = {second + 0.5: served(second, second + 1) for second in range(end)}
-    recent = served(end - RECENT_S, end)
-    return Plot(
-        {
-            # This order gives the lines the same colors as in `charts.goodput`.
-            "Goodput": [(at, second.good) for at, second in seconds.items()],
-            "Offered load": [(at, second.offered) for at, second in seconds.items()],
-        },
-        x_label="Time when the request was sent (s)",
-        y_label="Requests per second",
-        caption=(
-            f"In the last {RECENT_S} seconds shown, {recent.good} of {recent.offered} "
-            "requests succeeded."
-        ),
     )

@@ -47,7 +47,6 @@ from clusterlab.sim.host import DUE_MS, Host, HostEnv
 from clusterlab.sim.recording import Recording
 
 T = TypeVar("T")
-MISSING = object()
 
 
 class ViolationError(Exception):

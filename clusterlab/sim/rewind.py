@@ -2,8 +2,7 @@
 
 A run is determined by its seed and its inputs: the faults, operations and new nodes that came from
 outside. The simulator keeps a journal of these inputs, so rewinding needs no checkpoints, and works
-for any node class. Unlike a fork, which is rebuilt from a trace alone, the result is exact: it even
-draws the same random numbers afterward.
+for any node class. The result is exact: it even draws the same random numbers afterward.
 """
 
 from __future__ import annotations

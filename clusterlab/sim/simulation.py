@@ -324,7 +324,7 @@ class Simulation(BaseCluster):
         with self.lock:
             self.check_running()
             if not self.can_rewind:
-                raise ScenarioError("A fork can't be rewound. Fork the run at an earlier event.")
+                raise ScenarioError("A run that was resumed from a snapshot can't be rewound.")
             if self._awaited:
                 raise ScenarioError(
                     f"A cell is waiting for the result of {self._awaited[0]!r}. Rewind after the "

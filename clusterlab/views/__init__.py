@@ -217,7 +217,6 @@ def explorable(function: Callable[..., Plot], /, **sliders: Iterable[Any]) -> Ex
     """Show a small figure that is redrawn whenever you move one of its sliders.
 
     If the function raises an exception, the figure shows the error and the sliders keep working.
-    `clusterlab.experiments.explorables` has ready-made functions.
 
     Example:
         >>> from clusterlab import Plot

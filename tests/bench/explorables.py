@@ -1,9 +1,10 @@
-"""How long the ready-made explorable figures take to redraw after a slider moves."""
+"""How long two explorable figures of the labs take to redraw after a slider moves."""
 
 from functools import partial
 
 from clusterlab import explorable
-from clusterlab.experiments.explorables import false_positives, queue_length
+from clusterlab.experiments.quorums.scenarios import stale_reads
+from clusterlab.experiments.replication.scenarios import page_refreshes
 from tests.bench.machine import BenchPlan, timed
 from tests.bench.results import Section
 
@@ -12,8 +13,8 @@ def measure(plan: BenchPlan) -> Section:
     """Move each figure's first slider through all of its values, and keep the slowest redraw."""
     section = Section("Explorable figures")
     figures = {
-        "queue length": explorable(queue_length, requests_per_s=range(5, 61, 5)),
-        "false positives": explorable(false_positives, timeout_ms=range(150, 501, 25)),
+        "page refreshes": explorable(page_refreshes, lag_ms=range(0, 1501, 100)),
+        "stale reads": explorable(stale_reads, r=(1, 2, 3)),
     }
     sweeps = {name: partial(_slowest_redraw_ms, figure) for name, figure in figures.items()}
     for name, times in plan.interleave(

@@ -86,9 +86,9 @@ def test_an_answer_that_is_both_a_letter_and_a_text_is_the_text(load, options, m
     ("ending", "is_named"),
     [
         ("d", True),
-        ("Vote('15/next-leader', d, answer='A')", True),
+        ("Vote('15/stale-log', d, answer='A')", True),
         ("d.caption('End.')", False),
-        ("d.caption('End.'); c.kill('n1'); Vote('15/next-leader', d, answer='A')", False),
+        ("d.caption('End.'); c.kill('n1'); Vote('15/stale-log', d, answer='A')", False),
         ("display(d); Demo(c).caption('End.')", False),
     ],
 )

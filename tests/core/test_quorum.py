@@ -111,20 +111,13 @@ def test_disjoint_rejects_too_many_nodes() -> None:
 
 
 def test_rules_describe_themselves() -> None:
-    text = quorum.describe(
-        {
-            "elect": Majority(ABCDE),
-            "weigh": Weighted((("a", 2), ("b", 1)), 2),
-            "write": Grid(GRID),
-            "read": Grid(GRID, "column"),
-        }
-    )
-    assert text == (
-        "elect: any 3 of 5 nodes; 2 may be down\n"
-        "weigh: a total weight of at least 2 out of 3 (a: 2, b: 1)\n"
-        "write: one whole row of a b / c d\n"
-        "read: one node from each row of a b / c d"
-    )
+    rules = Majority(ABCDE), Weighted((("a", 2), ("b", 1)), 2), Grid(GRID), Grid(GRID, "column")
+    assert [rule.describe() for rule in rules] == [
+        "any 3 of 5 nodes; 2 may be down",
+        "a total weight of at least 2 out of 3 (a: 2, b: 1)",
+        "one whole row of a b / c d",
+        "one node from each row of a b / c d",
+    ]
 
 
 # --- a rule for each phase (Howard, Malkhi and Spiegelman 2016) ---

@@ -134,21 +134,6 @@ def test_small_pieces_and_backup_tasks_mitigate_a_straggler(
         assert least_s < answer.latency_ms / 1000 < most_s
 
 
-@pytest.mark.parametrize(
-    ("killed", "paused", "seen"), [("n3", "n1", 1), ("n1", "n5", 1), ("n3", None, None)]
-)
-def test_a_paused_node_looks_crashed(killed, paused, seen):
-    question = questions()["04/slow-or-dead"]
-    for seed in range(scaled(20)):
-        cluster = Cluster(HeartbeatDetector.group(5), engine="sim", seed=seed)
-        cluster.run(37 * seed)
-        cluster.kill(killed)
-        if paused:
-            cluster.pause(paused)
-        cluster.run(1_000)
-        assert question.seen(cluster) == seen
-
-
 @pytest.mark.long
 def test_an_adaptive_detector_has_most_of_its_false_positives_early():
     for seed in range(3):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusterlab import captions, run_experiment, show
+from clusterlab import run_experiment
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_20_real_systems.attack_game import MOVES_MAX
 from clusterlab.course.lab_20_real_systems.puzzles import _play, attack, compare_with_model, defend
@@ -20,7 +20,6 @@ from clusterlab.experiments.real.recorded import load_recording
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.explaining.aspects import item_notes
 from clusterlab.replay.explaining.disclosure import Disclosure
-from clusterlab.views.claims import check_claims
 from clusterlab.views.damage import lost_operations
 from clusterlab.views.explanations import Explanations
 from clusterlab.views.values import FieldHistory
@@ -239,16 +238,3 @@ def test_the_summary_gives_the_measured_costs(store, passage, trips, result):
     assert f"takes {trips} round trips" in latency
     assert "compared with 1 " in latency
     assert result in availability
-
-
-@pytest.mark.parametrize(
-    ("experiment", "replay"),
-    [
-        ("redis-wait-one-of-two", "20/redis-wait"),
-        ("cassandra-lost-write", "20/clock-skew"),
-        ("cassandra-stale-reads", "11/consistency-levels"),
-    ],
-)
-def test_a_replay_in_older_copies_of_the_labs_still_has_true_captions(experiment, replay):
-    trace = run_experiment(experiment, engine="sim", quiet=True).trace
-    check_claims(trace, show(trace, chapters=captions(replay)).chapters)

@@ -22,7 +22,6 @@ from clusterlab.experiments.quorums.staleness import DELAY_MS, LATER_MS, REPLICA
 from clusterlab.experiments.sharding.migration import USERS, rebalancing_moves
 from clusterlab.protocols.crdt.counters import PlainNumber
 from clusterlab.protocols.delivery import (
-    AtMostOnceShop,
     Bank,
     IdempotentBank,
     MoneyFirst,
@@ -100,11 +99,10 @@ def test_the_rate_of_stale_reads_matches_the_network_delays(r, w):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
-def test_merkle_trees_send_little_data_when_few_keys_differ(differ, seen):
+@pytest.mark.parametrize("differ", [0, 3, 1_000])
+def test_merkle_trees_find_any_number_of_differing_keys(differ):
     trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, quiet=True)
     assert trees.ok
-    assert questions()["11/missed"].seen(trees) == seen
 
 
 FIVE = ("n1", "n2", "n3", "n4", "n5")
@@ -177,19 +175,17 @@ def test_a_merge_function_that_raises_is_reported_although_its_row_is_missing(ca
     assert capsys.readouterr().out.startswith("yours: Misspelt n1 raised NameError")
 
 
-@pytest.mark.parametrize(("law", "seen"), [("idempotent", 1), ("commutative", None)])
-def test_each_merge_law_has_a_counterexample(law, seen):
+@pytest.mark.parametrize("law", ["idempotent", "commutative"])
+def test_each_merge_law_has_a_counterexample(law):
     search = run_experiment("counting-likes", engine="check", law=law, quiet=True)
     assert search.ok
-    assert questions()["13/sum"].seen(search) == seen
 
 
-@pytest.mark.parametrize(("times", "seen"), [(50, 3), (10, None)])
-def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
+@pytest.mark.parametrize("times", [50, 10])
+def test_a_set_with_tombstones_keeps_each_add_twice(times):
     sets = run_experiment("tombstones", engine="sim", repetitions=times, quiet=True)
     kept = {name: row["entries kept"] for name, row in sets.table.rows.items()}
     assert kept == {"tombstones": 2 * times + 1, "version vector": 2}
-    assert questions()["13/tombstones"].seen(sets) == seen
 
 
 @pytest.mark.parametrize(
@@ -202,7 +198,6 @@ def test_escrow_rejects_some_sales_and_never_oversells(west, east, left, sent_aw
             "last-tickets", engine="sim", seed=seed, quiet=True, west=west, east=east
         )
         assert sale.ok
-        assert questions()["13/tickets"].seen(sale) == {-2: 1}.get(left[0])
         whole, divided = sale.table.rows.values()
         assert (whole["remaining"], divided["remaining"]) == left
         assert (whole["turned away"], divided["turned away"]) == (0, sent_away)
@@ -211,36 +206,15 @@ def test_escrow_rejects_some_sales_and_never_oversells(west, east, left, sent_aw
 SEEDS = range(scaled(20))
 
 
-def one_link(seed: int, **link: float) -> Cluster:
-    cluster = Cluster([Bank("bank")], engine="sim", seed=seed, network=Network(delay_ms=(60, 120)))
-    cluster.add_client(AtMostOnceShop("shop", sales=None, every_ms=120, timeout_ms=400))
-    cluster.link("shop", "bank", **link)
-    cluster.run(5_000)
-    return cluster
-
-
-def test_a_lossy_link_executes_a_request_zero_one_or_two_times() -> None:
-    question = questions()["03/one-link"]
-    for seed in SEEDS:
-        bad = one_link(seed, loss=0.2, duplicate=0.2, reorder=0.4)
-        assert question.seen(bad) == question.answer
-        assert deliveries(bad.trace)["out of order"]
-    assert question.seen(one_link(0)) == 0
-    assert question.seen(one_link(0, loss=0.2)) == 1
-    assert question.seen(one_link(0, duplicate=0.2)) is None  # not answered without losses
-
-
-@pytest.mark.parametrize(("bank", "seen"), [(Bank, 2), (IdempotentBank, 1)])
-def test_a_retry_charges_twice_unless_the_bank_deduplicates(bank: type[Bank], seen: int):
-    question = questions()["03/retries"]
+@pytest.mark.parametrize(("bank", "is_correct"), [(Bank, False), (IdempotentBank, True)])
+def test_a_retry_charges_twice_unless_the_bank_deduplicates(bank, is_correct):
     for seed in SEEDS:
         network = Network(delay_ms=(10, 30), loss=0.2)
         cluster = Cluster([bank("bank")], engine="sim", seed=seed, network=network)
         cluster.add_client(Shop("shop", sales=40, every_ms=30))
         cluster.run(4_000)
         assert deliveries(cluster.trace)["payments"] == 40
-        assert question.seen(cluster) == seen
-        assert (cluster.state("bank")["taken"]["shop"] == 200) == (seen == 1)
+        assert (cluster.state("bank")["taken"]["shop"] == 200) == is_correct
 
 
 def test_a_crash_between_the_two_writes_duplicates_a_payment() -> None:

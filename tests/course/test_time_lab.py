@@ -9,13 +9,13 @@ from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.base import RunContext
 from clusterlab.experiments.clocks.causality import Happened, causal_order
 from clusterlab.experiments.clocks.hybrid import HybridClock
-from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore, WallClockStore
+from clusterlab.protocols.clocks import HybridStore, LamportStore, WallClockStore
 from clusterlab.protocols.snapshot import Account, Balance, TakeSnapshot
 from tests.effort import scaled
 
 
 def two_writes(store, seed, *, ahead_ms, pause_ms):
-    """The run of the notebook: a write at n2, whose clock is ahead, then one at n1."""
+    """A write at n2, whose clock is ahead, then one at n1."""
     network = Network(delay_ms=(50, 80))
     cluster = Cluster(store.group(3), engine="sim", seed=seed, network=network)
     cluster.skew("n2", offset_ms=ahead_ms)
@@ -30,28 +30,19 @@ def two_writes(store, seed, *, ahead_ms, pause_ms):
 
 
 @pytest.mark.parametrize(
-    ("name", "store", "ahead_ms", "pause_ms", "seen"),
+    ("store", "ahead_ms", "winner"),
     [
-        ("02/late-write", WallClockStore, 500, 100, 1),
-        ("02/late-write", WallClockStore, 102, 100, 1),
-        ("02/late-write", WallClockStore, 98, 100, 0),
-        ("02/late-write", LamportStore, 5_000, 100, 0),
-        ("02/late-write", HybridStore, 5_000, 100, 0),
-        ("02/causality", WallClockStore, 0, 10, 1),
-        ("02/causality", WallClockStore, 0, 100, 0),
-        ("02/both-safe", LamportStore, 0, 0, 1),
-        ("02/both-safe", HybridStore, 0, 0, 1),
-        ("02/both-safe", VectorStore, 0, 0, 0),
-        ("02/both-safe", LamportStore, 0, 100, None),
+        (WallClockStore, 500, "first"),
+        (WallClockStore, 102, "first"),
+        (WallClockStore, 98, "second"),
+        (LamportStore, 5_000, "second"),
+        (HybridStore, 5_000, "second"),
     ],
 )
-def test_the_outcome_of_two_writes_is_the_same_for_every_seed(
-    name, store, ahead_ms, pause_ms, seen
-):
-    question = questions()[name]
+def test_the_outcome_of_two_writes_is_the_same_for_every_seed(store, ahead_ms, winner):
     for seed in range(scaled(10)):
-        cluster = two_writes(store, seed, ahead_ms=ahead_ms, pause_ms=pause_ms)
-        assert question.seen(cluster) == seen
+        cluster = two_writes(store, seed, ahead_ms=ahead_ms, pause_ms=100)
+        assert [read.value for read in cluster.history.operations[2:]] == [winner] * 3
 
 
 @pytest.mark.parametrize(("every_ms", "seen"), [((10, 30), {1}), ((500, 900), {0, 2})])

@@ -3,7 +3,6 @@
 import pytest
 
 from clusterlab import Cluster
-from clusterlab.experiments.computing import explorables as hpc
 from clusterlab.experiments.operations.explorables import alert_window
 from clusterlab.experiments.systems.explorables import pod_recovery, rollout_errors
 from clusterlab.protocols.systems import Apply, ControlPlane, Host
@@ -35,30 +34,6 @@ def test_a_control_plane_outage_evicts_no_pods():
     cluster.restart("api")
     cluster.run(60_000)
     assert cluster.state("api")["units"] == before
-
-
-def test_frequent_all_reduces_pay_off_only_on_a_fast_network():
-    slow, fast = (dict(hpc.speedup(100, us).lines["This job"])[64] for us in (1000, 1))
-    assert slow < 1
-    assert fast > 50
-
-
-def test_the_share_of_slow_steps_matches_the_chance_that_any_machine_is_slow():
-    slow = [ms > 10 for _, ms in hpc.step_times(1000).points]
-    assert sum(slow) / len(slow) == pytest.approx(1 - 0.998**1000, abs=0.05)
-
-
-@pytest.mark.parametrize(("values", "fastest"), [(16, "Star"), (400, "Ring")])
-def test_the_fastest_all_reduce_depends_on_the_vector(values, fastest):
-    lines = hpc.all_reduce_time(values).lines
-    assert min(lines, key=lambda name: lines[name][-1][1]) == fastest
-
-
-@pytest.mark.parametrize("machines", [10, 1000, 10_000])
-def test_youngs_interval_is_close_to_the_top_of_the_curve(machines):
-    plot = hpc.useful_work(machines)
-    _, young = plot.lines["Young's interval"][-1]
-    assert young == pytest.approx(max(percent for _, percent in plot.points), abs=1)
 
 
 @pytest.mark.parametrize(("minutes", "is_quiet"), [(1, False), (5, True)])

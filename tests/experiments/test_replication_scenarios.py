@@ -4,12 +4,10 @@ import pytest
 
 from clusterlab import Cluster, Get, Put
 from clusterlab.experiments.cap.scenarios import read_latency, stored_values
-from clusterlab.experiments.convergence.scenarios import replica_values, ticket_sales
 from clusterlab.experiments.quorums.scenarios import request, shared_cart, stale_reads
 from clusterlab.experiments.replication.scenarios import page_refreshes
 from clusterlab.experiments.split_brain.scenarios import paused_holder
 from clusterlab.protocols.convergent import ConvergentStore
-from clusterlab.protocols.crdt import GrowOnlyCounter
 from clusterlab.protocols.dynamo import QuorumStore
 
 
@@ -40,11 +38,6 @@ def test_siblings_keep_the_items_that_last_write_wins_loses():
     assert len(shared_cart(siblings=True).dots["In the cart"]) == 20
 
 
-def test_escrow_prevents_overselling():
-    assert len(ticket_sales(10, 10).dots["Sale"]) == 20
-    assert len(ticket_sales(10, 10, escrow=True).dots["Sale"]) == 10
-
-
 def test_a_request_can_be_repeated_under_the_same_name():
     cluster = Cluster(QuorumStore.group(3), engine="sim")
     request(cluster, "ann", "n1", Put("x", 1))
@@ -53,10 +46,7 @@ def test_a_request_can_be_repeated_under_the_same_name():
 
 def test_crashed_replicas_are_left_out_of_the_values():
     store = Cluster(ConvergentStore.group(2), engine="sim")
-    counter = Cluster(GrowOnlyCounter.group(2), engine="sim")
     store.put("x", 1)
-    for cluster in (store, counter):
-        cluster.run(100)
-        cluster.kill("n2")
+    store.run(100)
+    store.kill("n2")
     assert stored_values(store, "x") == {"n1": [1]}
-    assert replica_values(counter) == {"n1": 0}

@@ -52,9 +52,7 @@ def test_a_failover_that_never_happened_cannot_be_described():
 
 
 @pytest.mark.parametrize(("requests_per_s", "is_overloaded"), [(5, False), (40, True)])
-def test_only_an_overloaded_server_has_a_long_queue_and_no_goodput(requests_per_s, is_overloaded):
+def test_only_an_overloaded_server_has_a_long_queue(requests_per_s, is_overloaded):
     cluster = one_server(requests_per_s)
     queue = services.queue_plot(cluster, 6000, ["n1"]).lines["n1"]
-    goodput = services.goodput_plot(cluster).lines["Goodput"]
     assert (queue[-1][1] > 50) == is_overloaded
-    assert (goodput[-1][1] == 0) == is_overloaded

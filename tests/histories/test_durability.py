@@ -7,13 +7,10 @@ import pytest
 from clusterlab import Buy, Client, Cluster, Network, Raft, counting_writes, durable, lost_writes
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.spec import Add
 from clusterlab.course.shop import count_tickets
-from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.raft.failover import check_no_lost_writes
 from clusterlab.histories.durability import missing_from_log
 from clusterlab.protocols.client import Reply, Request
-from clusterlab.protocols.crdt.counters import GrowOnlyCounter
 from clusterlab.protocols.replication import Asynchronous
 from clusterlab.protocols.ticket_shop import BoxOffice, TicketServer
 from clusterlab.sim import Simulation
@@ -75,16 +72,6 @@ def test_a_store_whose_writes_cannot_be_found_is_refused() -> None:
     with pytest.raises(ScenarioError, match="which client"):
         lost_writes(anonymous)
     assert lost_writes(anonymous, certain=True) == []
-
-
-def test_a_like_written_during_the_check_is_not_reported_as_lost() -> None:
-    cluster = AdvancingSimulation(GrowOnlyCounter.group(1))
-    cluster.add_client(
-        Client("fans", servers=("n1",), workload=lambda _: Add(1), every_ms=20, operations=200)
-    )
-    cluster.heal()
-    cluster.run(1_000)
-    assert questions("13")["13/after-healing"].seen(cluster) == 1
 
 
 def shop_with(nodes: list[Node]) -> Simulation:

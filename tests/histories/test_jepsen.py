@@ -11,7 +11,7 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded.edn import read_edn
-from clusterlab.histories.recorded.reader import MODELS, parse_history
+from clusterlab.histories.recorded.reader import MODELS, read_history
 from clusterlab.sim import Simulation
 
 Row = tuple[Any, str, str, Any]
@@ -154,22 +154,27 @@ def test_every_model_has_a_valid_and_an_invalid_history() -> None:
         assert known == {name for name, model in MODELS.items() if model.spec is not None}
 
 
-def test_the_key_may_be_a_separate_field() -> None:
+def read_kv(folder, text):
+    (path := folder / "history.edn").write_text(text, encoding="utf-8")
+    return read_history(path, "kv").operations
+
+
+def test_the_key_may_be_a_separate_field(tmp_path) -> None:
     text = (
         '{:process 0 :type :invoke :f :put :key "x" :value 1}'
         '{:process 0 :type :ok :f :put :key "x"}'
         '{:process 0 :type :invoke :f :cas :key "x" :value (1 2)}'
         '{:process 0 :type :ok :f :cas :key "x" :value (1 2)}'
     )
-    put, cas = parse_history(text, "kv")
+    put, cas = read_kv(tmp_path, text)
     assert (put.call, put.outcome) == (Put("x", 1), "ok")
     assert (cas.call, cas.value) == (CompareAndSet("x", 1, 2), True)
 
 
-def test_a_cas_may_have_key_old_and_new_in_one_vector() -> None:
+def test_a_cas_may_have_key_old_and_new_in_one_vector(tmp_path) -> None:
     for value in ('["x" 1 2]', '["x" [1 2]]'):
         text = f"{{:process 0 :type :invoke :f :cas :value {value}}}"
-        assert parse_history(text, "kv")[0].call == CompareAndSet("x", 1, 2)
+        assert read_kv(tmp_path, text)[0].call == CompareAndSet("x", 1, 2)
 
 
 def test_no_initial_value_explains_two_unwritten_values(tmp_path: Path) -> None:

@@ -7,7 +7,6 @@ from clusterlab.course import decisions, traitor_puzzles
 from clusterlab.course.lab_07_computing_clusters import deadline
 from clusterlab.course.lab_33_your_own_raft.finale import compare_shops, open_shop
 from clusterlab.design import *
-from clusterlab.experiments.storage import Stripe
 from clusterlab.experiments.transactions import Database as Sql
 from clusterlab.protocols.load_balancing import Server, Users as Visitors
 from tests.views.test_chart_summaries import CASES
@@ -49,9 +48,8 @@ check_exercise("12/histories", dict.fromkeys("ABCDEFG", "linearizable"))
 class MyRaft(Raft): ...
 run_answer("15/request-vote", MyRaft)
 """,
-    "core/display/tables.py experiments/storage/stripes.py": """
-stripe = Stripe(b"The treasure is under the old oak.", data=4, parity=2)
-display(stripe.destroy(1, 3), interview.incidents())
+    "core/display/tables.py": """
+display(interview.incidents())
 """,
     "experiments/transactions/sessions.py views/verdicts/cycle_chart.py": """
 bank = Sql({"balance": 100}, "read committed")

@@ -242,38 +242,10 @@ def cut_off_leader(run: Facts) -> str | None:
     return "none" if is_described and not run.seats_sold_twice else None
 
 
-def late_write(run: Facts) -> str | None:
-    read = {op.value for op in run.done[-3:]}
-    return {("first",): "first-wins", ("second",): "second-wins"}.get((*read,), "replicas-differ")
-
-
 def bank(run: Facts) -> str | None:
     values = [op.value for op in run.done if type(op.call).__name__ == "Balance"]
     wrong = [sum(values[at : at + 3]) != 300 for at in range(0, len(values) - 2, 3)]
     return "usually-wrong" if sum(wrong) > len(wrong) / 2 else "sometimes-wrong"
-
-
-def one_link(run: Facts) -> str | None:
-    made = Counter(repr(note.data["data"]) for note in run.trace.notes("made"))
-    sent = len(run.trace.of("send", node="shop"))
-    lost = [event for event in run.trace.of("drop") if "Pay" in repr(event.data)]
-    if lost and max(made.values()) > 1:
-        return "lost-or-duplicated"
-    if [event.kind for event in run.trace.of("link", "heal")][-1:] == ["heal"]:
-        return None
-    if lost:
-        return "at-most-once"
-    return "exactly-once" if len(made) >= sent - 2 else None
-
-
-def slow_or_dead(run: Facts) -> str | None:
-    stopped = {run.last("kill").node, run.last("pause").node}
-    others = {*run.cluster.servers} - stopped
-    return "both" if len(others) == 3 and all(run.suspects(n) == stopped for n in others) else None
-
-
-def one_way(run: Facts) -> str | None:
-    return "n2-suspects-n1" if (run.suspects("n1"), run.suspects("n2")) == (set(), {"n1"}) else None
 
 
 def after_one_crash(option: str, holds: Callable[[Facts, Any], object]) -> Callable[[Facts], Any]:
@@ -314,22 +286,9 @@ def _pods(run: Facts) -> int:
     return sum(len(run.cluster.state(host)["running"]) for host in hosts)
 
 
-def _failover_ms(run: Facts, crash: Any) -> float:
-    return _notes_after(run, "leader", crash)[0].at_ms - crash.at_ms
-
-
 def _was_sent(run: Facts, message: str, since: Any) -> bool:
     sent = (event for event in run.trace.of("send") if event.seq > since.seq)
     return any(type(event.data["msg"]).__name__ == message for event in sent)
-
-
-def _mid_write(run: Facts) -> str | None:
-    if not run.hit_only_the_leader(run.last("kill")):
-        return None
-    gone = [
-        op for op in run.missing(run.elections[-1].node) if op.invoked_ms < run.last("kill").at_ms
-    ]
-    return "acknowledged-lost" if gone else "none-lost"
 
 
 def _sloppy(run: Facts) -> str | None:
@@ -356,30 +315,15 @@ JUDGES: dict[str, Callable[[Facts], str | None]] = {
     "00/half-replicated": half_replicated,
     "01/leader-crashes": search_leader_crashes,
     "01/worker-dies": search_worker_dies,
-    "02/late-write": late_write,
     "02/bank": bank,
-    "03/one-link": one_link,
-    "04/slow-or-dead": slow_or_dead,
-    "04/one-way": one_way,
     "04/gossip": after_one_crash("4-periods", _is_known_to_all),
     "05/how-long": how_long,
     "05/comes-back": old_primary_returns,
     "07/worker-dies": after_one_crash("finished-tasks-too", _is_task_repeated),
-    "08/comes-back": after_one_crash("n5-takes-over", lambda run, _: run.leaders() == ["n5"]),
-    "08/how-soon": after_one_crash("lease-expiry", lambda *given: _failover_ms(*given) >= 900),
-    "08/paused-leader": when(
-        "acts-anyway",
-        lambda run: (
-            run.last("resume").node
-            in {note.node for note in _notes_after(run, "acts", run.last("resume"))}
-        ),
-    ),
-    "08/partition": when("two", lambda run: len(run.leaders()) == 2),
     "09/partition": sides,
     "09/with-witness": sides,
     "09/witness-crashes": witness_crashes,
     "09/after-healing": logs_after_healing,
-    "10/mid-write": _mid_write,
     "10/replica-crash": after_one_crash(
         "pause", lambda run, e: run.silence_ms(e.at_ms) > 300 and run.served(e.at_ms)
     ),
@@ -388,12 +332,6 @@ JUDGES: dict[str, Callable[[Facts], str | None]] = {
     ),
     "11/sloppy": _sloppy,
     "12/after-healing": owners_after_healing,
-    "13/after-healing": when(
-        "all-counted",
-        lambda run: all(
-            run.cluster.state(n)["shown"] >= len(run.done) for n in run.cluster.servers
-        ),
-    ),
     "14/proposer-crashes": proposer_crashes,
     "14/second-proposal": second_proposal,
     "16/candidate-behind": candidate_behind,
@@ -416,8 +354,6 @@ JUDGES: dict[str, Callable[[Facts], str | None]] = {
     ),
     "27/four-crashes": when("all", lambda run: "six servers" in str(run.done[-1].value)),
     "27/stale-replica": when("nothing", lambda run: all(op.value != "soup" for op in run.done)),
-    "27/cached-write": when("expiry", lambda run: 200 < run.done[-1].latency_ms < 2500),
-    "30/commit-first": after_one_crash("lost", lambda _, crash: crash.node in ("w1", "w2")),
     "30/poison": when("blocked", lambda run: "a3" not in str(run.cluster.state("mail")["effects"])),
     "33/all-five": all_five,
     "33/partition": cut_off_leader,

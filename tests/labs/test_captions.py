@@ -26,9 +26,7 @@ def recreated(name):
 
 
 def test_every_replay_in_the_library_is_shown_in_its_lab():
-    in_older_copies = {"11/consistency-levels", "20/clock-skew", "20/redis-wait"}
-    in_older_copies |= {"22/majority", "22/stale-read"}
-    current = set(_replays()) - in_older_copies
+    current = set(_replays())
     assert len(REPLAYS) >= len(current)
     for name in current:
         (lab,) = (lab for lab in NAMES if lab.startswith(name[:2]))

@@ -42,22 +42,6 @@ def test_the_card_waits_for_the_power_cut_alone(faults, shown):
     assert power_cut(run) == shown
 
 
-@pytest.mark.extra
-@pytest.mark.parametrize(("replicas", "apps"), [("aabbc", 6), ("aaabc", 9)])
-def test_the_survivors_serve_up_to_their_capacity_if_they_have_a_majority(replicas, apps):
-    design = animation().design.replace("db", zones=[f"us/{zone}" for zone in replicas])
-    design = design.replace("app", machines=apps, service_ms=100, zones=["us/a", "us/b", "us/c"])
-    percent = min(100, 100 * (apps * 2 / 3 * 10) / 55)
-    expected = [percent * (replicas.count(zone) < 3) for zone in "abc"]
-    assert drills.zone_drill(design).column(drills.SERVED) == pytest.approx(expected, abs=5)
-
-
-@pytest.mark.parametrize("zone", "abc")
-def test_two_of_three_votes_keep_the_shop_open(zone):
-    for row in drills.witness_drill(primary="a", standby="b", witness=zone).rows.values():
-        assert (row["the shop is"] == "open") == (row["votes left"] == 2)
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(

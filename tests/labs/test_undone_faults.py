@@ -9,7 +9,6 @@ from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.question import OtherRun
 from clusterlab.protocols.client import RoundRobinClient
-from clusterlab.protocols.delivery import AtMostOnceShop, Bank
 from clusterlab.protocols.ticket_shop import TicketServer
 from tests.labs.reader import Reader
 
@@ -58,15 +57,6 @@ def test_a_crash_counts_only_if_it_lasts(name, setup, variable, hits_leader):
 
     assert_other_run(name, after_crash(80), "was restarted")
     assert_usual_result(name, after_crash(3000))
-
-
-def test_a_healed_link_says_nothing_about_a_faulty_one():
-    cluster = Cluster([Bank("bank")], engine="sim")
-    cluster.add_client(AtMostOnceShop("shop", sales=None, every_ms=120, timeout_ms=400))
-    cluster.link("shop", "bank", loss=0.2, duplicate=0.2)
-    cluster.heal()
-    cluster.finish(5000)
-    assert_other_run("03/one-link", cluster, "repaired too early")
 
 
 def test_a_menu_that_arrived_after_healing_is_no_fresh_read():

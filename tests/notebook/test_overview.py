@@ -112,6 +112,8 @@ def test_every_lab_that_was_done_in_an_earlier_release_stays_done(release):
     if RELEASES.index(release) >= RELEASES.index("a40201ad"):
         for challenge in ("19/on-call", "19/second-page", "34/by-hand"):
             progress.add_record("passed", challenge)
+    if RELEASES.index(release) >= RELEASES.index("003345263"):
+        progress.add_record("passed", "01/sale")
     notebooks = files_of(release, "solutions")
     for file_name, text in notebooks.items():
         for name in re.findall(r'predict\(\\"([^"\\]+)', text):

@@ -9,12 +9,12 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from clusterlab.cli import USAGE, main
-from clusterlab.problems.exams.exam import make_exam
 from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.pages import ROOM_MM, exam_page, key_page
 from clusterlab.problems.exams.plan import fill
 from clusterlab.problems.kinds import CORE_LABS, EDITIONS
 from tests.browser import browser
+from tests.problems.exam_from_topics import make_exam
 
 QUICK = ("clocks", "quorums", "sharding", "availability")
 

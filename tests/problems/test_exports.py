@@ -11,7 +11,7 @@ import pytest
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.exams.canvas import canvas_zip
-from clusterlab.problems.exams.exam import Exam, make_exam
+from clusterlab.problems.exams.exam import Exam
 from clusterlab.problems.exams.folder import write_exam
 from clusterlab.problems.exams.moodle import moodle_xml
 from clusterlab.problems.exams.online import SPELLINGS_MAX, spellings
@@ -20,6 +20,7 @@ from clusterlab.problems.figures import Table
 from clusterlab.problems.kinds import KINDS
 from clusterlab.problems.problem import Misconception, Part, Problem, choice, integers, selection
 from tests.effort import sample
+from tests.problems.exam_from_topics import make_exam
 from tests.problems.platforms import canvas_settings, read_canvas, read_moodle
 
 AWKWARD = '= <b>"a"</b> & &amp; {1:SA:=x} ~ # 5% \\'

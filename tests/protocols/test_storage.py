@@ -1,7 +1,4 @@
-"""The file system, the erasure codes and the client caches."""
-
-from itertools import combinations
-from random import Random
+"""The file system, the parity blocks and the client caches."""
 
 import pytest
 
@@ -11,7 +8,7 @@ from clusterlab.core.effects import Send
 from clusterlab.core.errors import BadValue, OperationFailed, ScenarioError
 from clusterlab.core.node import step
 from clusterlab.core.spec import KeyValue
-from clusterlab.experiments.storage import Stripe, cache_policy, data_loss, read_file
+from clusterlab.experiments.storage import data_loss, read_file
 from clusterlab.experiments.storage.files import UNAVAILABLE
 from clusterlab.protocols.storage import (
     CachingClient,
@@ -19,13 +16,11 @@ from clusterlab.protocols.storage import (
     FileClient,
     FileServer,
     MetadataServer,
-    ReedSolomon,
     Repairer,
     loss_probability,
     xor,
 )
 from clusterlab.protocols.storage.caching import Cacheable, Invalidate
-from clusterlab.protocols.storage.erasure import divide, multiply
 from clusterlab.protocols.storage.messages import (
     CopyChunk,
     DeleteChunk,
@@ -144,46 +139,7 @@ def test_an_unknown_placement_or_size_is_refused(placement, chunks):
         data_loss(placement, chunks)
 
 
-# --- erasure codes ---
-
-
-def test_field_multiplication_agrees_with_long_multiplication():
-    def by_hand(a, b):
-        product = 0
-        for bit in reversed(range(8)):
-            product = (product << 1) ^ (0x11D if product & 0x80 else 0) ^ (a * (b >> bit & 1))
-        return product
-
-    for a in range(256):
-        for b in range(1, 256, 7):
-            assert multiply(a, b) == by_hand(a, b)
-            assert divide(multiply(a, b), b) == a
-
-
-@pytest.mark.parametrize(("data", "parity"), [(1, 2), (4, 2), (5, 3)])
-def test_a_stripe_survives_the_loss_of_any_blocks_up_to_its_parity(data, parity):
-    code, random = ReedSolomon(data, parity), Random(0)
-    blocks = code.encode([random.randbytes(8) for _ in range(data)])
-    for lost in combinations(range(data + parity), parity):
-        rest = [None if n in lost else block for n, block in enumerate(blocks)]
-        assert [code.rebuild(rest, n) for n in lost] == [blocks[n] for n in lost]
-
-
-def test_a_stripe_with_too_many_losses_says_so_and_invents_nothing():
-    stripe = Stripe(b"some bytes").destroy(0, 1, 5).repair()
-    assert stripe.blocks.count(None) == 3
-    assert "The data is lost" in repr(stripe)
-    with pytest.raises(BadValue, match="needs 4 blocks"):
-        stripe.read()
-
-
-def test_a_repair_spreads_undetected_corruption():
-    stripe = Stripe(b"abcd").destroy(1).corrupt(0).repair()
-    assert stripe.blocks[1] != b"b"
-
-
-def test_a_stripe_shows_its_content_as_text():
-    assert "<i>" not in Stripe(b"<i><i>", 1, 1)._repr_html_()
+# --- invalid arguments ---
 
 
 @pytest.mark.parametrize(
@@ -191,13 +147,6 @@ def test_a_stripe_shows_its_content_as_text():
     [
         lambda: xor(b"a", b"ab"),
         lambda: xor(b"a", None),
-        lambda: ReedSolomon(0, 1),
-        lambda: ReedSolomon(200, 57),
-        lambda: ReedSolomon(2, 1).encode([b"a", b"ab"]),
-        lambda: Stripe("text"),
-        lambda: Stripe(b""),
-        lambda: Stripe(b"abcd").destroy(6),
-        lambda: Stripe(b"abcd").destroy(0).corrupt(0),
         lambda: FileServer.group(policy="lease"),
         lambda: MetadataServer.group(3, racks=0),
     ],
@@ -220,13 +169,6 @@ def test_parity_restores_one_lost_block_but_not_two(lost, block):
 
 
 # --- caches ---
-
-
-@pytest.mark.parametrize("policy", ["ttl", "callbacks", "leases"])
-def test_only_a_time_to_live_allows_stale_reads(policy):
-    plot = cache_policy(policy)
-    assert plot.dots["Fresh read"]
-    assert bool(plot.dots["Stale read"]) == (policy == "ttl")
 
 
 def test_a_lease_delays_a_write_until_it_expires_even_if_the_server_restarts():

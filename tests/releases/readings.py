@@ -29,12 +29,13 @@ from clusterlab.interviews.incidents.play import IncidentAttempt, list_incidents
 from clusterlab.interviews.mock import review_states
 from clusterlab.notebook.overview import progress as course_map
 from clusterlab.problems.board.reading import read_position
-from clusterlab.problems.exams.exam import generate, make_exam
+from clusterlab.problems.exams.exam import generate
 from clusterlab.problems.exams.exam_file import read_plan
 from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.practice import Session
 from clusterlab.workspace import progress
+from tests.problems.exam_from_topics import make_exam
 
 
 def game_link(url):

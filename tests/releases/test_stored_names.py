@@ -44,24 +44,23 @@ def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatc
     assert predict("slow-accuser").chosen == predict("slow-detector").chosen >= 0
 
 
-def test_every_old_question_name_leads_to_a_question_and_is_no_longer_in_use():
+def test_no_old_question_name_is_in_use():
     listed = list(questions())
-    assert set(NEW_QUESTION_NAMES.values()) <= set(listed)
     assert not NEW_QUESTION_NAMES.keys() & set(listed)
-    assert questions("13")["13/mended"] is questions("13")["13/after-healing"]
+    assert questions("14")["14/second-wish"] is questions("14")["14/second-proposal"]
 
 
 def test_progress_on_a_renamed_question_still_counts(tmp_path, monkeypatch):
     options = questions("14")["14/second-proposal"].option_names
     records = [
         {"did": "guessed", "name": "14/second-wish", "value": options[1]},
-        {"did": "saw", "name": "13/mended", "value": 0},  # an older release stored positions
+        {"did": "saw", "name": "12/after-the-cut", "value": 0},  # an older release stored positions
         {"did": "answered", "name": "poisonous-request", "value": [2, 3]},
     ]
     (path := tmp_path / "progress.jsonl").write_text("".join(json.dumps(r) + "\n" for r in records))
     monkeypatch.setenv(progress.VARIABLE, str(path))
     assert progress.chosen_options("guessed") == {"14/second-proposal": options[1]}
-    assert list(progress.chosen_options("saw")) == ["13/after-healing"]
+    assert list(progress.chosen_options("saw")) == ["12/after-healing"]
     assert predict("14/second-wish").chosen == predict("14/second-proposal").chosen >= 0
     # This interview question has the old name of an experiment, and Anki knows it by that name.
     assert progress.latest_values("answered") == {"poisonous-request": [2, 3]}

@@ -2,12 +2,10 @@
 
 import itertools
 import math
-import re
 
 import pytest
 
 from clusterlab import Plot, ScenarioError, explorable
-from clusterlab.experiments.explorables import false_positives, queue_length
 
 
 def line(slope=2, offset=0):
@@ -92,19 +90,3 @@ def test_the_static_fallback_follows_the_sliders(displayed):
     figure.positions = [0]
     assert "Slope: 1" in displayed[-1]["text/html"]
     assert "<svg" in displayed[-1]["text/html"]
-
-
-def test_an_overloaded_queue_grows_by_the_excess_arrival_rate():
-    assert max(length for _, length in queue_length(10).points) < 5
-    assert queue_length(60).points[-1][1] == pytest.approx((60 - 50) * 20, abs=100)
-
-
-def test_a_longer_timeout_trades_false_positives_for_detection_time():
-    results = []
-    for timeout_ms in (150, 250, 500):
-        plot = false_positives(timeout_ms)
-        _, mistakes, detection_ms = map(int, re.findall(r"\d+", plot.caption))
-        assert mistakes == len(plot.dots["False positive"]), "the marks match the detector"
-        results.append((mistakes, detection_ms))
-    assert results[0][0] > results[1][0] > results[2][0]
-    assert results[0][1] < results[1][1] < results[2][1]

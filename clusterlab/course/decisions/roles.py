@@ -11,13 +11,10 @@ from clusterlab.exercises.decisions import LOG_IS, Role
 from clusterlab.exercises.exercise import Answer
 from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.failover import FailoverManager
-from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.lock_service import LockService
 from clusterlab.protocols.paxos import Accepted, Acceptor, Proposal, Proposer
 from clusterlab.protocols.primary_backup import Granted, Witness, Witnessed
 from clusterlab.protocols.raft import LEADER, Raft
 from clusterlab.protocols.replication import SemiSynchronous
-from clusterlab.protocols.shared_storage import BlockWritten, FencedStorage
 from clusterlab.sim import Simulation
 
 SEAT = 7
@@ -97,13 +94,6 @@ WITNESS = Role(
     lambda cls: [*Witnessed.pair(), cls("w")],
     _witness_state,
     lambda _, sent: "I let it take over." if _has(sent, Granted) else "I turn it down.",
-    _count_tickets,
-)
-DISK = Role(
-    FencedStorage,
-    lambda cls: [*Leased.pair(), cls("disk"), LockService("lock")],
-    lambda disk: [f"The highest token that you have seen is {disk.newest}, from {disk.owner}."],
-    lambda _, sent: "I carry out the write." if _has(sent, BlockWritten) else "I reject the write.",
     _count_tickets,
 )
 REPLICA = Role(

@@ -80,25 +80,6 @@ def _stale_claim(sim: Simulation) -> Story:
     yield "n1 restarts."
 
 
-def _late_write(sim: Simulation) -> Story:
-    sim.run_until(lambda: sim.leader() == "n1")
-    _order(sim, "Bob", "n1")
-    (write,) = (message.seq for message in sim.pending()[0] if message.dst == "disk")
-    assert write is not None
-    sim.hold_message(write)
-    sim.kill("n1")
-    yield "n1 sends Bob's order to the disk, and crashes. The write is delayed."
-    sim.run_until(lambda: sim.leader() == "n2")
-    _order(sim, "Ada", "n2")
-    deliver_within(sim, "Ada", "n2", "disk")
-    sim.release_message(write)
-    yield "n2 gets the lease, and sells the seat to Ada. Then n1's write turns up."
-    yield Arrival("n1", "disk", "WriteBlock")
-    sim.kill("n2")
-    sim.restart("n1")
-    yield "n2 crashes and n1 restarts. Bob is still retrying his order."
-
-
 def _conflicting_sales(sim: Simulation) -> Story:
     sales = (("west", "n1", "Ada"), ("east", "n2", "Bob"))
     for office, server, _ in sales:
@@ -303,7 +284,6 @@ def _old_entry(sim: Simulation) -> Story:
 SCENARIOS = {
     "05/promotion": (roles.MANAGER, _promotion),
     "09/stale-claim": (roles.WITNESS, _stale_claim),
-    "09/late-write": (roles.DISK, _late_write),
     "12/conflict": (roles.REPLICA, _conflicting_sales),
     "14/late-accept": (roles.ACCEPTOR, _late_accept),
     "14/second-vote": (roles.ACCEPTOR, _second_vote),

@@ -19,7 +19,7 @@ from clusterlab.course.described_run import (
 from clusterlab.course.lab_01_how_a_cluster_works.puzzles import SeatGame, Send
 from clusterlab.course.lab_01_how_a_cluster_works.search import ADA, TIMEOUT_MS
 from clusterlab.course.shop import count_tickets
-from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
+from clusterlab.experiments.load_balancing.plots import slow_fraction
 from clusterlab.experiments.question import OtherRun, Waiting
 
 
@@ -77,21 +77,6 @@ def worker_dies(cluster: BaseCluster) -> str | None:
     if not values:
         return "no-answers"
     return "partial-answers" if any(parts < of for parts, of in values) else "full-answers"
-
-
-def partial_results(cluster: BaseCluster) -> str | None:
-    """Report what fraction of the data was missing from the average response."""
-    values = [op.value for op in cluster.history.ok()]
-    if not values:
-        return None
-    share = 1 - sum(parts for parts, _ in values) / sum(of for _, of in values)
-    return "1-percent" if share < 0.1 else "one-third" if share < 0.4 else "half"
-
-
-def bottleneck(cluster: BaseCluster) -> str:
-    """Report the throughput of eight workers."""
-    requests_per_s = throughput(cluster)
-    return "forty" if requests_per_s < 50 else "sixty" if requests_per_s < 70 else "eighty"
 
 
 def fan_out(cluster: BaseCluster) -> str:

@@ -4,11 +4,9 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
-from typing import Any
-
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import Operation
-from clusterlab.core.spec import Get, Put
+from clusterlab.core.spec import Put
 from clusterlab.course.described_run import (
     require_only,
 )
@@ -20,54 +18,6 @@ from clusterlab.protocols.snapshot import Balance
 
 def _puts(cluster: BaseCluster) -> list[Operation]:
     return [item for item in cluster.history if isinstance(item.call, Put)]
-
-
-def _writes(cluster: BaseCluster) -> list[Operation]:
-    return _puts(cluster)[-2:]
-
-
-def _read(cluster: BaseCluster) -> set[Any]:
-    """Return the values that were read after the last two writes."""
-    writes = _writes(cluster)
-    since = writes[-1].invoke_seq if writes else 0
-    reads = (item for item in cluster.history if isinstance(item.call, Get))
-    return {item.value for item in reads if item.invoke_seq > since}
-
-
-def _happened_before(cluster: BaseCluster) -> bool:
-    """Return whether the first of the last two writes happened before the second."""
-    first, second = _writes(cluster)
-    return any(event.seq == first.invoke_seq for event in cluster.trace.causes(second.invoke_seq))
-
-
-def late_write(cluster: BaseCluster) -> str | None:
-    """Report which of the last two writes survived."""
-    writes, read = _writes(cluster), _read(cluster)
-    if len(writes) < 2 or not read:
-        raise Waiting("two writes and a read")
-    skews = [event for event in cluster.trace.of("skew") if event.node == writes[0].client]
-    require_only(cluster.trace, *skews[-1:], since_ms=writes[0].invoked_ms)
-    first, second = (item.call.value for item in writes)  # type: ignore[attr-defined]
-    if read == {second}:
-        return "second-wins"
-    if read == {first}:
-        return "first-wins"
-    return "replicas-differ"
-
-
-def causality(cluster: BaseCluster) -> str | None:
-    """Report whether the earlier write causally precedes the later one."""
-    if len(_writes(cluster)) < 2:
-        return None
-    return "yes" if _happened_before(cluster) else "no"
-
-
-def both_safe(cluster: BaseCluster) -> str | None:
-    """Report whether one of two concurrent writes was lost."""
-    if len(_writes(cluster)) < 2 or _happened_before(cluster) or not _read(cluster):
-        return None
-    values = {item.call.value for item in _writes(cluster)}  # type: ignore[attr-defined]
-    return "one-lost" if _read(cluster) < values else "both-kept"
 
 
 def bank(cluster: BaseCluster) -> str | None:

@@ -4,41 +4,9 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
-from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.trace import Trace
-from clusterlab.course.described_run import require_lasting, require_only
-from clusterlab.experiments.question import OtherRun, Waiting
 from clusterlab.notebook.playing.network_game import NetworkGame
-from clusterlab.protocols.delivery import Paid, deliveries
-
-PAYMENTS_MIN = 20
-"""The minimum number of payments in a run. With fewer, the outcome depends too much on chance."""
-
-
-def one_link(cluster: BaseCluster) -> str | None:
-    """Report how many times payments were processed when each request was sent only once."""
-    require_only(cluster.trace, allow=lambda event: event.kind == "link")
-    seen = deliveries(cluster.trace)
-    if seen["payments"] < PAYMENTS_MIN:
-        raise Waiting(f"{PAYMENTS_MIN} payments")
-    never, twice = seen["never"] > 0, seen["twice or more"] > 0
-    if never and twice:
-        return "lost-or-duplicated"
-    if links := cluster.trace.of("link"):
-        require_lasting(cluster.trace, links[-1])
-    if never:
-        return "at-most-once"
-    if twice:
-        raise OtherRun("the network lost no payment")
-    return "exactly-once"
-
-
-def retries(cluster: BaseCluster) -> str | None:
-    """Report whether the bank charged too little or too much when requests were retried."""
-    seen = deliveries(cluster.trace)  # a stopped live bank can't report its state
-    if seen["payments"] < PAYMENTS_MIN:
-        return None
-    return "fewer" if seen["never"] else "more" if seen["twice or more"] else "exact"
+from clusterlab.protocols.delivery import Paid
 
 
 def reliable(run: Trace | NetworkGame) -> str | None:

@@ -6,7 +6,7 @@ the question, it returns None or raises `NoResult`.
 
 import math
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from clusterlab.check.search.report import Report
 from clusterlab.core.cluster import BaseCluster
@@ -164,26 +164,6 @@ def after_healing(cluster: BaseCluster) -> str | None:
     if roles.count("leader") != 1 or "backup" not in roles:
         raise Waiting("one of the servers to become the backup")
     return "writes-lost" if lost_writes(cluster) else "merged"
-
-
-def paused_primary(cluster: BaseCluster) -> str | None:
-    """Report whether there were two leaders after a paused server resumed and at the end.
-
-    This reads the trace, because querying a live server would give the server time to step down
-    first.
-    """
-    woke = next(reversed(cluster.trace.of("resume")), None)
-    if woke is None:
-        return None
-    slept_ms = max(event.at_ms for event in cluster.trace.of("pause") if event.node == woke.node)
-    then: dict[str | None, Any] = {}
-    now: dict[str | None, Any] = {}
-    for event in cluster.trace.of("state"):
-        now[event.node] = event.data.get("role")
-        if event.at_ms <= (slept_ms if event.node == woke.node else woke.at_ms):
-            then[event.node] = now[event.node]
-    at_once, later = (list(roles.values()).count("leader") for roles in (then, now))
-    return "one-primary" if at_once < 2 else "two-briefly" if later < 2 else "two-indefinitely"
 
 
 def late_fence(found: Report) -> str:

@@ -4,20 +4,15 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
-from collections.abc import Sequence
-
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.history import Operation
 from clusterlab.course.described_run import (
     latest_crash,
     leader_before,
     require_lasting,
-    require_leader,
     require_only,
     require_time,
 )
-from clusterlab.experiments.question import OtherRun, Waiting
-from clusterlab.histories.durability import lost_writes
+from clusterlab.experiments.question import OtherRun
 from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.protocols.replication.reads import is_read
 
@@ -61,15 +56,3 @@ def lost_token(cluster: BaseCluster) -> str | None:
     if reads[0].outcome != "ok":
         return "no-answer"
     return "stale-page" if reads[0].value is None else "last-change"
-
-
-def mid_write(run: BaseCluster | Sequence[Operation]) -> str:
-    """Report whether the primary's crash lost writes. `run` may be just the lost writes."""
-    if isinstance(run, BaseCluster):
-        crash = latest_crash(run.trace, "the primary to crash")
-        require_leader(run.trace, crash)
-        require_only(run.trace, crash, since_ms=0)
-        if not any(op.invoked_ms > crash.at_ms for op in run.history.ok()):
-            raise Waiting("the new primary to acknowledge a write")
-        run = lost_writes(run, certain=True)
-    return "acknowledged-lost" if run else "none-lost"

@@ -52,14 +52,6 @@ def two_reads(search: Outcome | NetworkGame) -> str | None:
     return "needs-a-fault" if search.trace.of("kill", "drop") else "slow-message"
 
 
-def missed(trees: Outcome) -> str | None:
-    """Report how many values the replicas exchanged to repair the missed writes."""
-    everything, few = (row["versions sent"] for row in trees.table.rows.values())
-    assert isinstance(everything, int)
-    assert isinstance(few, int)
-    return "all" if few >= everything // 2 else "under-fifty" if 0 < few < 50 else None
-
-
 def sloppy(cluster: BaseCluster) -> str | None:
     """Report the outcome of a write and a later read during the partition."""
     partition = latest(cluster.trace, "partition", "a partition")

@@ -102,5 +102,4 @@ def _check(answer: Mapping[str, str]) -> LabelFeedback:
 
 
 LABELING = LabelingQuiz("12/histories", HISTORIES, "consistency model", LEVELS, _check_label)
-classify = LABELING.check
 QUIZ = LABELING.quiz()._replace(check=_check, is_clickable=True)

@@ -57,14 +57,6 @@ def comparison(table: Table) -> str:
     return "none" if not both else "quorum-store" if both == ["quorum"] else "enough-replicas"
 
 
-def no_partition(table: Table) -> str:
-    """Report whether the quorum store had the fastest reads."""
-    reads = {store: row["read (ms)"] for store, row in table.rows.items()}
-    if min(reads, key=lambda store: reads[store] or 0) == "quorum":
-        return "quorum-store"
-    return "local-reads"
-
-
 def far_replicas(latencies: Plot) -> str | None:
     """Report which stores' reads took much longer than the 2 ms round trip to their server."""
     slow = {store for store, reads in latencies.lines.items() if min(ms for _, ms in reads) > 10}

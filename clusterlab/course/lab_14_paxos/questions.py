@@ -5,7 +5,7 @@ the question, it returns None or raises `NoResult`.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from clusterlab.check.search.report import Report
@@ -81,23 +81,6 @@ def ask_first(game: NetworkGame) -> str | None:
     return "answers-go-stale" if game.reached else None
 
 
-def forgotten(chosen: str) -> str | None:
-    return chosen if chosen in ("blue", "red") else None
-
-
-def other_quorum(proposed: Sequence[str]) -> str | None:
-    """Compare the values that p2 proposed with and without a1 in its quorum."""
-    return {
-        ("red", "red"): "always-red",
-        ("green", "green"): "always-green",
-        ("red", "green"): "depends-on-quorum",
-    }.get((proposed[0], proposed[1]))
-
-
-def skip_phase_1(found: Report) -> str:
-    return "two-values" if found.verdict == "violated" else "no-effect"
-
-
 def volatile(found: Report | NetworkGame) -> str | None:
     if isinstance(found, NetworkGame):
         return "breaks-promise" if found.reached else None
@@ -112,12 +95,6 @@ def duel(chosen: Mapping[Any, int] | NetworkGame) -> str | None:
     if isinstance(chosen, NetworkGame):
         return "livelock" if chosen.reached else None
     return "livelock" if min(chosen.values()) == 0 else "higher-ballot-wins"
-
-
-def how_many_prepares(sent: Mapping[str, int]) -> str:
-    """Report the number of Prepare messages per write, based on the message counts by type."""
-    writes = sent["Accept"] / 4
-    return "none" if sent["Prepare"] < writes else "four" if sent["Prepare"] > 3 * writes else "one"
 
 
 def half_accepted(game: NetworkGame) -> str | None:

@@ -103,16 +103,6 @@ def candidate_behind(cluster: BaseCluster) -> str | None:
     return "wins"
 
 
-def catch_up(run: tuple[int, int]) -> str:
-    """Report how the number of rejections compares with the number of missed entries."""
-    refusals, missed = run
-    if refusals <= 2:
-        return "once-or-twice"
-    if refusals >= missed:
-        return "once-per-entry"
-    return "binary-search"
-
-
 def without_no_op(run: tuple[Collection[Mapping[str, int]], Collection[int]] | BaseCluster) -> str:
     """Report whether the write is committed, uncommitted or lost on the running servers."""
     if isinstance(run, BaseCluster):

@@ -5,7 +5,7 @@ the question, it returns None or raises `NoResult`.
 """
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
@@ -41,12 +41,6 @@ def lagging_follower(cluster: BaseCluster) -> str | None:
     if len(missed) < MISSED_WRITES_MIN:
         raise OtherRun(f"{back.node} was restarted before it had missed dozens of writes")
     return "all-entries" if sent["AppendEntries"] else None
-
-
-def leadership_transfer(pauses_ms: Mapping[str, float]) -> str | None:
-    """Compare the longest pause in writes after a leadership transfer and after a leader crash."""
-    killed, handed = pauses_ms["killed"], pauses_ms["handed over"]
-    return "shorter" if handed < killed / 2 else "same" if handed < 2 * killed else "longer"
 
 
 def lease(reads: Callable[[float], Plot]) -> str:

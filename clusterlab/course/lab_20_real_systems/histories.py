@@ -92,5 +92,4 @@ def _check_label(history: History, word: str) -> tuple[str, Verdict] | None:
 
 
 LABELING = LabelingQuiz("20/guarantees", HISTORIES, "guarantee", LABELS, _check_label, "violates")
-classify = LABELING.check
 QUIZ = LABELING.quiz()

@@ -7,14 +7,12 @@ the question, it returns None or raises `NoResult`.
 from itertools import pairwise
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Table
 from clusterlab.course.described_run import (
     latest_crash,
     require_leader,
     require_only,
 )
 from clusterlab.experiments.question import Waiting
-from clusterlab.experiments.systems.comparison import SERVED
 
 DETECTION_MS = 200
 SHORT_PAUSE_MS, LONG_PAUSE_MS = 500, 10_000
@@ -36,12 +34,6 @@ def leader_dies(cluster: BaseCluster) -> str | None:
     if pause_ms > LONG_PAUSE_MS:
         return "over-ten-seconds"
     return "a-few-seconds" if pause_ms > SHORT_PAUSE_MS else "under-a-second"
-
-
-def comparison(table: Table) -> str | None:
-    """Report whether every non-linearizable store kept serving the minority side."""
-    alone = [row[SERVED] for row in table.rows.values() if row["linearizable"] is False]
-    return "keeps-answering" if alone and all(alone) else None
 
 
 def cassandra(cluster: BaseCluster) -> str | None:

@@ -72,19 +72,6 @@ def _running(cluster: BaseCluster, prefix: str) -> int:
     return sum(name.startswith(prefix) for name in names)
 
 
-def stateful(cluster: BaseCluster) -> str | None:
-    """Report which evicted pods have a replacement."""
-    pods = cluster.state("api")["units"]
-    if {pod.owner for pod in pods if pod.deleting} != {"web", "db"}:
-        return None
-    replaced = {
-        name
-        for name, workload in cluster.state("api")["workloads"].items()
-        if sum(pod.owner == name for pod in pods) > workload.replicas
-    }
-    return "both" if "db" in replaced else "deployment-only" if replaced else "neither"
-
-
 def force_delete(run: BaseCluster | OperatorGame) -> str | None:
     """Report whether two processes are running as db-0."""
     cluster = run.cluster if isinstance(run, OperatorGame) else run

@@ -39,8 +39,3 @@ def more_machines(game: RaceGame) -> str | None:
 def small_ring(game: RaceGame) -> str | None:
     """Report what doubling the ring's machines did to the round."""
     return _effect_of_doubling(game, "ring")
-
-
-def partial_gangs(cluster: BaseCluster) -> str | None:
-    """Report whether the two jobs behind the first one finished."""
-    return {1: "deadlock", 3: "in-turn"}.get(len(cluster.history.ok()))

@@ -6,15 +6,11 @@ the question, it returns None or raises `NoResult`.
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
-from clusterlab.core.spec import Put
 from clusterlab.course.described_run import latest_crash, require_only
 from clusterlab.course.lab_27_storage.games import AttackGame, Place, PlacementGame
 from clusterlab.experiments.question import Waiting
-from clusterlab.experiments.storage import Stripe
 from clusterlab.experiments.storage.durability import REPORTED
 from clusterlab.experiments.storage.files import READER
-
-IMMEDIATE_MS = 200
 
 
 def four_crashes(cluster: BaseCluster | AttackGame) -> str | None:
@@ -54,19 +50,3 @@ def power_outage(plot: Plot) -> str | None:
     if percent > 95:
         return "certain"
     return "tiny" if percent < 0.5 else "small" if 5 < percent < 20 else None
-
-
-def repair_cost(stripe: Stripe) -> str | None:
-    """Report how many blocks the latest repair read."""
-    return {1: "one", 4: "parity", 10: "data", 13: "all"}.get(stripe.blocks_read)
-
-
-def cached_write(cluster: BaseCluster) -> str | None:
-    """Report how long Bob's latest write took."""
-    writes = [op for op in cluster.history if op.client == "bob" and isinstance(op.call, Put)]
-    if not writes:
-        return None
-    require_only(cluster.trace, since_ms=writes[-1].invoked_ms, allow=lambda e: e.node == "alice")
-    if writes[-1].outcome != "ok":
-        return "never"
-    return "at_once" if (writes[-1].latency_ms or 0) < IMMEDIATE_MS else "expiry"

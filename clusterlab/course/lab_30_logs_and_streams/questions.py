@@ -10,11 +10,10 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.course.described_run import (
     latest,
-    latest_crash,
     require_only,
 )
 from clusterlab.course.lab_30_logs_and_streams.mailing import CUSTOMERS, Mailing, Stall
-from clusterlab.experiments.question import OtherRun, Waiting
+from clusterlab.experiments.question import Waiting
 from clusterlab.experiments.streams.jobs import jobs_in
 from clusterlab.notebook.playing.network_game import NetworkGame
 
@@ -28,14 +27,6 @@ def more_workers(lag_plot: Callable[[int, int], Plot]) -> str | None:
         if lag_plot(workers, 4).points[-1][1] < LAG_MAX:
             return option
     return "never"
-
-
-def commit_first(cluster: BaseCluster) -> str | None:
-    """Report whether a crash lost records. A crash between two batches doesn't tell."""
-    require_only(cluster.trace, latest_crash(cluster.trace, "a worker to crash"), since_ms=0)
-    if not jobs_in(cluster.trace).lost:
-        raise OtherRun("no worker crashed between committing a batch and finishing it")
-    return "lost"
 
 
 def commit_last(game: Mailing) -> str | None:

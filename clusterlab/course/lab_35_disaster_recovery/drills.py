@@ -8,26 +8,20 @@ from typing import NamedTuple
 from clusterlab.core.display.tables import Metrics, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.design import Design
 from clusterlab.design.regions import (
     LOCAL_DELAY_MS,
     REGION_DELAY_MS,
     RegionalNetwork,
-    checked_zones,
     distances_between,
 )
 from clusterlab.protocols.failover.manager import FailoverManager, StandbySilent, SwitchOver
-from clusterlab.protocols.primary_backup import Witnessed
 from clusterlab.protocols.replication import Asynchronous, Synchronous
 from clusterlab.protocols.ticket_shop import BoxOffice
 from clusterlab.sim import Simulation
 
-__all__ = ["failback_drill", "region_drill", "witness_drill", "zone_drill"]
+__all__ = ["failback_drill", "region_drill"]
 
-SERVED = "orders served (%)"
 LOST = "tickets lost"
-SETTLE_MS, MEASURE_MS = 4_000, 15_000
-"""How long a zone drill waits for the failover, and how long it then measures."""
 CRASH_MS, RETURN_MS, FAILBACK_MS, END_MS = 2_000, 6_000, 8_000, 11_000
 """The schedule of a region drill."""
 LAG_MS = 500
@@ -36,52 +30,6 @@ REGIONS = ("us", "eu")
 STORES = {"async": Asynchronous, "sync": Synchronous}
 
 Plan = tuple[str, Sequence[str], Sequence[str]]
-
-
-def zone_drill(design: Design, *, seed: int = 0) -> Table:
-    """Crash each zone in a run of its own, and measure the service after the failover.
-
-    The design needs parts named `db` and `app`, which are the default names.
-    """
-    parts = {"replicas left": design["db"], "app servers left": design["app"]}
-    zones = {design.zone_of(node) for part in design.parts for node in part.machine_ids()}
-    rows: dict[str, Metrics] = {}
-    for zone in sorted(filter(None, zones)):
-        with design.start(engine="sim", seed=seed, record=False) as cluster:
-            cluster.run(500)
-            design.fail(cluster, zone)
-            cluster.run(SETTLE_MS)
-            start_ms = cluster.now_ms
-            cluster.run(MEASURE_MS)
-            ended = [op.outcome for op in cluster.history if (op.returned_ms or 0) > start_ms]
-        down = {*design.machines_in(zone)}
-        rows[f"{zone} fails"] = {
-            **{label: len({*part.machine_ids()} - down) for label, part in parts.items()},
-            SERVED: round(100 * ended.count("ok") / max(1, len(ended))),
-        }
-    return Table(rows)
-
-
-def witness_drill(*, primary: str, standby: str, witness: str) -> Table:
-    """Put lab 09's three nodes in these zones, and crash each zone in a run of its own."""
-    zones = checked_zones("The drill", [primary, standby, witness])
-    rows: dict[str, Metrics] = {}
-    for failed in sorted({*zones}):
-        sim = Simulation(Witnessed.with_witness())
-        servers = ("n1", "n2") if sim.run_until_leader() == "n1" else ("n2", "n1")
-        sim.add_client(BoxOffice("office", servers=servers))
-        sim.run(500)
-        for node, zone in zip((*servers, "w"), zones, strict=True):
-            if zone == failed:
-                sim.kill(node)
-        crash_ms = sim.now_ms
-        sim.run(SETTLE_MS)
-        is_open = any(order.invoked_ms > crash_ms for order in sim.history.ok())
-        rows[f"{failed} fails"] = {
-            "votes left": len(zones) - zones.count(failed),
-            "the shop is": "open" if is_open else "closed",
-        }
-    return Table(rows)
 
 
 class _AsyncManager(FailoverManager):

@@ -6,7 +6,7 @@ from clusterlab.core.network import Network
 from clusterlab.protocols.delivery import Bank, Shop
 from clusterlab.sim import Simulation
 
-__all__ = ["charges_plot", "forty_payments", "latency_plot"]
+__all__ = ["forty_payments", "latency_plot"]
 
 SALES = 40
 LIMIT_MS = 120_000
@@ -23,23 +23,6 @@ def forty_payments(bank: type[Bank], loss: float) -> BaseCluster:
     cluster.add_client(Shop("shop", sales=SALES, every_ms=50))
     cluster.run(LIMIT_MS)
     return cluster
-
-
-def charges_plot(cluster: BaseCluster) -> Plot:
-    """Plot how many times the bank charged each of the shop's customers."""
-    charged = [note.data["data"][1] for note in cluster.trace.notes("made")]
-    counts = [(number, charged.count(number)) for number in range(1, SALES + 1)]
-    owed, total = SALES * Shop.price, cluster.state("bank")["taken"].get("shop", 0)
-    return Plot(
-        dots={
-            "Correct": [(number, count) for number, count in counts if count == 1],
-            "Incorrect": [(number, count) for number, count in counts if count != 1],
-        },
-        x_label="Payment number",
-        y_label="Times charged",
-        caption=f"The customers owe {owed}, and the bank has charged them {total}.",
-        y_max=4,
-    )
 
 
 def latency_plot(runs: dict[str, BaseCluster]) -> Plot:

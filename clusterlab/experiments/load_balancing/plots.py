@@ -10,7 +10,7 @@ from clusterlab.histories.load import ServiceStats, _omitted
 from clusterlab.protocols.load_balancing import Users
 from clusterlab.sim import Simulation
 
-__all__ = ["latency_plot", "send_requests", "slow_fraction", "throughput", "throughput_plot"]
+__all__ = ["latency_plot", "send_requests", "slow_fraction"]
 
 DURATION_MS = 4_000
 
@@ -30,36 +30,10 @@ def _latencies(cluster: BaseCluster) -> list[tuple[float, float]]:
     return [(op.invoked_ms / 1000, op.latency_ms or 0.0) for op in cluster.history.ok()]
 
 
-def throughput(cluster: BaseCluster) -> float:
-    """Return the number of requests that were completed per second."""
-    return len(cluster.history.ok()) / (cluster.now_ms / 1000)
-
-
 def slow_fraction(cluster: BaseCluster, slow_ms: float) -> float:
     """Return the fraction of the responses that took longer than `slow_ms`."""
     latencies = _latencies(cluster)
     return sum(ms > slow_ms for _, ms in latencies) / max(1, len(latencies))
-
-
-def throughput_plot(cluster: BaseCluster) -> Plot:
-    """Plot how many requests have been sent and completed, and report where the others wait."""
-    sent = sorted(op.invoked_ms / 1000 for op in cluster.history)
-    completed = sorted(start + ms / 1000 for start, ms in _latencies(cluster))
-    queues = {node: len(cluster.state(node)["queue"]) for node in cluster.servers}
-    at_leader = queues.pop("leader")
-    return Plot(
-        {
-            name: [(at, count) for count, at in enumerate(times, 1)]
-            for name, times in (("Submitted", sent), ("Completed", completed))
-        },
-        x_label="Time (s)",
-        y_label="Jobs",
-        caption=(
-            f"The cluster completes {throughput(cluster):.0f} jobs per second. At the end, the "
-            f"leader's queue holds {at_leader} jobs, and the busiest worker's holds "
-            f"{max(queues.values())}."
-        ),
-    )
 
 
 def latency_plot(cluster: BaseCluster, slow_ms: float) -> Plot:

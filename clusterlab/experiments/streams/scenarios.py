@@ -3,18 +3,14 @@
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.display.tables import Metrics, Table
-from clusterlab.core.errors import LimitReached, ScenarioError
-from clusterlab.core.faults import Kill
 from clusterlab.core.network import Network
-from clusterlab.experiments.question import START_OVER
-from clusterlab.experiments.streams.failures import wait_until_mid_batch
 from clusterlab.experiments.streams.jobs import jobs_in, out_of_order
 from clusterlab.experiments.streams.pipeline import lag_of, wait_until_consumed
 from clusterlab.experiments.streams.reading import LETTERS, uneven_workers
 from clusterlab.protocols.streams import Broker, Producer, Worker
 from clusterlab.sim import Simulation
 
-__all__ = ["crash_mid_batch", "job_table", "lag_plot", "order_table"]
+__all__ = ["job_table", "lag_plot", "order_table"]
 
 SECONDS = 10
 
@@ -22,21 +18,6 @@ SECONDS = 10
 def job_table(cluster: BaseCluster) -> Table:
     """List which records were applied once, repeated, lost, set aside or are still waiting."""
     return jobs_in(cluster.trace).table()
-
-
-def crash_mid_batch(cluster: BaseCluster, worker: str) -> None:
-    """Crash a worker in the middle of its next batch, unless a server has been crashed already."""
-    crashed = {event.node for event in cluster.trace.of("kill")} & {*cluster.servers}
-    if not crashed and cluster.is_running:
-        cluster.recover()  # any other fault could keep the next batch from the worker
-        for client in cluster.clients:
-            cluster.resume(client)
-            cluster.restart(client)
-        try:
-            wait_until_mid_batch(cluster, worker)
-        except LimitReached:
-            raise ScenarioError(f"{worker} isn't getting any more work. {START_OVER}") from None
-    cluster.ensure(Kill(worker))
 
 
 def order_table() -> Table:

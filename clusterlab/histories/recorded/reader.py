@@ -75,7 +75,7 @@ LARGE_CHARS = 1_000_000
 """A file longer than this is loaded only if a sample from its beginning looks like a history."""
 SAMPLE_CHARS = 250_000
 
-__all__ = ["MODELS", "Model", "model_of", "parse_history", "read_history"]
+__all__ = ["MODELS", "Model", "model_of", "read_history"]
 
 
 def read_history(
@@ -110,28 +110,6 @@ def read_history(
 def is_trace(text: str) -> bool:
     """Whether the text is a clusterlab trace."""
     return bool(re.match(r'\s*\{\s*"clusterlab_trace"', text))
-
-
-def parse_history(
-    text: str,
-    model: str,
-    *,
-    name: str = "the history",
-    nil_is_unknown: bool = False,
-    ignored: Iterable[str] = (),
-    empty: bool = True,
-    report: Report | None = None,
-) -> list[Operation]:
-    """Parse the operations in a string as calls of a model. See `read_history`.
-
-    >>> text = "{:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read}"
-    >>> [str(operation) for operation in parse_history(text, "register")]
-    ['0 Read() returned None (0.0 to 1.0 ms)']
-    """
-    model_of(model)
-    return _operations(
-        Reader(name, ignored, report or Report()), text, model, nil_is_unknown, empty
-    )
 
 
 def _operations(

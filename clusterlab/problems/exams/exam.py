@@ -1,21 +1,15 @@
 """Generate an exam's variants, all of equal difficulty, from a secret seed."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import NamedTuple
 
 from clusterlab.problems.exams.plan import (
-    MINUTES,
-    MIXED,
-    TITLE,
-    VARIANTS,
     OpenQuestion,
     Plan,
     Slot,
-    fill,
 )
-from clusterlab.problems.kinds import edition_for
 from clusterlab.problems.problem import Problem
 
 ATTEMPTS_FOR_NEW_PROBLEM = 10
@@ -95,21 +89,6 @@ def generate(plan: Plan, on_progress: Callable[[int], None] = lambda _: None) ->
         on_progress(len(finished))
     pinned = tuple(slots.get(at, entry) for at, entry in enumerate(plan.problems))
     return Exam(plan._replace(problems=pinned), tuple(finished))
-
-
-def make_exam(
-    seed: str,
-    topics: Sequence[str] = (),
-    minutes: int = MINUTES,
-    variants: int = VARIANTS,
-    difficulty: str = MIXED,
-    title: str = TITLE,
-    edition: int | None = None,
-) -> Exam:
-    """Generate an exam whose problems are chosen from topics."""
-    edition = edition_for(topics, seed, edition)
-    slots = fill(minutes, topics, difficulty, seed, edition)
-    return generate(Plan(seed, edition, slots, title, minutes, variants))
 
 
 def _new_problem(slot: Slot, seed: str, variant: int, seen: set[str]) -> tuple[Slot, Problem]:

@@ -18,10 +18,10 @@
 True
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from clusterlab.core.delays import Delay, Exponential, LogNormal, Sometimes, mean_ms
+from clusterlab.core.delays import Delay, Exponential, LogNormal, Sometimes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.core.naming.lookup import check_name
@@ -162,24 +162,10 @@ __all__ = [
     "Weighted",
     "Work",
     "behind_balancer",
-    "capacity_per_s",
     "clockwise",
     "scatter_gather",
     "stable_hash",
 ]
-
-
-def capacity_per_s(nodes: Iterable[Node]) -> float:
-    """Return the servers' combined capacity, in average-sized requests per second.
-
-    >>> capacity_per_s(behind_balancer(servers=5, service_ms=20, speeds=(0.5,)))
-    225.0
-    """
-    return sum(
-        node.slots * node.speed * 1000 / mean_ms(node.service_ms)
-        for node in nodes
-        if isinstance(node, Server) and mean_ms(node.service_ms) > 0
-    )
 
 
 def behind_balancer(

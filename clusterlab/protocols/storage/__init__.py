@@ -1,4 +1,4 @@
-"""Distributed storage: a file system in the style of GFS, erasure codes and client caches.
+"""Distributed storage: a file system in the style of GFS, XOR parity and client caches.
 
 | subject | module |
 |---|---|
@@ -7,7 +7,6 @@
 | Storing and copying replicas | `chunk_server` |
 | Splitting a file into chunks | `client` |
 | Racks, copysets and the probability of data loss | `placement` |
-| XOR parity and Reed-Solomon codes | `erasure` |
 | A stripe whose lost blocks are rebuilt from parity | `parity` |
 | Caches with a time to live, callbacks or leases | `caching` |
 """
@@ -15,9 +14,8 @@
 from clusterlab.protocols.storage.caching import CachingClient, FileServer
 from clusterlab.protocols.storage.chunk_server import ChunkServer
 from clusterlab.protocols.storage.client import FileClient
-from clusterlab.protocols.storage.erasure import ReedSolomon, xor
 from clusterlab.protocols.storage.metadata import MetadataServer
-from clusterlab.protocols.storage.parity import BlockServer, Repairer
+from clusterlab.protocols.storage.parity import BlockServer, Repairer, xor
 from clusterlab.protocols.storage.placement import across_racks, copysets, loss_probability
 
 __all__ = [
@@ -27,7 +25,6 @@ __all__ = [
     "FileClient",
     "FileServer",
     "MetadataServer",
-    "ReedSolomon",
     "Repairer",
     "across_racks",
     "copysets",

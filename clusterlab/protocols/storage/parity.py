@@ -16,9 +16,24 @@ from typing import Any
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
-from clusterlab.protocols.storage.erasure import xor
 
 WORDS = (b"keep", b"your", b"data", b"safe", b"from", b"disk", b"loss")
+
+
+def xor(first: bytes, second: bytes) -> bytes:
+    """Return the bytewise XOR of two blocks of the same length.
+
+    >>> parity = xor(b"cat", b"dog")
+    >>> xor(parity, b"dog")
+    b'cat'
+    """
+    if not {type(first), type(second)} <= {bytes, bytearray}:
+        kinds = f"{type(first).__name__} and {type(second).__name__}"
+        raise BadValue(f"xor needs two blocks of bytes, such as b'cat', but got {kinds}.")
+    if len(first) != len(second):
+        sizes = f"{len(first)} and {len(second)} bytes"
+        raise BadValue(f"xor needs two blocks of the same length, but got {sizes}.")
+    return bytes(a ^ b for a, b in zip(first, second, strict=True))
 
 
 class ReadBlock(Message):

@@ -6,7 +6,6 @@ import pytest
 
 from clusterlab import Network
 from clusterlab.experiments.convergence import likes, messages, sets
-from clusterlab.experiments.convergence.scenarios import ticket_sales
 from clusterlab.protocols.crdt import GrowOnlyCounter
 from tests.labs.controls.lab_runs import run_cells
 
@@ -60,8 +59,3 @@ def test_deltas_are_right_only_because_of_the_occasional_full_state(monkeypatch)
 
     monkeypatch.setattr(GrowOnlyCounter, "propagate", only_deltas)
     assert counts(3) - {200}
-
-
-def test_only_escrow_keeps_the_concert_from_being_oversold():
-    assert [len(ticket_sales(escrow=escrow).dots["Sale"]) for escrow in (False, True)] == [12, 9]
-    assert ticket_sales(7, 2, escrow=True).caption.endswith("7 of 10. Customers turned away: 2.")

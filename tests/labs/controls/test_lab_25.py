@@ -4,7 +4,6 @@ import pytest
 
 from clusterlab import Cluster
 from clusterlab.course.lab_25_high_performance_clusters import puzzles, race
-from clusterlab.experiments.computing import explorables
 from clusterlab.protocols.computing import (
     Backfill,
     FirstCome,
@@ -80,23 +79,6 @@ def test_the_job_resumes_only_because_missed_messages_are_resent(member, resumes
     assert (rounds_in(cluster, 5000) > 1) == resumes
 
 
-def test_64_machines_are_slower_than_one_only_with_frequent_sums_and_a_slow_network():
-    def gain(all_reduces, latency_us):
-        return dict(explorables.speedup(all_reduces, latency_us).lines["This job"])[64]
-
-    assert gain(100, 1000) < 1
-    assert gain(1, 1000) > 30
-    assert gain(100, 1) > 55
-
-
-def test_rare_slow_steps_matter_only_because_every_step_waits_for_all_machines():
-    def slow_steps(machines):
-        return sum(ms > 10 for _, ms in explorables.step_times(machines).dots["Step"])
-
-    assert slow_steps(1) < 3
-    assert slow_steps(1000) > 160
-
-
 def time_ms(game, algorithm, size):
     game.reset()
     game.run(attempt := race.Attempt(algorithm, size))
@@ -170,7 +152,7 @@ def test_the_replay_reaches_the_sum_only_if_the_all_gather_replaces_chunks(membe
 
 
 def run_jobs(scheduler, sizes=(3, 3)):
-    """The run of `25/partial-gangs`, which older copies of the lab ask about."""
+    """Two jobs that each need most of the machines, queued behind one that has them all."""
     jobs = ((0, Job(1, 4, 400)), (100, Job(2, sizes[0], 400)), (150, Job(3, sizes[1], 400)))
     batch = Cluster(batch_cluster(4, scheduler), engine="sim", seed=0)
     batch.add_client(Submitter("users", jobs=jobs))
@@ -196,17 +178,6 @@ def test_backfill_starts_a_short_job_early_and_only_the_reservation_protects_the
     assert easy[3] < easy[2] < plain[3]
     assert easy[2] == pytest.approx(plain[2], abs=50)
     assert greedy[2] > plain[2] + 1000
-
-
-def test_faster_checkpoints_or_more_reliable_machines_rescue_the_largest_job(monkeypatch):
-    def best_percent():
-        return max(percent for _, percent in explorables.useful_work(10_000).lines["Useful work"])
-
-    assert best_percent() < 55
-    for name, value in (("SAVE_S", 0.002), ("MTBF_S", 1_000_000)):
-        with monkeypatch.context() as patch:
-            patch.setattr(explorables, name, value)
-            assert best_percent() > 90
 
 
 @pytest.mark.parametrize("sizes", [(3, 2), (4, 1), (4, 2)])

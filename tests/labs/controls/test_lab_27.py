@@ -3,7 +3,7 @@
 import pytest
 
 from clusterlab import explore
-from clusterlab.experiments.storage import cache_policy, durability, files
+from clusterlab.experiments.storage import durability, files
 from clusterlab.protocols.storage import ChunkServer, MetadataServer
 from clusterlab.protocols.storage.messages import ReadChunk
 from tests.labs.controls.cells import Cells, start_demo
@@ -61,20 +61,6 @@ def test_only_fewer_copysets_make_losses_rare_and_the_expected_loss_stays_the_sa
     assert min(random.outages[6], racks.outages[6]) > 0.95 * durability.OUTAGES
     assert fixed.outages[6] < 0.02 * durability.OUTAGES
     assert fixed.chunks[6] == pytest.approx(random.chunks[6], rel=0.3)
-
-
-@pytest.mark.long
-def test_each_cache_policy_has_the_cost_that_the_others_avoid():
-    def costs(policy, lifetime_ms):
-        words = cache_policy(policy, lifetime_ms).caption.replace(",", "").split()
-        _, stale, fetched, slowest_ms = (int(word) for word in words if word.isdigit())
-        return {"stale": stale, "fetched": fetched, "slowest_ms": slowest_ms}
-
-    ttl, callbacks, lease = (costs(policy, 2000) for policy in ("ttl", "callbacks", "leases"))
-    assert ttl["stale"] > callbacks["stale"] == lease["stale"] == 0
-    assert ttl["slowest_ms"] < 50 < lease["slowest_ms"] <= 2000
-    assert callbacks["slowest_ms"] > 3500
-    assert costs("leases", 250)["fetched"] > 2 * lease["fetched"]
 
 
 # --- The algorithms that the lab gives in words ---
