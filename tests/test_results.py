@@ -295,14 +295,11 @@ def test_the_strict_verdict_keeps_its_old_name():
     assert [report.strictly_valid for report in reports] == [True, False, None]
 
 
-def test_json_keys_are_those_of_earlier_releases():
-    fuzzed = result_of("fuzz", VIOLATED).as_json()
-    assert " ".join(fuzzed) == (
-        "ok broken seeds of reached never fired operations undecided failed events seconds names "
-        "unrun hygiene work_s places interrupted unchecked effort models counterexample met "
-        "not_covered untested"
-    )
-    assert [*fuzzed["broken"][0]] == ["property", "seeds", "first", "explanation"]
+def test_json_keys_name_what_they_hold():
+    report = result_of("fuzz", VIOLATED)
+    fuzzed = report.as_json()
+    assert [key for key in fuzzed if not hasattr(report, key)] == []
+    assert [*fuzzed["violations"][0]] == ["property", "seeds", "first_seed", "explanation"]
     outcome = experiment(MET).as_json()
     assert outcome["passed"] is True
     assert outcome["checks"] == [{"name": "met", "holds": True, "explanation": "1 ms"}]

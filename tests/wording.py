@@ -83,7 +83,6 @@ KEPT_NAMES = {
     "clusterlab/notebook/questions.py": {"said"},
     "clusterlab/protocols/computing/all_reduce.py": {"said"},  # a durable field
     "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces
-    "clusterlab/protocols/view_service.py": {"anew"},  # passed by keyword to overrides
     "tests/check/test_model.py": {"storm"},  # overrides a method of an old class
 }
 """The names in each file that can't change, because traces store them or a release offered them."""

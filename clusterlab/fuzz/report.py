@@ -391,34 +391,31 @@ class FuzzReport(Result):
         return f"All properties HELD in {'all ' if self.seeds > 1 else ''}{seeds}."
 
     def as_json(self) -> dict[str, Any]:
-        """The report without its trace, for `--json`."""
+        """The report without its trace, for `--json`. Each key is the name of an attribute."""
         return {
             "ok": self.ok,
-            "broken": [
-                {"property": name, "seeds": seeds, "first": first_seed, "explanation": explanation}
-                for name, seeds, first_seed, explanation in self.violations
-            ],
+            "violations": [violation._asdict() for violation in self.violations],
             "seeds": self.seeds,
-            "of": self.seeds_max,
+            "seeds_max": self.seeds_max,
             "reached": self.reached,
-            "never": self.unreached,
-            "fired": self.fault_counts,
+            "unreached": self.unreached,
+            "fault_counts": self.fault_counts,
             "operations": self.operations,
             "undecided": self.undecided,
-            "failed": self.failed_seeds,
+            "failed_seeds": self.failed_seeds,
             "events": self.events,
             "seconds": round(self.seconds, 3),
-            "names": self.faults_and_features,
-            "unrun": self.unexecuted_lines,
-            "hygiene": self.determinism_problems,
-            "work_s": self.cpu_s,
-            "places": self.seeds_by_worker,
+            "faults_and_features": self.faults_and_features,
+            "unexecuted_lines": self.unexecuted_lines,
+            "determinism_problems": self.determinism_problems,
+            "cpu_s": self.cpu_s,
+            "seeds_by_worker": self.seeds_by_worker,
             "interrupted": self.interrupted,
-            "unchecked": self.vacuous_checks,
-            "effort": self.totals._asdict(),
+            "vacuous_checks": self.vacuous_checks,
+            "totals": self.totals._asdict(),
             "models": self.models,
             "counterexample": None if self.counterexample is None else str(self.counterexample),
-            "met": [[*pair, seeds] for pair, seeds in self.pair_counts.items()],
+            "pair_counts": [[*pair, seeds] for pair, seeds in self.pair_counts.items()],
             "not_covered": self.not_covered,
             "untested": self.untested,
         }

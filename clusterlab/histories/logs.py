@@ -122,16 +122,16 @@ class Logs:
         if write.is_lost or not self._are_saves_reliable:
             return None
         write.acknowledged.append(operation)
-        return self._judge([write])
+        return self._check([write])
 
     def observe(self, event: AnyEvent) -> LogDamage | None:
         """Apply a server's save, status, crash or restart, a disk fault or a note."""
         if not self._are_saves_reliable or (self._has_other_operations and not self._has_origins):
             return None
         if event.kind == "save":
-            return self._judge(self._save(event))
+            return self._check(self._save(event))
         if event.kind == "state":
-            return self._judge(self._follow_role(event))
+            return self._check(self._follow_role(event))
         if event.kind in ("kill", "error"):
             self._crashed.add(event.node)
             return None
@@ -140,7 +140,7 @@ class Logs:
             if fault_of(event, Restart).disk == "keep":
                 return None
             logs = [self._logs.pop(key) for key in list(self._logs) if key[0] == event.node]
-            return self._judge([write for log in logs for write in _truncate(log, 0)])
+            return self._check([write for log in logs for write in _truncate(log, 0)])
         if event.kind != "note" or event.data["name"] == "trace is full":
             self._are_saves_reliable = False
         return None
@@ -184,7 +184,7 @@ class Logs:
             self._tracked.append(write)
         return write
 
-    def _judge(self, changed: list[_Write]) -> LogDamage | None:
+    def _check(self, changed: list[_Write]) -> LogDamage | None:
         """Update the writes that have gained or lost a copy."""
         damage = LogDamage([], [], [], set())
         for write in changed:

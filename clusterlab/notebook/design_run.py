@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 READING_MS = 3 * SLICE_MS
 REQUESTS_PER_AUDIT_MS = 20
-"""Judging takes longer as the run goes on, so it waits for 1 ms per this many requests."""
+"""Checking takes longer as the run goes on, so it waits for 1 ms per this many requests."""
 NOTICE_MS = 4_000
 LOAD_FACTORS = (0.1, 0.25, 0.5, 0.75, 1, 1.25, 1.5, 2, 3, 4)
 POLICY_CONTROLS: tuple[tuple[type[Part], str, str, tuple[str, ...]], ...] = (
@@ -72,7 +72,7 @@ class DesignRun(ControlledRun):
     def wrong_results(self) -> tuple[WrongResult, ...]:
         """The wrong results that the view has counted so far."""
         with self.lock:
-            findings = [*self._observer.judge.stale, *self._confirmed]
+            findings = [*self._observer.checker.stale, *self._confirmed]
             return tuple(map(self._observer.wrong_result, findings))
 
     def replay(self, kind: str | None = None) -> "ClusterView":
@@ -153,16 +153,16 @@ class DesignRun(ControlledRun):
             self._observer.read_meters()
 
     def _follow(self) -> None:
-        judge, sample = self._observer.judge, self._tracker.sample
-        for _, operation, _ in judge.follow():
+        checker, sample = self._observer.checker, self._tracker.sample
+        for _, operation, _ in checker.follow():
             if operation.outcome == "ok":
                 sample.good_ms.append(operation.latency_ms or 0.0)
             else:
                 sample.dropped += 1
-        sample.sent += judge.invoked - self._invoked
+        sample.sent += checker.invoked - self._invoked
         self._live.sorter.add(self.sim.peek_outline(), self._followed_ms, self.now_ms)
         self.sim.forget_events()
-        self._invoked, self._followed_ms = judge.invoked, self.now_ms
+        self._invoked, self._followed_ms = checker.invoked, self.now_ms
 
     def _check_fault(self, fault: Fault) -> None:
         self.sim.check_fault(fault)
@@ -180,7 +180,7 @@ class DesignRun(ControlledRun):
             for name, node in servers
             if isinstance(node, Server)
         }
-        tracker.open_requests = len(self._observer.judge.open)
+        tracker.open_requests = len(self._observer.checker.open)
         super()._end_sample()
         if self._invoked >= REQUESTS_MAX:
             self.ending = f"The simulation has stopped after {REQUESTS_MAX:,} requests."
@@ -191,15 +191,15 @@ class DesignRun(ControlledRun):
             tracker.show(self.now_ms, "board", self._board)
 
     def _audit(self) -> None:
-        """Judge the run so far. A write counts once it has been missing twice in a row.
+        """Check the run so far. A write counts once it has been missing twice in a row.
 
         Unlike a finished run, this one may have writes and jobs that are merely on their way.
         """
         if self.now_ms - self._audited_ms < self._invoked / REQUESTS_PER_AUDIT_MS:
             return
-        self._audited_ms, judge = self.now_ms, self._observer.judge
-        judge.judge_reads()
-        if (findings := judge.judge_writes()) is not None:
+        self._audited_ms, checker = self.now_ms, self._observer.checker
+        checker.check_reads()
+        if (findings := checker.check_writes()) is not None:
             suspects = {(f.kind, f.requests[-1].origin) for f in self._suspected}
             self._suspected = findings
             self._confirmed = [f for f in findings if (f.kind, f.requests[-1].origin) in suspects]
@@ -233,7 +233,7 @@ class DesignRun(ControlledRun):
             news.append(f"{'Most' if recent.good_ms else 'All'} requests are failing.")
         if is_saturated or not is_failing:
             news.append(describe_bottleneck(loads, "is"))
-        reasons = dict.fromkeys(self._observer.judge.gaps.values())
+        reasons = dict.fromkeys(self._observer.checker.gaps.values())
         return [*news, *(f"Some results are not checked: {reason}." for reason in reasons)]
 
     def _scores(self, recent: Sample) -> list[dict[str, Any]]:
@@ -246,7 +246,7 @@ class DesignRun(ControlledRun):
             **self._observer.counts(self._confirmed),
         }
         scores = []
-        for row in rows_of(values, None, self._observer.judge.gaps):
+        for row in rows_of(values, None, self._observer.checker.gaps):
             is_bad = recent.dropped if row.name == "availability" else row.counts and row.value
             score = {"name": row.name, "label": row.label, "text": row.text, "replay": row.counts}
             scores.append({**score, "is_bad": bool(is_bad)})

@@ -119,8 +119,8 @@ class _CourseMap(Table):
         self._next = next_step(self._groups, states, self._latest)
         rows: dict[str, dict[str, Metric]] = {
             f"lab {lab.number}": {
-                "guessed": str(done.predicted),
-                "guessed right": str(done.correct),
+                "predictions": str(done.predicted),
+                "correct predictions": str(done.correct),
                 "exercises passed": str(done.passed),
             }
             for lab, done in sorted(self._labs.items())

@@ -146,13 +146,13 @@ class OwnPuzzle(NetworkGame):
         self.moves, self.outcome, self.hint = [*self.moves, move], self.run.error or outcome, ""
         if self.run.violation is not None and not was_damaged:
             with _guarded():
-                self._judge()
+                self._check()
         is_open = self.run.violation is None and not self.run.has_failed
         self._loss = self.dead_end(self._sim) if self.dead_end and is_open else ""
         if self._loss:
             self.outcome += f" {self._loss} Undo, or start over."
 
-    def _judge(self) -> None:
+    def _check(self) -> None:
         """Decide whether the damage is the answer's fault, and if so, find the lines."""
         attack, steps = self.attack, self.run.steps
         assert self.run.violation is not None

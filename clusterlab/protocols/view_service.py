@@ -166,7 +166,7 @@ class ViewService(AuxiliaryNode):
             self.lives[src] = m.life
         if src in self.view[1:] and m.number == self.view.number:
             self.known = True
-        self.advance_view(anew=restarted)
+        self.advance_view(force=restarted)
         self.send(src, ViewIs(self.view, m.life))
 
     def on_server_silent(self, t: ServerSilent) -> None:
@@ -174,16 +174,16 @@ class ViewService(AuxiliaryNode):
         self.alive = tuple(server for server in self.alive if server != t.server)
         self.advance_view()
 
-    def advance_view(self, *, anew: bool = False) -> None:
+    def advance_view(self, *, force: bool = False) -> None:
         """Move to the next view if the roles need to change and the current view is acknowledged.
 
-        If `anew` is True, start a new view even if the roles stay the same. This forces a state
+        If `force` is True, start a new view even if the roles stay the same. This forces a state
         transfer to a backup that has restarted.
         """
         if not self.may_advance_view():
             return
         proposed = self.next_view()
-        if (anew or proposed[1:] != self.view[1:]) and proposed.primary is not None:
+        if (force or proposed[1:] != self.view[1:]) and proposed.primary is not None:
             self.view, self.known = proposed, False
             self.note("view", tuple(proposed))
 

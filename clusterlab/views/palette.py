@@ -40,7 +40,7 @@ DARK_INK, LIGHT_INK = "#14181d", "#ffffff"
 class RoleStyle(NamedTuple):
     """A node's fill color, text color and polygon. A polygon with 0 sides is a circle."""
 
-    colour: str
+    color: str
     ink: str
     sides: int
     turn: float
@@ -52,7 +52,7 @@ class RoleStyle(NamedTuple):
 class MarkStyle(NamedTuple):
     """A mark's color and the corners of its unit-sized shape. A circle has no corners."""
 
-    colour: str
+    color: str
     corners: tuple[Point, ...]
 
 
@@ -237,7 +237,7 @@ def role_style(role: str | None, roles: Sequence[str] = ()) -> RoleStyle:
     first = roles[: len(COLORS)]
     taken: set[str] = set()
     for earlier in first[: first.index(role)] if role in first else ():
-        taken.add(_style_avoiding(earlier, taken).colour)
+        taken.add(_style_avoiding(earlier, taken).color)
     return _style_avoiding(role, taken)
 
 
@@ -245,7 +245,7 @@ def _style_avoiding(role: str, taken: set[str]) -> RoleStyle:
     if role in ROLES:
         return ROLES[role]
     number = _number_of(role) % len(_OTHER_ROLES)
-    while number in _RESERVED or _OTHER_ROLES[number].colour in taken:
+    while number in _RESERVED or _OTHER_ROLES[number].color in taken:
         number = (number + len(COLORS) + 1) % len(_OTHER_ROLES)  # the next color and shape
     return _OTHER_ROLES[number]
 
@@ -264,11 +264,11 @@ def for_browser() -> dict[str, object]:
         "leads": sorted(LEADER_ROLES),
         "noRole": NO_ROLE_STYLE._asdict(),
         "roles": {role: style._asdict() for role, style in ROLES.items()},
-        "colours": COLORS,
+        "colors": COLORS,
         "otherRoles": [style._asdict() for style in _OTHER_ROLES],
         "reserved": _RESERVED,
-        "cells": [{"colour": color, "ink": ink} for color, ink in CELL_STYLES],
-        "colorNames": {name: {"colour": c, "ink": ink} for name, (c, ink) in _NAMED.items()},
+        "cells": [{"color": color, "ink": ink} for color, ink in CELL_STYLES],
+        "colorNames": {name: {"color": c, "ink": ink} for name, (c, ink) in _NAMED.items()},
         "writers": [style._asdict() for style in WRITER_STYLES],
         "disks": {state: style._asdict() for state, style in DISK_STYLES.items()},
         "signs": ICONS,

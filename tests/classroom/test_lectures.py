@@ -100,7 +100,7 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
         desk.send("next")
     assert desk.state["warnings"] == []  # neither a letter nor the longest option wins too often
     assert "Tickets sold" in projector.state["slide"]["body"]
-    assert [note["text"] for note in phone.all("said")] == ["Zoe: kill n1"]
+    assert [note["text"] for note in phone.all("notice")] == ["Zoe: kill n1"]
     assert [sum(poll.counts) for poll in desk.room.votes] == [1] * (len(asked) - 1)
     assert "Zoe" not in str(projector.received)
     for secret in ("'notes':", "'answer':"):

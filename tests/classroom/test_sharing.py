@@ -164,7 +164,7 @@ def test_only_permitted_guests_inject_faults_up_to_their_limit(room: Room, clust
         room.handle_message(ada.guest, {"do": "kill", "node": node})
     assert [event.node for event in cluster.trace.of("kill")] == ["n1", "n2"]
     assert "have a turn" in ada.last("error")["text"]
-    assert bob.last("said")["text"] == "Ada: kill n2"
+    assert bob.last("notice")["text"] == "Ada: kill n2"
     room.handle_message(ada.guest, {"do": "speed", "speed": 1000})
     assert "can kill" in ada.last("error")["text"]
     with pytest.raises(ScenarioError, match="Guests: Ada, guest 2"):

@@ -78,7 +78,7 @@ def test_json_output_contains_only_the_report(capsys):
     report = json.loads(capsys.readouterr().out)
     assert report["ok"] is True
     assert report["seeds"] == 3
-    assert report["broken"] == report["failed"] == []
+    assert report["violations"] == report["failed_seeds"] == []
     assert report["trace"] is None
 
 

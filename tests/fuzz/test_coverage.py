@@ -35,7 +35,7 @@ def test_a_report_counts_pairwise_coverage() -> None:
     runs = [runner_for(MODELS[seed % len(MODELS)]).run(seed) for seed in range(12)]
     both = sum({"kill", "isolate"} <= run.fault_counts.keys() for run in runs)
     assert 0 < both == report.pair_counts["isolate", "kill"] < 12
-    assert report.as_json()["met"].count(["isolate", "kill", both]) == 1
+    assert report.as_json()["pair_counts"].count(["isolate", "kill", both]) == 1
     pairs = len(report.pair_counts) + len(report.uncovered_pairs)
     assert f"of {pairs} pairs of features and faults" in str(report)
     column, row = (report.faults_and_features.index(name) for name in ("isolate", "kill"))

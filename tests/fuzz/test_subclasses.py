@@ -433,7 +433,7 @@ def test_the_printed_command_repeats_a_failure_in_a_variant(capsys, monkeypatch,
     code, output = check(capsys, f"{UNSAFE}:SwitchesAtOnce", *options)
     words = shlex.split(output.partition("To rerun only this seed: clusterlab check ")[2])
     assert (code, "--variants" in words) == (1, True)
-    assert json.loads(check(capsys, *words, "--json")[1])["failed"] == [-23]
+    assert json.loads(check(capsys, *words, "--json")[1])["failed_seeds"] == [-23]
 
 
 class CallsSuper(Raft):

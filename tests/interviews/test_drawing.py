@@ -224,7 +224,7 @@ def test_the_animation_repeats_the_run_of_its_scorecard():
     playback, repeated = Playback(card), []
     sim = playback._observer.sim
     forget = sim.forget_events
-    sim.forget_events = lambda: (repeated.extend(playback._observer.judge.follow()), forget())
+    sim.forget_events = lambda: (repeated.extend(playback._observer.checker.follow()), forget())
     while playback.advance()["now_ms"] < 1500:
         pass
     times = {r.operation.returned_ms for r in repeated if r.operation.outcome == "ok"}

@@ -156,7 +156,7 @@ def test_a_learner_kills_the_leader_and_compares_the_result_with_the_prediction(
     page.emulate_media(reduced_motion="reduce")  # the next test sees animations
     run_the_lab_and_break_it(page)
     predict_after_the_run(page)
-    kept = 'from clusterlab import progress; progress().rows["lab 00"]["guessed right"]'
+    kept = 'from clusterlab import progress; progress().rows["lab 00"]["correct predictions"]'
     assert run_cell(page, kept).endswith(" of 1'")
     run_cell(page, "cluster.stop(); 1")
 

@@ -119,7 +119,7 @@ def labs(names):
     """What the course map counts for these labs, without the totals, which may grow."""
     rows = course_map().rows
     return {
-        name: [str(rows[name][column]).split()[0] for column in ("guessed", "exercises passed")]
+        name: [str(rows[name][column]).split()[0] for column in ("predictions", "exercises passed")]
         for name in names
     }
 

@@ -58,7 +58,7 @@ def test_a_tampered_trace_of_an_older_protocol_version_is_still_rejected(tmp_pat
 def test_progress_is_counted(path, tmp_path, monkeypatch):
     monkeypatch.setenv(progress.VARIABLE, str(shutil.copy(path, tmp_path)))
     row = course_map().rows["lab 14"]
-    assert row["guessed"].startswith("2 of ")
+    assert row["predictions"].startswith("2 of ")
     assert row["exercises passed"].startswith("1 of ")
 
 

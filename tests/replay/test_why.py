@@ -701,7 +701,7 @@ def test_a_crash_that_a_candidate_is_not_waiting_for_is_no_cause():
     cluster.run(5)
     cluster.kill("b")
     cluster.run(50)
-    for seq, kind in ((cluster.trace.of("drop")[0].seq, "timer pending"), (99, "timer cancelled")):
+    for seq, kind in ((cluster.trace.of("drop")[0].seq, "timer pending"), (99, "timer canceled")):
         found = causes(cluster.trace, ask="leader", node="c", seq=seq)
         assert kinds(found[0].facts["why"]) == [kind]
 

@@ -177,7 +177,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     shown = screen.page.locator(".cl-scroll td").all_inner_texts()
     assert {text for text in shown if text and " " not in text} <= set(words)
     drawn = {element.get("fill") for element in root.iter("{http://www.w3.org/2000/svg}rect")}
-    assert len(drawn) > 3, "the cells of a log have colours"
+    assert len(drawn) > 3, "the cells of a log have colors"
 
     screen.page.locator("[data-do=compare]").select_option("a")
     screen.wait(300)

@@ -95,7 +95,7 @@ balancer server"""
 def test_roles_without_a_style_of_their_own_get_different_colors_in_a_run() -> None:
     roles = ["follower", "waiting", "inside", *(f"phase {number}" for number in range(0, 40, 8))]
     styles = [role_style(role, roles) for role in roles]
-    assert len({style.colour for style in styles}) == len(roles)
+    assert len({style.color for style in styles}) == len(roles)
     assert styles[:3] == [role_style(role, roles[:3]) for role in roles[:3]], "no style changes"
     assert role_style("waiting") != role_style("manager"), "which may appear later"
 
@@ -104,5 +104,5 @@ def test_roles_that_appear_together_look_different() -> None:
     """The roles of one cluster each, as the labs show them."""
     for line in ROLES_TOGETHER.splitlines():
         styles = [role_style(role) for role in line.split()]
-        assert len({style.colour for style in styles}) == len(styles), line
+        assert len({style.color for style in styles}) == len(styles), line
         assert len({style[2:4] for style in styles}) == len(styles), line

@@ -234,7 +234,7 @@ def test_an_engine_error_is_forwarded_to_the_view(
     ]
     fake.answer = False
     feed.command({"do": "kill", "node": "n1"})
-    assert recorder.of("said")[0]["text"] == "kill n1: nothing changed"
+    assert recorder.of("notice")[0]["text"] == "kill n1: nothing changed"
     assert [fault.kind for fault in fake.applied] == ["heal", "heal", "kill", "kill"]
 
 
@@ -281,7 +281,7 @@ def test_a_restart_is_shown_at_once_and_delays_only_its_own_node(
     wait_until(lambda: any(m["starting"] == ["n1"] for m in recorder.of("records")))
     assert not feed.command({"do": "restart", "node": "n1"})
     feed.command({"do": "pause", "node": "n1"})
-    assert [m["text"] for m in recorder.of("said")][-2:] == [
+    assert [m["text"] for m in recorder.of("notice")][-2:] == [
         "n1 is already starting",
         "n1 is starting, and 'pause n1' will follow",
     ]
@@ -299,7 +299,7 @@ def test_undo_during_a_restart_undoes_that_restart(recorder: MessageRecorder) ->
     for action in ("kill", "restart", "undo"):
         feed.command({"do": action, "node": "n1"})
     cluster.go_on.set()
-    wait_until(lambda: any(m["text"] == "restart n1 was undone" for m in recorder.of("said")))
+    wait_until(lambda: any(m["text"] == "restart n1 was undone" for m in recorder.of("notice")))
     assert cluster.applied == [Kill("n1"), Restart("n1"), Kill("n1")]
 
 

@@ -131,7 +131,7 @@ def test_only_the_current_arrows_are_drawn_and_roles_look_different(show_page):
     roles = ["waiting", "inside"]
     for name, role in zip("ab", roles, strict=True):
         body = screen.node(name).locator(".cl-body").evaluate("body => body.outerHTML")
-        assert role_style(role, roles).colour in body
+        assert role_style(role, roles).color in body
 
 
 @pytest.mark.browser

@@ -63,7 +63,7 @@ class Watched:
 
     @property
     def reply(self):
-        return [one["text"] for one in self.outbox if one["type"] in ("said", "error")][-1]
+        return [one["text"] for one in self.outbox if one["type"] in ("notice", "error")][-1]
 
     def until(self, words, *, by_steps=False):
         """Play or step until a caption has these words, and return its first word."""

@@ -27,8 +27,8 @@ def test_progress_is_stored_beside_the_learners_labs_and_counted(file):
     progress.add_record("passed", "14/acceptor")
     assert len(file.read_text().splitlines()) == 4
     row = clusterlab.progress().rows["lab 14"]
-    assert row["guessed"].startswith("1 of ")
-    assert row["guessed right"] == "1 of 1"
+    assert row["predictions"].startswith("1 of ")
+    assert row["correct predictions"] == "1 of 1"
     assert row["exercises passed"] == f"1 of {len(exercises('14'))}"
 
 

@@ -324,7 +324,7 @@ class Room:
             is_node = content.get("node") in getattr(scene.run, "servers", ())
             text = f"{guest}: {action}" + (f" {content['node']}" if is_node else "")
             for other in self.present:  # not the screens, which show no names
-                _send(other, {"type": "said", "text": text})
+                _send(other, {"type": "notice", "text": text})
 
     def _refusal(self, guest: Guest, action: str, *, is_game: bool) -> str:
         """Return why a guest may not take an action, or "" if the guest may."""

@@ -19,7 +19,7 @@ from clusterlab.design.follow_ups.catalog import (
     late_reads,
     redeliveries,
 )
-from clusterlab.design.scoring.judge import Evidence
+from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.wrong_results import Finding, Request
 from clusterlab.interviews.challenges.challenge import (

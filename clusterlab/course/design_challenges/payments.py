@@ -12,7 +12,7 @@ from clusterlab.core.faults import Heal, Kill, Link
 from clusterlab.core.node import Message
 from clusterlab.design import AppServers, Database, Design, Log, Spike, Users, Workers
 from clusterlab.design.follow_ups.catalog import START_MS, FollowUp, failed_calls, with_users
-from clusterlab.design.scoring.judge import Evidence
+from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.wrong_results import Finding
 from clusterlab.interviews.challenges.challenge import (
     DesignChallenge,

@@ -8,7 +8,7 @@ from clusterlab.core.faults import Kill
 from clusterlab.core.node import Message
 from clusterlab.design import Database, Design, Spike, Users
 from clusterlab.design.follow_ups.catalog import FollowUp, failed_calls
-from clusterlab.design.scoring.judge import Evidence
+from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.keys import seconds
 from clusterlab.design.scoring.wrong_results import Finding, Request
 from clusterlab.interviews.challenges.challenge import (

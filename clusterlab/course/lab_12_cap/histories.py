@@ -57,7 +57,7 @@ NOTES = {
 
 def strongest(history: History) -> str:
     """Return the strongest consistency model that a history satisfies."""
-    return next((level for level, judge in CHECKERS.items() if judge(history)), LEVELS[-1])
+    return next((level for level, check in CHECKERS.items() if check(history)), LEVELS[-1])
 
 
 def _check_label(history: History, level: str) -> tuple[str, Verdict] | None:

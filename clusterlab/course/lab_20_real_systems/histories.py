@@ -26,11 +26,11 @@ def _lost_write(history: History) -> str:
 
 
 def _session_checker(guarantee: str) -> Callable[[History], str]:
-    def judge(history: History) -> str:
+    def check(history: History) -> str:
         verdict = check_sessions(history, [guarantee])
         return "" if verdict.ok else verdict.explain().partition(": ")[2].rstrip(".")
 
-    return judge
+    return check
 
 
 def _stale_read(history: History) -> str:
@@ -71,7 +71,7 @@ F: ann x=old 0-20, bob x=new 120-140, ann x is old 240-260, bob x is old 270-290
 
 def worst_violation(history: History) -> str:
     """Return the most serious violation in a history, or `nothing` if every guarantee holds."""
-    return next((word for word, judge in CHECKERS.items() if judge(history)), NOTHING)
+    return next((word for word, check in CHECKERS.items() if check(history)), NOTHING)
 
 
 def _check_label(history: History, word: str) -> tuple[str, Verdict] | None:

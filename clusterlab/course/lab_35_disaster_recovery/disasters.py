@@ -22,8 +22,8 @@ from clusterlab.design.follow_ups.catalog import FollowUp
 from clusterlab.design.follow_ups.review import EVENTS_MAX, Review
 from clusterlab.design.regions import region_of
 from clusterlab.design.scoring.blueprint import names_in
+from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.details import details_of
-from clusterlab.design.scoring.judge import Evidence
 from clusterlab.design.scoring.keys import is_acknowledged
 from clusterlab.design.scoring.run import run_design
 from clusterlab.design.scoring.wrong_results import Finding, Request

@@ -29,8 +29,8 @@ from clusterlab.design.follow_ups.catalog import (
 )
 from clusterlab.design.follow_ups.scaling import excess_load, scaled_down
 from clusterlab.design.part import Part
+from clusterlab.design.scoring.checker import Audit, Evidence
 from clusterlab.design.scoring.details import describe_gaps, details_of
-from clusterlab.design.scoring.judge import Audit, Evidence
 from clusterlab.design.scoring.keys import is_acknowledged
 from clusterlab.design.scoring.outcomes import STEP_MS
 from clusterlab.design.scoring.own_rules import Rule, named_rules

@@ -1,4 +1,4 @@
-"""Runs a design, and judges how fast, how available and how correct it is.
+"""Runs a design, and checks how fast, how available and how correct it is.
 
 | Module | Contents |
 |---|---|
@@ -9,7 +9,7 @@
 | `pressure` | The worst second of each part, and queues that keep growing |
 | `outcomes` | Latency and availability, for each group of users and over time |
 | `own_rules` | The rules that a designer adds |
-| `judge` | Collects the evidence for the detectors in `histories` |
+| `checker` | Collects the evidence for the detectors in `histories` |
 | `keys` | Explains what they find for a single key |
 | `wrong_results` | One wrong result, with the requests that caused it |
 | `replays` | Cuts those requests out of a repetition of the run |

@@ -19,7 +19,7 @@ from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent, endpoints
 from clusterlab.design.database import Database
 from clusterlab.design.scoring.captions import Captions, value_label
-from clusterlab.design.scoring.judge import DUE_NOTE, cause_of_effect
+from clusterlab.design.scoring.checker import DUE_NOTE, cause_of_effect
 from clusterlab.design.scoring.simulation import DesignSimulation, Script
 from clusterlab.design.scoring.wrong_results import LOST_JOB, Finding
 from clusterlab.histories.duplicates import effect_of, origin_of

@@ -14,7 +14,7 @@ from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.design.scoring.blueprint import Blueprint
-from clusterlab.design.scoring.judge import Audit, Evidence, Judge
+from clusterlab.design.scoring.checker import Audit, Evidence, RunChecker
 from clusterlab.design.scoring.meters import Meters, PartLoad, Readings
 from clusterlab.design.scoring.outcomes import Outcomes
 from clusterlab.design.scoring.own_rules import CheckedRule, Rule, check_rule, named_rules
@@ -43,13 +43,13 @@ Schedule: TypeAlias = Sequence[tuple[float, Fault]]
 
 
 class Observer:
-    """Runs a design, and keeps its judge and its meters up to date."""
+    """Runs a design, and keeps its checker and its meters up to date."""
 
     def __init__(
         self, design: Blueprint, seed: int, *, record: bool = False, is_audited: bool = False
     ) -> None:
         self.sim = DesignSimulation(design, seed, record=record)
-        self.judge = Judge(self.sim, is_audited=is_audited)
+        self.checker = RunChecker(self.sim, is_audited=is_audited)
         self.meters = Meters()
 
     def read_meters(self) -> None:
@@ -69,13 +69,13 @@ class Observer:
     def counts(self, findings: Sequence[Finding] | None) -> dict[str, int | None]:
         """Count the stale reads so far, and the other wrong results among `findings`."""
         kinds = [finding.kind for finding in findings or ()]
-        has_writes = findings is not None and self.judge.can_judge_writes
+        has_writes = findings is not None and self.checker.can_check_writes
         counts = {
-            "stale_reads": len(self.judge.stale) if self.judge.can_judge_reads else None,
+            "stale_reads": len(self.checker.stale) if self.checker.can_check_reads else None,
             "lost_writes": kinds.count("lost write") if has_writes else None,
             "duplicated_effects": None if findings is None else kinds.count("duplicated effect"),
         }
-        gaps = self.judge.gaps
+        gaps = self.checker.gaps
         return {
             name: n or None if MEASURES[name].counts in gaps else n for name, n in counts.items()
         }
@@ -105,7 +105,7 @@ class _Run(Observer):
         while sim.now_ms < end_ms:
             reading_ms = (self._readings + 1) * READING_MS
             sim.run_to(min(end_ms, reading_ms))
-            self._add(self.judge.follow())
+            self._add(self.checker.follow())
             sim.forget_events()
             if sim.now_ms >= reading_ms:
                 self._readings += 1
@@ -142,34 +142,36 @@ class _Run(Observer):
 
     def finish(self, drain_ms: float, *, is_repaired: bool) -> list[Finding] | None:
         """Let the last requests end, repair the design, and return the writes that went wrong."""
-        sim, judge = self.sim, self.judge
+        sim, checker = self.sim, self.checker
         sim.stop_users()
         limit_ms = sim.now_ms + DRAIN_MS_MAX
-        while judge.open and sim.now_ms < limit_ms:
+        while checker.open and sim.now_ms < limit_ms:
             self.run_to(sim.now_ms + 100)
-        self._add([*judge.open.values()])
-        judge.judge_reads()
+        self._add([*checker.open.values()])
+        checker.check_reads()
         if is_repaired:
             sim.repair()
         self.run_to(sim.now_ms + SETTLE_MS)
         limit_ms = sim.now_ms + (drain_ms if is_repaired else 0)
-        while sim.now_ms < limit_ms and (any(self.meters.lag.values()) or not judge.has_primaries):
+        while sim.now_ms < limit_ms and (
+            any(self.meters.lag.values()) or not checker.has_primaries
+        ):
             self.run_to(sim.now_ms + 500)
-        if judge.unfinished_jobs():  # a worker may have committed a batch that it is still doing
+        if checker.unfinished_jobs():  # a worker may have committed a batch that it is still doing
             self.run_to(sim.now_ms + SETTLE_MS)
-        return judge.judge_writes()
+        return checker.check_writes()
 
     def check_rules(self, rules: Mapping[str, Rule]) -> tuple[CheckedRule, ...]:
         """Check the designer's rules, unless the data isn't final or nothing has happened."""
         history = History(sorted(self.history or (), key=lambda op: op.invoked_ms))
         obstacles = {
-            "a shard has no primary": not self.judge.has_primaries,
-            "some jobs are still queued": bool(self.judge.queued_jobs()),
+            "a shard has no primary": not self.checker.has_primaries,
+            "some jobs are still queued": bool(self.checker.queued_jobs()),
             "no request succeeded": not history.ok(),
         }
         if why := next((text for text, applies in obstacles.items() if applies), ""):
             return tuple(CheckedRule(name, None, f"not checked, because {why}") for name in rules)
-        data = self.judge.contents()
+        data = self.checker.contents()
         return tuple(check_rule(name, rule, data, history) for name, rule in rules.items())
 
 
@@ -192,7 +194,7 @@ def run_design(
 
     A run with a limit on its events is one of many. It prints no progress, waits for
     its jobs only if something depends on them, and raises OutOfEvents at the limit. Unless
-    the design `is_repaired`, its crashed machines stay down while the results are judged.
+    the design `is_repaired`, its crashed machines stay down while the results are checked.
     """
     _check_arguments(design, seconds, warm_up_seconds, requirements)
     end_ms, warm_up_ms = seconds * 1000, warm_up_seconds * 1000
@@ -206,14 +208,14 @@ def run_design(
     _check_first_link([fault for _, fault in schedule])
     with no_garbage_collection():
         pressure = run.measure(schedule, warm_up_ms, end_ms)
-        is_stalled = end_ms - run.judge.last_effect_ms > STALLED_MS
-        overdue = run.judge.unfinished_jobs(before_ms=end_ms - STALLED_MS) if is_stalled else []
+        is_stalled = end_ms - run.checker.last_effect_ms > STALLED_MS
+        overdue = run.checker.unfinished_jobs(before_ms=end_ms - STALLED_MS) if is_stalled else []
         is_hurried = events_max < math.inf and not (audit or named)
         findings = run.finish(SETTLE_MS if is_hurried else DRAIN_MS_MAX, is_repaired=is_repaired)
     if on_evidence:
-        on_evidence(run.judge.evidence())
-    invalid = [*audit(run.judge.evidence())] if audit else []
-    wrong = [*run.judge.stale, *(findings or ()), *invalid]
+        on_evidence(run.checker.evidence())
+    invalid = [*audit(run.checker.evidence())] if audit else []
+    wrong = [*run.checker.stale, *(findings or ()), *invalid]
     wrong.sort(key=lambda finding: KINDS.index(finding.kind))
     lost = {finding.requests[-1].origin for finding in wrong if finding.kind == "lost write"}
     counts: dict[str, Any] = run.counts(findings)
@@ -231,7 +233,7 @@ def run_design(
         wrong_results=tuple(map(run.wrong_result, wrong)),
         script=run.sim.script,
         errors=outcomes.errors,
-        gaps=run.judge.gaps,
+        gaps=run.checker.gaps,
         warm_up_seconds=warm_up_seconds,
         loads=run.loads(pressure.total),
         peaks=pressure.peaks,
@@ -245,8 +247,8 @@ def run_design(
         refused=outcomes.refused,
         rules=run.check_rules(named) if named else (),
         stalled_jobs=sum(origin not in lost for _, origin in overdue),
-        unfinished_jobs=sum(origin not in lost for _, origin in run.judge.queued_jobs()),
-        abandoned_jobs=len(run.judge.abandoned),
+        unfinished_jobs=sum(origin not in lost for _, origin in run.checker.queued_jobs()),
+        abandoned_jobs=len(run.checker.abandoned),
         event_count=run.sim.scheduled_events,
         **counts,
     )

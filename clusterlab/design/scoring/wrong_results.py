@@ -36,7 +36,7 @@ class Request(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """What the judge knows about a wrong result."""
+    """What the checker knows about a wrong result."""
 
     kind: Kind
     explanation: str

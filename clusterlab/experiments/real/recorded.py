@@ -88,8 +88,8 @@ def load_recording(name: str, introduce: Say, say: Say) -> Outcome:
             f"{advice}. Then unset CLUSTERLAB_ENGINE."
         )
     recording = json.loads(gzip.decompress(file.read_bytes()))
-    introduce(recording["of"])
-    for line in recording["said"]:
+    introduce(recording["software"])
+    for line in recording["progress"]:
         say(line)
     recording["outcome"]["checks"] = [Check(*check) for check in recording["outcome"]["checks"]]
     return Outcome(trace=Trace.parse(recording["trace"], name=str(file)), **recording["outcome"])
@@ -100,8 +100,8 @@ def save_recording(name: str, outcome: Outcome, progress_lines: list[str]) -> Pa
     system = name.partition("-")[0]
     software = f"{SYSTEMS.get(system, system)} {_version(name, system)}"
     recording: dict[str, Any] = {
-        "of": f"{software} ({datetime.now(UTC):%B %Y})",
-        "said": progress_lines,
+        "software": f"{software} ({datetime.now(UTC):%B %Y})",
+        "progress": progress_lines,
         "outcome": {
             "experiment": outcome.experiment,
             "engine": "recorded",

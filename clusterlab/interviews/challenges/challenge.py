@@ -15,7 +15,7 @@ from clusterlab.design.design import with_parts
 from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.catalog import FollowUp, with_users
 from clusterlab.design.follow_ups.review import Review, Steps, Terms, with_progress_line
-from clusterlab.design.scoring.judge import Evidence
+from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.rows import rows_of
 from clusterlab.design.scoring.run import run_design
 from clusterlab.design.scoring.wrong_results import Finding, Request

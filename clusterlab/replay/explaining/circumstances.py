@@ -167,7 +167,7 @@ def missing(history: StepHistory, node: NodeId, since: int, seq: int) -> Iterato
 
 
 def timers_of(history: StepHistory, node: NodeId, seq: int) -> list[AnyEvent]:
-    """Return the latest event that set, cancelled or fired each timer since a node's restart."""
+    """Return the latest event that set, canceled or fired each timer since a node's restart."""
     restart = history.restart(node, seq)
     own = (e for e in history.between(restart.seq if restart else -1, seq) if e.node == node)
     return list({repr(e.data.get("timer")): e for e in [*own][::-1] if "timer" in e.data}.values())

@@ -211,7 +211,7 @@ class Wait:
         return [lead, *self._report(fates), *code, *stopped]
 
     def _timers(self, node: NodeId, since: int, goal: Goal) -> Iterator[Cause]:
-        """Yield the timers that would end a wait: pending ones, and those cancelled during it."""
+        """Yield the timers that would end a wait: pending ones, and those canceled during it."""
         history, state = self.history, self.history.node_at(node, self.seq)
         for event in circumstances.timers_of(history, node, self.seq):
             if event.kind == "set_timer" or (event.kind == "cancel_timer" and event.seq > since):
@@ -220,7 +220,7 @@ class Wait:
                 sends = sends_of(probe) if probe.node.frozen_key() == state.frozen_key() else []
                 asked = (cause("on its way", src=node, nodes=[s.dst], message=s.msg) for s in sends)
                 if goal(probe) or forcing.rehearse(history, self.seq, asked, goal):
-                    kind = "timer pending" if event.kind == "set_timer" else "timer cancelled"
+                    kind = "timer pending" if event.kind == "set_timer" else "timer canceled"
                     why = trigger(self.trace[event.cause or 0])
                     yield cause(kind, event, node=node, timer=timer, why=why)
 

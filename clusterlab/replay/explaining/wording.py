@@ -44,7 +44,7 @@ CLAUSES = {
     "wiped": "{node} restarted with an empty disk",
     "timer set": "the timer was last set when {why:named}",
     "timer pending": "{node}'s timer {timer} hasn't fired yet{why:, and was last set when %}",
-    "timer cancelled": "{node} cancelled the timer {timer} that it needed, when {why}",
+    "timer canceled": "{node} canceled the timer {timer} that it needed, when {why}",
     "delayed": "{node} was paused, which delayed its timer by {ms:,.0f} ms",
     "silence": "{node} heard nothing from {peer} {ms:wait}",
     # Faults and messages

@@ -84,7 +84,7 @@ def roles(trace: Trace) -> Chart:
             legendgroup=escape_text(span.role),
             showlegend=span.role not in shown,
             marker={
-                "color": DOWN if dead else styles[span.role].colour,
+                "color": DOWN if dead else styles[span.role].color,
                 "pattern": {"shape": "x" if dead else ""},
                 "line": {"color": "white", "width": 1},
             },
@@ -194,7 +194,7 @@ def _role_counts(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     figure = figure_of("Roles", f"at the end of the run: {final}", "Nodes", trace)
     styles = _role_styles(spans)
     for role, row in counts.items():
-        color = DOWN if role == DEAD else styles[role].colour
+        color = DOWN if role == DEAD else styles[role].color
         figure.add_scatter(
             x=[seconds(at_ms) for at_ms in (*moments, end_ms)],
             y=[*row, row[-1]],

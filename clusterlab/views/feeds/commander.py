@@ -109,7 +109,7 @@ class Commander:
         about = f"{action} {content['node']}" if "node" in content else action
 
         def notify(text: str) -> bool:
-            reply({"type": "said", "text": text})
+            reply({"type": "notice", "text": text})
             return False
 
         def reporting(work: Callable[[], bool]) -> bool:

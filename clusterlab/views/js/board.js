@@ -186,8 +186,8 @@ export class Board {
 }
 
 function shadeOf(epoch) {
-  const { colour, ink } = PALETTE.cells[(Math.ceil(epoch) - 1) % PALETTE.cells.length];
-  return `--cl-epoch: ${colour}; --cl-on-epoch: ${ink}`;
+  const { color, ink } = PALETTE.cells[(Math.ceil(epoch) - 1) % PALETTE.cells.length];
+  return `--cl-epoch: ${color}; --cl-on-epoch: ${ink}`;
 }
 
 function nextName(names) {

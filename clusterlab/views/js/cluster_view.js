@@ -128,7 +128,7 @@ export class ClusterView {
     else if (content.type === "present") this.toPresent();
     else if (content.type === "error") this.status.error(content.text);
     else if (content.type === "stopped") this.stop();
-    else if (content.type === "said") this.status.announce("kernel", content.text);
+    else if (content.type === "notice") this.status.announce("kernel", content.text);
   }
 
   begin(past) {

@@ -120,24 +120,24 @@ export const leads = (role) => PALETTE.leads.includes(role);
 // The color and shape of a role, as in `role_style` in palette.py. `roles` has the run's roles in order of appearance.
 export function roleStyle(role, roles = []) {
   if (role === null) return PALETTE.noRole;
-  const first = roles.slice(0, PALETTE.colours.length);
+  const first = roles.slice(0, PALETTE.colors.length);
   const taken = new Set();
   for (const earlier of first.slice(0, Math.max(0, first.indexOf(role))))
-    taken.add(styleAvoiding(earlier, taken).colour);
+    taken.add(styleAvoiding(earlier, taken).color);
   return styleAvoiding(role, taken);
 }
 
 function styleAvoiding(role, taken) {
-  const { roles, otherRoles, reserved, colours: colors } = PALETTE;
+  const { roles, otherRoles, reserved, colors } = PALETTE;
   if (Object.hasOwn(roles, role)) return roles[role];
   let number = hashOf(role) % otherRoles.length;
-  while (reserved.includes(number) || taken.has(otherRoles[number].colour))
+  while (reserved.includes(number) || taken.has(otherRoles[number].color))
     number = (number + colors.length + 1) % otherRoles.length;
   return otherRoles[number];
 }
 
 // The color of a message type in the game's levels.
-export const messageStyle = (type) => ({ colour: PALETTE.colours[hashOf(type) % PALETTE.colours.length] });
+export const messageStyle = (type) => ({ color: PALETTE.colors[hashOf(type) % PALETTE.colors.length] });
 
 // Fill and then stroke a path. Without a path, use the context's current one.
 export function drawPath(c, path, { fill, line, width = 1, dash = [], alpha = 1, cap = "butt" }) {

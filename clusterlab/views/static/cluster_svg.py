@@ -291,7 +291,7 @@ def _server(state: State, node: NodeState, layout: Layout) -> str:
     else:
         body = radius * style.scale
         opacity = 0.45 if node.paused else None
-        parts.append(_body(style.sides, style.turn, body, style.colour, opacity))
+        parts.append(_body(style.sides, style.turn, body, style.color, opacity))
     if node.role in LEADER_ROLES:
         crown = {"fill": "#e69f00", "stroke": INK, "stroke_width": 1.5, "stroke_linejoin": "round"}
         parts.append(element("path", d=ICONS["crown"], transform=_at((0, -radius - 13)), **crown))

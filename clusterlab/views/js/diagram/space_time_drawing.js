@@ -100,7 +100,7 @@ export class SpaceTimeDrawing {
   }
 
   drawSpan(c, theme, { health, role }, from, to, at, thick, { node }, roles) {
-    const line = node.client ? theme.line : forBackground(roleStyle(role, roles).colour, theme);
+    const line = node.client ? theme.line : forBackground(roleStyle(role, roles).color, theme);
     const width = node.client ? 1.5 : leads(role) ? thick * 1.7 : thick;
     if (health === "dead") strokeLine(c, { line: theme.muted, alpha: 0.5, dash: [2, 5] }, [from, at], [to, at]);
     else strokeLine(c, { line, width, dash: health === "paused" ? [2, 3] : [] }, [from, at], [to, at]);

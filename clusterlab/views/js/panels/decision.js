@@ -51,7 +51,7 @@ export class DecisionTable {
 }
 
 function rowOf({ round, value, shade, cells, count, chosen }, { need }) {
-  const { colour, ink } = cellStyle(shade, value ?? "");
+  const { color, ink } = cellStyle(shade, value ?? "");
   const result = chosen ? "✓ chosen" : need === null ? count : `${count}, needs ${need}`;
   const cell = (state) => {
     const text = state && (PALETTE.decision.cells[state] ?? value);
@@ -63,7 +63,7 @@ function rowOf({ round, value, shade, cells, count, chosen }, { need }) {
   };
   return html(
     "tr",
-    { "data-chosen": String(chosen), style: `--cl-shade: ${colour}; --cl-shade-ink: ${ink}` },
+    { "data-chosen": String(chosen), style: `--cl-shade: ${color}; --cl-shade-ink: ${ink}` },
     html("th", { scope: "row", text: round }),
     ...cells.map(cell),
     html("td", { class: "cl-decisionresult", text: String(result) }),

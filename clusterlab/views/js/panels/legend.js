@@ -59,7 +59,7 @@ export class Legend {
         .map(([, d, style, words]) => item(svg("path", { class: style, d }), words(history)));
     this.nodes.replaceChildren(
       ...roles.map((role) =>
-        item(svg("path", { d: bodyPath(roleStyle(role, roles), 6), fill: roleStyle(role, roles).colour }), role),
+        item(svg("path", { d: bodyPath(roleStyle(role, roles), 6), fill: roleStyle(role, roles).color }), role),
       ),
       ...(isPlain ? [] : signs("nodes")),
     );

@@ -30,7 +30,7 @@ export class OwnCodeRow {
   }
 
   method(name) {
-    const method = { name, decisions: [], count: 0, told: 0, litAt: -Infinity };
+    const method = { name, decisions: [], count: 0, shown: 0, litAt: -Infinity };
     const onclick = () => {
       const seq = method.decisions[method.count - 1]?.seq;
       if (seq === undefined) this.view.status.write(`Your ${name} hasn't had to decide anything yet.`, false);
@@ -57,9 +57,9 @@ export class OwnCodeRow {
     const lastOf = ({ decisions, count }) =>
       decisions[count - 1] ?? { seq: -1, text: "Your code hasn't decided anything yet." };
     const [speaker] = isAdvancing
-      ? methods.filter(({ count, told }) => count > told).sort((a, b) => a.count - b.count)
+      ? methods.filter(({ count, shown }) => count > shown).sort((a, b) => a.count - b.count)
       : methods.toSorted((a, b) => lastOf(b).seq - lastOf(a).seq);
-    for (const method of methods) method.told = method.count;
+    for (const method of methods) method.shown = method.count;
     if (!speaker) return;
     putText(this.latest, lastOf(speaker).text);
     this.writtenAt = at;

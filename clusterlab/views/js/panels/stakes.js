@@ -54,8 +54,8 @@ function harmedTile(thing, { owners, lost }) {
 }
 
 function chip(tag, text) {
-  const { colour, ink } = cellStyle(undefined, text);
-  return html(tag, { class: "cl-owner", style: `background: ${colour}; color: ${ink}`, text });
+  const { color, ink } = cellStyle(undefined, text);
+  return html(tag, { class: "cl-owner", style: `background: ${color}; color: ${ink}`, text });
 }
 
 const tile = (state, text, ...owners) =>

@@ -298,7 +298,7 @@ export class StatePanel {
               .slice(0, 2)
               .map(([, reached], at) => (index <= reached ? at + 1 : ""))
               .join("") || null,
-          style: style && `background:${style.colour};color:${style.ink}`,
+          style: style && `background:${style.color};color:${style.ink}`,
         },
         number === null ? "" : String(number),
         changed ? html("i", { class: "cl-new" }, "●") : null,

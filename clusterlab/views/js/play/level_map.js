@@ -25,7 +25,7 @@ export function levelMap({ chapters, levels, explainers, progress }) {
   const chapterSection = ({ title, levels: own }, i) =>
     html(
       "section",
-      { style: `--shade: ${PALETTE.cells[i % PALETTE.cells.length].colour}` },
+      { style: `--shade: ${PALETTE.cells[i % PALETTE.cells.length].color}` },
       html("h2", { text: title }),
       ...own.map(tile),
       html(

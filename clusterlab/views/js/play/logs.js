@@ -6,7 +6,7 @@ import { cellStyle } from "../topology/shapes.js";
 const COLUMNS = { least: 3, most: 4 };
 
 function shadeOf({ shade, text }) {
-  const { colour: color, ink } = cellStyle(shade ? shade - 1 : 0, text);
+  const { color, ink } = cellStyle(shade ? shade - 1 : 0, text);
   return `--shade: ${color}; --shade-ink: ${ink}`;
 }
 
@@ -59,7 +59,7 @@ export class Logs {
           scope: "row",
           text: node.label,
           "data-leads": String(leads(node.role) && !node.down),
-          style: `--role: ${roleStyle(node.role).colour}`,
+          style: `--role: ${roleStyle(node.role).color}`,
         }),
         ...indexes.map((i) => entryCell(node.log, i)),
       ),

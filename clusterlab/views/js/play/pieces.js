@@ -6,7 +6,7 @@ import { MoveButtons } from "./moves.js";
 import { tie } from "./text.js";
 
 const CROSSED_EYES = "M-19 -11l11 11m0 -11l-11 11M8 -11l11 11m0 -11l-11 11";
-const CLIENT_STYLES = ["#b39ddb", "#45c29b", "#f2a7c8"].map((color) => ({ colour: color, ink: "#14181d" }));
+const CLIENT_STYLES = ["#b39ddb", "#45c29b", "#f2a7c8"].map((color) => ({ color, ink: "#14181d" }));
 const MASK = "M-27 -14Q0 -9 27 -14Q30 6 13 5Q0 -2 -13 5Q-30 6 -27 -14";
 
 class Piece {
@@ -72,7 +72,7 @@ export class NodePiece extends Piece {
     const style = this.isClient ? CLIENT_STYLES.at(this.clientNumber % CLIENT_STYLES.length) : roleStyle(node.role);
     if (this.isClient) put(this.body, "d", "M-24 -13a24 24 0 1 0 48 0a24 24 0 1 0 -48 0");
     else put(this.body, "d", bodyPath(node.down ? PALETTE.noRole : style, style.sides && !node.down ? 41 : 38));
-    this.element.style.setProperty("--role", style.colour);
+    this.element.style.setProperty("--role", style.color);
     this.element.style.setProperty("--role-ink", style.ink);
     putAll(this.element, {
       "data-down": node.down,
@@ -121,7 +121,7 @@ export class Envelope extends Piece {
       this.buttons.element,
     );
     this.element.dataset.message = id;
-    this.color = isDraft ? "var(--cl-bad)" : messageStyle(type).colour;
+    this.color = isDraft ? "var(--cl-bad)" : messageStyle(type).color;
     this.element.style.setProperty("--type", this.color);
   }
 

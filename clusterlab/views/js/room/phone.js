@@ -90,7 +90,7 @@ export class Phone {
     }
     // The view shows errors too, but so far down that they would be off screen on a phone.
     if (content.type === "error") putText(this.status, content.text);
-    else if (content.type === "said" && content.text.startsWith(`${this.state.guest}: `)) this.draw();
+    else if (content.type === "notice" && content.text.startsWith(`${this.state.guest}: `)) this.draw();
     this.cluster.receive(content);
   }
 

@@ -92,7 +92,7 @@ export class MessageLayer {
       if (isCrowded) c.fillRect(x - 3, y - 3, 6, 6);
       else if (recedes && !isHeld(m) && !m.copy) addDot(pale, x, y, isStill ? 0 : QUIET_SIZE);
       else {
-        const color = typeof m.tag[1] === "string" && m.tag[1] ? this.stage.valueStyle(m.tag[1]).colour : theme.muted;
+        const color = typeof m.tag[1] === "string" && m.tag[1] ? this.stage.valueStyle(m.tag[1]).color : theme.muted;
         if (!byColor.has(color)) byColor.set(color, path());
         if (m.copy) addDot(hollow, x + 4, y - 4, MESSAGE_SIZE);
         addDot(m.end && m.end !== "deliver" ? hollow : byColor.get(color), x, y, MESSAGE_SIZE);

@@ -454,7 +454,7 @@ function heading(key, { role, dead }, text, left, y, roles) {
   const style = roleStyle(role, roles);
   const d = dead ? "M-4 -4 L4 4 M4 -4 L-4 4" : leads(role) ? SMALL_CROWN : bodyPath(style, 5.5);
   return [
-    { key: `role ${key}`, kind: dead ? "lane" : "role", x: left + 8, y, d, color: style.colour },
+    { key: `role ${key}`, kind: dead ? "lane" : "role", x: left + 8, y, d, color: style.color },
     { ...textShape(`name ${key}`, text, left + 19, y + 4, "name"), faded: dead },
   ];
 }

@@ -146,7 +146,7 @@ export class Nodes {
     );
     this.drawMarks(node, parts, radius);
     this.drawQueue(data.has(node.name, "queue") && radius >= MIN_NAMED_RADIUS ? { waiting: 0 } : node, parts, radius);
-    const color = node.paused ? `color-mix(in srgb, ${style.colour} 45%, var(--cl-ground))` : style.colour;
+    const color = node.paused ? `color-mix(in srgb, ${style.color} 45%, var(--cl-ground))` : style.color;
     const edge = style.sides ? radius * 0.2 : 0;
     put(parts.body, "style", plain ? "" : `fill: ${color}; stroke: ${color}; stroke-width: ${edge}`);
     const ink = plain || node.paused ? "" : style.ink;

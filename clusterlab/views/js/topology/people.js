@@ -19,7 +19,7 @@ export class Person {
     this.figure = svg("g", {}, svg("path", { class: "cl-figure", d: FIGURE }), ...eyes, this.mouth);
     this.name = svg("text", { class: "cl-personname", text: name });
     this.bubble = svg("g", { class: "cl-bubble" });
-    const style = `--cl-shade: ${cellStyle(0, name).colour}`;
+    const style = `--cl-shade: ${cellStyle(0, name).color}`;
     this.element = parent.appendChild(svg("g", { class: "cl-person", style }, this.figure, this.name, this.bubble));
   }
 

@@ -27,7 +27,7 @@ export const differsShape = (x, y) => ({
 
 // The mark of the client with this number, as {d, color}. It appears on the client and on the entries that it wrote.
 export function writerMark(number) {
-  const { colour: color, corners } = PALETTE.writers[number % PALETTE.writers.length];
+  const { color, corners } = PALETTE.writers[number % PALETTE.writers.length];
   const points = corners.map(([x, y]) => `${3.2 * x} ${3.2 * y}`);
   return { d: points.length ? `M${points.join(" L")} Z` : "M-3.2 0 a3.2 3.2 0 1 0 6.4 0 a3.2 3.2 0 1 0 -6.4 0", color };
 }

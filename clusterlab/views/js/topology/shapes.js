@@ -60,7 +60,7 @@ function fillShape(element, { kind, w, h, d, shade, value, color, tab, filled, t
   if (node !== undefined) element.setAttribute("data-of", node);
   if (shade !== undefined) {
     const style = cellStyle(shade, value ?? "");
-    element.style.setProperty("--cl-shade", style.colour);
+    element.style.setProperty("--cl-shade", style.color);
     element.style.setProperty("--cl-shade-ink", style.ink);
     element.classList.toggle("cl-light-ink", /^#f{3,6}$/i.test(style.ink));
   } else if (color) element.style.setProperty("--cl-shade", color);

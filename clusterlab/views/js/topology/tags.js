@@ -268,7 +268,7 @@ const looksOf = ({ seq, isFlying, loss, isPending }, style) => ({
   "data-seq": seq,
   "data-flying": String(isFlying),
   "data-state": loss ? "lost" : isPending ? "pending" : "sent",
-  style: style && `--cl-shade: ${style.colour}; --cl-shade-ink: ${style.ink}`,
+  style: style && `--cl-shade: ${style.color}; --cl-shade-ink: ${style.ink}`,
 });
 
 function drawArrow({ m, route, style }) {

@@ -7,7 +7,7 @@ The detectors are in `histories`. This module collects three kinds of evidence f
 - Nodes report their side effects in notes. A job is lost if an acknowledged request has a note
   "effect due", but the effect has neither happened nor is among any part's `waiting_jobs`.
 
-A handler can make this evidence meaningless. `Judge.gaps` then says what couldn't be checked.
+A handler can make this evidence meaningless. `RunChecker.gaps` then says what couldn't be checked.
 
 Stale reads are checked for the keys that users write only with `Put` and `CompareAndSet`, only with
 `Increment`, or only with `Append`.
@@ -84,13 +84,13 @@ Audit: TypeAlias = Callable[[Evidence], Iterable[Finding]]
 """Checks the rules of one application, such as that no seat is sold twice."""
 
 
-class Judge:
-    """Keeps the writes of a run, and each read until it has been judged."""
+class RunChecker:
+    """Keeps the writes of a run, and each read until it has been checked."""
 
     def __init__(self, sim: DesignSimulation, *, is_audited: bool = False) -> None:
         self._sim = sim
         self._is_audited = is_audited
-        """Whether an `Audit` judges what the handler does, with knowledge of what it means."""
+        """Whether an `Audit` checks what the handler does, with knowledge of what it means."""
         self.gaps: dict[Kind, str] = {}
         """The kinds of wrong results that may have gone unnoticed, each with the reason."""
         self._seen: dict[tuple[Origin | None, str], set[Hashable]] = {}
@@ -169,7 +169,7 @@ class Judge:
             if query.key in self._writes:
                 self._reads[query.key].append(request)
             elif operation.value:
-                self._cannot_judge(request)
+                self._cannot_check(request)
         has_effects = origin in self._with_jobs or origin in self._committed
         if origin not in self._key_of and (has_effects or operation.outcome == "info"):
             self._readers[origin] = request
@@ -207,15 +207,15 @@ class Judge:
                 self._highest[change.key] = max(change.value, self._highest.get(change.key, 0))
         self._cursors[name] = changes, len(changes)
 
-    # --- Judging ---
+    # --- Checking ---
 
     @property
-    def can_judge_reads(self) -> bool:
+    def can_check_reads(self) -> bool:
         """Whether the design stores anything that a read could return."""
         return self._has_read_data or bool(self._databases())
 
     @property
-    def can_judge_writes(self) -> bool:
+    def can_check_writes(self) -> bool:
         """Whether the design has a place from which a write could be lost."""
         return bool(self._with_jobs or self._databases())
 
@@ -224,10 +224,10 @@ class Judge:
         """Whether every shard of every database has a primary."""
         return all(None not in part.primaries(self._sim) for part in self._databases())
 
-    def judge_reads(self) -> None:
+    def check_reads(self) -> None:
         """Add the stale reads among those that have returned since the last call to `stale`."""
         found: list[Finding] = []
-        for key, reads in self._reads.items() if self.can_judge_reads else ():
+        for key, reads in self._reads.items() if self.can_check_reads else ():
             writes = self._keys[key]
             for read in reads:
                 value = read.operation.value
@@ -237,7 +237,7 @@ class Judge:
                     )
                     found.append(stale_read(read, self._writes[key][missed.invoke_seq], since_ms))
                 if "stale read" not in self.gaps and not self._explains(key, value):
-                    self._cannot_judge(read)
+                    self._cannot_check(read)
         self.stale += sorted(found, key=lambda finding: finding.until_ms)
         self._reads.clear()
 
@@ -246,14 +246,14 @@ class Judge:
         is_total = isinstance(self._keys[key], CounterWrites) and type(value) in (int, float)
         return self._keys[key].explains(value) or (is_total and value <= self._highest.get(key, 0))
 
-    def _cannot_judge(self, read: Request) -> None:
+    def _cannot_check(self, read: Request) -> None:
         self.gaps.setdefault(
             "stale read",
             f"{format_call(read.operation.call)} returned {shown(read.operation.value)}, which "
             "can't be traced to the users' writes to that key",
         )
 
-    def judge_writes(self) -> list[Finding] | None:
+    def check_writes(self) -> list[Finding] | None:
         """Return the writes that are lost or duplicated now, or None if a shard has no primary."""
         for kind in WRITE_KINDS:
             self.gaps.pop(kind, None)
@@ -275,11 +275,11 @@ class Judge:
             *(f for f in self._lost_jobs() if _origin(f) not in lost_requests),
             *self._repeated_effects(),
         ]
-        found += [*self._judge_workers(primaries, found)]
+        found += [*self._check_workers(primaries, found)]
         if primaries and not self._is_audited:
             self.gaps |= self._sim.job_writes.gaps()
             understood = {key for key, value in values.items() if self._explains(key, value)}
-            found += self._judge_handlers(primaries, understood, found)
+            found += self._check_handlers(primaries, understood, found)
         found.sort(key=lambda finding: finding.requests[-1].operation.invoked_ms)
         # A lost job that probably had nothing to write is a poor example, so it comes last.
         names = self._sim.job_writes.without_writes(self._done) if found else ()
@@ -350,7 +350,7 @@ class Judge:
                 )
                 yield from [_duplicate(request, REPEATED_WRITE, text, self._sim.now_ms)] * extra
 
-    def _judge_workers(
+    def _check_workers(
         self, primaries: list[DatabaseServer], found: list[Finding]
     ) -> Iterator[Finding]:
         """Yield the jobs whose writes were repeated or lost, unless they have been counted."""
@@ -368,7 +368,7 @@ class Judge:
                 consequence = f"its job's {format_call(write)} is gone from the database"
                 yield lost_write(self._request(origin), now_ms, NOT_REPLICATED, consequence)
 
-    def _judge_handlers(
+    def _check_handlers(
         self, primaries: list[DatabaseServer], understood: set[Hashable], found: list[Finding]
     ) -> Iterable[Finding]:
         """Return the lost updates that no final value reveals, and record the gaps that remain."""
