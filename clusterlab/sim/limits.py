@@ -8,7 +8,7 @@ import os
 
 from clusterlab.core.errors import ScenarioError
 
-NODES_MAX = 500
+NODES_MAX = 1_000
 NODES_VARIABLE = "CLUSTERLAB_NODES_MAX"
 EVENTS_MAX = 3_000_000
 """How many events a simulation may keep in memory, whether they are recorded or still pending."""

@@ -70,11 +70,11 @@ def test_events_that_are_not_kept_do_not_count():
 
 
 def test_too_many_nodes_are_refused_unless_the_limit_is_raised(monkeypatch):
-    nodes = [Node(f"n{number}") for number in range(501)]
-    with pytest.raises(ScenarioError, match="at most 500 nodes"):
+    nodes = [Node(f"n{number}") for number in range(1_001)]
+    with pytest.raises(ScenarioError, match="at most 1,000 nodes"):
         Cluster(nodes, engine="sim")
-    monkeypatch.setenv(limits.NODES_VARIABLE, "501")
-    assert len(Cluster(nodes, engine="sim").servers) == 501
+    monkeypatch.setenv(limits.NODES_VARIABLE, "1001")
+    assert len(Cluster(nodes, engine="sim").servers) == 1_001
 
 
 def test_the_fuzzer_refuses_too_many_servers_before_it_plans_faults(capsys):
