@@ -18,6 +18,8 @@ from collections.abc import Hashable, Iterator
 from types import FrameType
 from typing import NamedTuple
 
+import tomlkit
+
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.properties import always
@@ -146,13 +148,12 @@ def edit_between(correct: str, planted: str) -> Replace:
 
 def as_toml(bug: Bug) -> str:
     """Format a bug as an entry of `bugs.toml`."""
-    text = f'\n[[bug]]\nprotocol = "{bug.protocol}"\nmodel = {bug.model}\nsteps = {bug.steps}\n'
-    for edit in bug.edits:
-        text += "[[bug.edits]]\n"
-        for key, code in edit.items():
-            escaped = str(code).replace("\\", "\\\\").replace('"', '\\"')
-            text += f'{key} = """\n{escaped}"""\n'
-    return text
+    edits = [
+        {key: tomlkit.string(str(code), multiline=True) for key, code in edit.items()}
+        for edit in bug.edits
+    ]
+    entry = {"protocol": bug.protocol, "model": bug.model, "steps": bug.steps, "edits": edits}
+    return "\n" + tomlkit.dumps({"bug": [entry]})
 
 
 def example_outcomes(protocol: HuntProtocol) -> set[str] | None:

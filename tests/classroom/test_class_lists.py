@@ -38,7 +38,6 @@ def listed(class_list):
         f"Teilnehmer/in,Matrikelnummer\n{ROWS}",
         f"Imię i nazwisko,Numer indeksu\n{ROWS}",
         f"姓名,学号\n{ROWS}",
-        "Name,ID\nMia Novak\0\0\0,4711\nOmar Diaz,4712\n",
         f"Who,ID\n{ROWS}",
         "Surname,ID,2030\nMia Novak,4711,\nOmar Diaz,4712,\n",
         "Full name,First name,Preferred name,ID\nMia Novak,Mia,M,4711\nOmar Diaz,Omar,O,4712\n",
@@ -48,7 +47,6 @@ def listed(class_list):
         f"Students,\nName,ID\n,\n{ROWS},\n",
         f"# exported 2030-01-31\nName,ID\n{ROWS}",
         f"sep=,\nName,ID\n{ROWS}",
-        f"```csv\nName,ID\n{ROWS}```\n",
         f"Name,ID\n{ROWS}Total,2\n",
         f"Name,ID\n{ROWS}2 students,\nExported: today,\n",
         "Name,ID,\nMia Novak,4711,\nOmar Diaz,4712,repeats the course\n",
@@ -163,15 +161,10 @@ def test_a_legacy_encoding_is_guessed_with_a_warning(read, encoding, names):
     assert names[0] in warning
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_unicode_needs_no_warning(read, encoding):
     class_list = read("Name,ID\nPaweł Żak,4711\n", encoding)
     assert (listed(class_list), class_list.warnings) == ([("Paweł Żak", "4711")], [])
-
-
-def test_one_line_in_another_encoding_does_not_garble_the_others(read):
-    class_list = read("Name\nPaweł Żak\n".encode() + "Jörg Weiß\n".encode("cp1252"))
-    assert listed(class_list) == [("Paweł Żak",), ("Jörg Weiß",)]
 
 
 @pytest.mark.parametrize(
@@ -194,6 +187,9 @@ def test_earlier_damage_is_reported(read, row, message):
         (b"PK\x03\x04", "is a workbook"),
         (b"\xd0\xcf\x11\xe0", "is a workbook"),
         (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\x01\0\0\0\x01\0\x08\x06", "not a text file"),
+        ("Name,ID\nPaweł Żak,4711\n".encode("utf-16-le"), "not a text file"),
+        ("Name\nPaweł Żak\n".encode() + "Jörg Weiß\n".encode("cp1252"), "mixes UTF-8 with"),
+        (f"```csv\nName,ID\n{ROWS}```\n", "Markdown"),
         ("<html><table><tr><td>Mia", "is HTML"),
         ('[{"name": "Mia"}]', "JSON"),
         (f'Name,ID\n"Al Wu,1\n{ROWS}', 'never closed: remove it from "Al Wu'),

@@ -116,10 +116,16 @@ def test_a_lab_that_does_not_count_causes_a_warning(tmp_path, capsys):
     assert "count toward the maximum: 14/slots. To leave them out" in grade("--lab", "14")[1]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-def test_settings_are_read_in_any_common_encoding(encoding, tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_settings_are_read_as_unicode(encoding, tmp_path):
     (tmp_path / "s.py").write_bytes(f"# für alle\r\nPOINTS = {{{TASK!r}: 2}}".encode(encoding))
     assert Settings.read(tmp_path / "s.py").points() == {TASK: 2}
+
+
+def test_settings_in_another_encoding_are_refused(tmp_path):
+    (tmp_path / "s.py").write_bytes("POINTS = {}\n# Doğan".encode("cp1254"))
+    with pytest.raises(ScenarioError, match=r"line 2 .* with the encoding UTF-8"):
+        Settings.read(tmp_path / "s.py")
 
 
 @pytest.mark.parametrize(

@@ -36,16 +36,12 @@ def test_a_file_saved_on_windows_is_read(tmp_path):
     assert loaded(tmp_path, '\ufeff[a]\r\nsame_as = "b"\r\n') == {"a": {"same_as": "b"}}
 
 
-def test_western_text_in_windows_1252_is_read(tmp_path):
-    path, title = tmp_path / "content.toml", "Übung 3 \u2013 Größe, “élection”, ação"
-    path.write_bytes(f'title = "{title}"\r\n'.encode("cp1252"))
-    assert load(path, dict[str, str]) == {"title": title}
-
-
 @pytest.mark.parametrize(
     "title",
     [
         "Задание".encode("cp1251"),
+        "Größe".encode("cp1252"),
+        "Doğan".encode("cp1254"),
         "Łódź".encode("cp1250"),
         "作业一".encode("gbk"),
         "Größe".encode() + b" \xe9",

@@ -222,6 +222,7 @@ def test_a_message_name_refers_to_the_class_that_the_nodes_use():
     assert type(read_message("Propose('x')", paxos.paxos_cluster(1, 3))) is paxos.Propose
 
 
-def test_a_scenario_in_windows_1252_is_read(tmp_path):
+def test_a_scenario_in_windows_1252_is_refused(tmp_path):
     (tmp_path / "scenario.txt").write_bytes("# Führung\r\nnodes n1 n2 n3\r\n".encode("cp1252"))
-    assert play_scenario(tmp_path / "scenario.txt", Raft.group(3)).violation is None
+    with pytest.raises(ScenarioError, match="with the encoding UTF-8"):
+        play_scenario(tmp_path / "scenario.txt", Raft.group(3))

@@ -95,6 +95,7 @@ def test_a_field_that_the_verdict_needs_cannot_be_ignored(check, history, field)
         ("op,start,end,result\nwrite,1,2,\nread,3,4,7", "has no value to write"),
         ("op,start,end,value,result\nwrite,1,2,,\nread,3,4,,7", "neither does any other write"),
         ('op,start,end,value\nwrite,999.5,"1,020",1\nread,"1,030","1,040",1', "or thousands"),
+        ('op,start,end,value\nwrite,"1,010","1,020.5",1', "'1,020.5' as end"),
     ],
 )
 def test_an_ambiguous_history_is_refused(check, history, cause):
@@ -144,17 +145,6 @@ def test_the_version_in_a_flat_read_is_its_result(check):
     put = write("a", key="x", version=0)
     assert check(flat(put, read("a", key="x", version=1)), "kv").ok
     assert check(flat(put, read("a", key="x", version=2)), "kv").violation
-
-
-@pytest.mark.parametrize(("result", "valid"), [(2, True), (1, False)])
-def test_times_may_have_thousands_separators(check, result, valid):
-    text = (
-        "op,start_ms,end_ms,value\n"
-        f'write,990,995.5,1\nwrite,"1,010","1,020.5",2\nread,"1,030.5","1,040",{result}'
-    )
-    verdict = check(text)
-    assert ok_or_unknown(verdict) is valid
-    assert [op.returned_ms for op in verdict.history] == [995.5, 1020.5, 1040]
 
 
 def test_a_row_whose_id_starts_with_a_hash_is_not_a_comment(check):

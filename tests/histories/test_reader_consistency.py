@@ -80,8 +80,8 @@ TIMES = {
     "t_us": lambda time: time * 1000,
     "clock_ns": lambda time: time * 10**6,
     "timestamp": date("%Y-%m-%dT%H:%M:%S.%fZ"),
-    "datetime": date("%d.%m.%Y %H:%M:%S,%f"),
-    "created_at": date("%d %b %Y %I:%M:%S.%f %p"),
+    "datetime": date("%Y-%m-%d %H:%M:%S,%f"),
+    "created_at": date("%Y/%m/%d %H:%M:%S.%f %z"),
     "when": date("%H:%M:%S.%f"),
     "at": lambda time: f"{time // 1000}s{time % 1000}ms",
 }

@@ -70,15 +70,12 @@ def of_two_clocks(rows: Rows) -> Rows:
 
 
 DATES = (
-    "05.01.2026 10:00:{},250",
-    "2026/1/5 10:00:{}",
+    "2026-01-05 10:00:{},250",
+    "2026/01/05 10:00:{}",
     "20260105T10:00:{}.25+01:00",
-    "5 Jan 2026 10:00:{} PM",
-    "January 5, 2026, 10:00:{} am",
-    "05/Jan/2026:10:00:{} +0000",
-    "Mon, 05 Jan 2026 10:00:{} GMT",
-    "1/5/2026 10:00:{}.5 AM",
-    "31/12/2026 23:59:{}",
+    "2026-01-05 10:00:{} +0000",
+    "2026-01-05 10:00:{} UTC",
+    "2026-01-05T10:00:00.0000000{}Z",
 )
 
 
@@ -89,6 +86,9 @@ def dated(read: int, date: str) -> str:
 SPELLINGS: dict[str, Callable[[int], str | bytes]] = {
     "semicolons": lambda read: table(operations(read), ";"),
     "tabs, UTF-16": lambda read: table(operations(read), "\t").encode("utf-16"),
+    "in a code page": lambda read: table(
+        [{**row, "key": "Größe"} for row in operations(read)], ";"
+    ).encode("cp1252"),
     "bars": lambda read: table(operations(read), "|"),
     "other columns first": lambda read: table(operations(read), ",", COLUMNS[::-1]),
     "saved by a spreadsheet": lambda read: (
@@ -108,7 +108,7 @@ SPELLINGS: dict[str, Callable[[int], str | bytes]] = {
     ),
     "in Markdown": lambda read: f"```json\n{json.dumps(operations(read), indent=1)}\n```\n",
     "times of day": lambda read: lines(timed(operations(read), lambda at: f"10:00:{at}.250")),
-    "hours since the start": lambda read: lines(timed(operations(read), lambda at: f"24:00:{at}")),
+    "hours since the start": lambda read: lines(timed(operations(read), lambda at: f"0:00:{at}")),
     **{f"dates as {date}": partial(dated, date=date) for date in DATES},
     "Go's durations": lambda read: lines(timed(operations(read), lambda at: f"1m{at}.5s")),
     "ms and ns": lambda read: lines(of_two_clocks(operations(read))),
@@ -182,7 +182,9 @@ GOOD = as_edn(KNOWN["compare and set"][2])
         ("register", lines([op("write", "23:59:58", "23:59:59", value=1),
                             op("read", "00:00:01", "00:00:02")]), "around midnight"),
         ("register", lines([op("write", "1/5/2026 23:59:58", "1/6/2026 00:00:01", value=1)]),
-         "whether the day or the month comes first in 1/5/2026 and 1/6/2026"),
+         "'1/5/2026 23:59:58' is not understood, because it isn't in ISO 8601"),
+        ("register", lines(named(timed(events(1), "5 Jan 2026 10:00:{}".format), time="logged")),
+         "isn't in ISO 8601"),
         ("register", lines([op("write", "5 Jun 2026 25:00:00", "5 Jun 2026 25:00:01", value=1)]),
          "is not understood"),
         ("register", lines(timed(operations(1), lambda at: "2026-01-05 10:00")), "record finer"),
@@ -233,6 +235,12 @@ def test_ambiguous_input_is_refused_with_its_cause(
     assert why in str(raised.value)
     assert cli.main(["judge", str(file), "--model", model]) == 2
     assert "Traceback" not in capsys.readouterr().err
+
+
+def test_json_that_is_not_utf8_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "history").write_bytes('{"op": "write",\n"value": "Doğan"}'.encode("cp1254"))
+    with pytest.raises(ScenarioError, match=r"line 2 .* with the encoding UTF-8"):
+        check_file(tmp_path / "history", "register")
 
 
 def test_numeric_and_string_ids_are_equal(tmp_path: Path) -> None:

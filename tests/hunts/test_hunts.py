@@ -3,6 +3,7 @@
 import ast
 import builtins
 import re
+import tomllib
 
 import pytest
 
@@ -33,7 +34,7 @@ def test_the_catalog_is_what_the_search_for_bugs_would_write():
         as_toml(bug._replace(edits=[edit_between(server_source(bug.protocol), bug.source())]))
         for bug in bugs()
     )
-    assert BUGS_FILE.read_text("utf-8").endswith("".join(entries))
+    assert tomllib.loads(BUGS_FILE.read_text("utf-8")) == tomllib.loads("".join(entries))
 
 
 @pytest.mark.extra(release_only=True)

@@ -107,45 +107,65 @@ def test_every_interview_question_can_be_asked(plan_of):
         assert all(problem.points >= 2 for problem in plan.problems)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_a_file_from_windows_gives_the_same_plan(plan_of, encoding):
     text = EXAM.replace("Final", "Prüfung")
     assert plan_of(text.replace("\n", "\r\n"), encoding) == plan_of(text)
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "line", "remedy"),
+    ("old", "new", "place", "remedy"),
     [
-        ('"Final"', "Final", 1, "straight quotes"),
-        ('"Final"', "\u201cFinal\u201d", 1, "straight quotes"),
-        ("edition = 2", "edition = 7", 3, "update clusterlab"),
-        ("edition = 2", "edition = 1", 6, "Use edition 2"),
-        ("edition = 2", "variants = 0", 3, "from 1 to 500"),
-        ("edition = 2", "varients = 2", 3, "The keys are"),
-        ("edition = 2", 'topics = ["rafts"]', 3, "Did you mean raft"),
-        ("edition = 2", 'minutes = "90"', 3, "whole number"),
-        ('kind = "fencing"', 'kind = "fensing"', 6, "Did you mean fencing"),
-        ('kind = "fencing"', 'kind = "raft"', 6, "one of its kinds: raft-election"),
-        ('kind = "fencing"\n', "", 5, "Add a kind"),
-        ("points = 10", "points = 1", 7, "such as 7 or [2, 2, 3]"),
-        ("points = 10", "points = [5, 5]", 7, "such as 7 or [2, 2, 3]"),
-        ("points = 10", "points = 2.5", 7, "whole number"),
-        ("points = 10", "points = 10\npoints = 9", 8, "Remove or rename"),
-        ('"easy"', '"tough"', 12, "easy, medium, hard"),
-        ('"easy"', '"easy"\nquestion = "Why?"', 13, "another problem with a [[problems]] line"),
-        ("points = 3\n'''", "points = 3", 16, "between ''' and '''"),
-        ("**<b>bold</b>**", "![a](https://example.org/a.png)", 16, "code block"),
-        ("It's '''not'''.", "\\beta", 22, "backslashes"),
-        ("**<b>bold</b>**", "\n\n  |a|\n  |-|\n  |x|y|", 16, "more cells"),
-        ("points = 10", 'pin = "12"', 7, "delete the line"),
-        ("points = 6\n", "", 14, "points = 10"),
-        ("points = 6", "pionts = 6", 23, "The keys are"),
-        ('interview = "fencing"', 'interview = "fenceing"', 26, "Did you mean fencing"),
-        (EXAM, '[problems]\nkind = "fencing"', 1, "double brackets"),
+        ('"Final"', "Final", "line 1", "straight quotes"),
+        ('"Final"', "\u201cFinal\u201d", "line 1", "straight quotes"),
+        ("edition = 2", "edition = 7", "edition", "update clusterlab"),
+        ("edition = 2", "edition = 1", "problems #1.kind", "Use edition 2"),
+        ("edition = 2", "variants = 0", "variants", "from 1 to 500"),
+        ("edition = 2", "varients = 2", "'varients'", "The keys are"),
+        ("edition = 2", 'topics = ["rafts"]', "topics", "Did you mean raft"),
+        ("edition = 2", 'minutes = "90"', "minutes", "whole number"),
+        ('kind = "fencing"', 'kind = "fensing"', "problems #1.kind", "Did you mean fencing"),
+        (
+            'kind = "fencing"',
+            'kind = "raft"',
+            "problems #1.kind",
+            "one of its kinds: raft-election",
+        ),
+        ('kind = "fencing"\n', "", "problems #1", "Add a kind"),
+        ("points = 10", "points = 1", "problems #1.points", "such as 7 or [2, 2, 3]"),
+        ("points = 10", "points = [5, 5]", "problems #1.points", "such as 7 or [2, 2, 3]"),
+        ("points = 10", "points = 2.5", "problems #1.points", "whole number"),
+        ("points = 10", "points = 10\npoints = 9", "line 8", "Remove or rename"),
+        ('"easy"', '"tough"', "problems #2.difficulty", "easy, medium, hard"),
+        (
+            '"easy"',
+            '"easy"\nquestion = "Why?"',
+            "problems #2.question",
+            "another problem with a [[problems]] line",
+        ),
+        ("points = 3\n'''", "points = 3", "line 21", "between ''' and '''"),
+        (
+            "**<b>bold</b>**",
+            "![a](https://example.org/a.png)",
+            "problems #3.question",
+            "code block",
+        ),
+        ("It's '''not'''.", "\\beta", "line 22", "backslashes"),
+        ("**<b>bold</b>**", "\n\n  |a|\n  |-|\n  |x|y|", "problems #3.question", "more cells"),
+        ("points = 10", 'pin = "12"', "problems #1.pin", "delete the line"),
+        ("points = 6\n", "", "problems #3", "points = 10"),
+        ("points = 6", "pionts = 6", "problems #3", "The keys are"),
+        (
+            'interview = "fencing"',
+            'interview = "fenceing"',
+            "problems #4.interview",
+            "Did you mean fencing",
+        ),
+        (EXAM, '[problems]\nkind = "fencing"', "problems", "double brackets"),
     ],
 )
-def test_a_mistake_gets_its_line_and_a_remedy(plan_of, old, new, line, remedy):
-    with pytest.raises(ScenarioError, match=rf"exam.toml, line {line}: .*{re.escape(remedy)}"):
+def test_a_mistake_gets_its_place_and_a_remedy(plan_of, old, new, place, remedy):
+    with pytest.raises(ScenarioError, match=rf"exam.toml.*{place}.*{re.escape(remedy)}"):
         plan_of(EXAM.replace(old, new))
 
 

@@ -15,14 +15,12 @@ error names any other character that was probably pasted, such as a curly quote.
 import re
 import tomllib
 from collections.abc import Collection, Iterator
-from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from types import UnionType
 from typing import (
     Any,
     Literal,
-    NamedTuple,
     NewType,
     NotRequired,
     TypeVar,
@@ -59,74 +57,13 @@ _QUOTING = (
 _BRACKETS = " Start each item with double brackets, as in [[name]]."
 
 
-class _Mistake(NamedTuple):
-    """The arguments of `content_error`."""
-
-    path: Path
-    entry: str
-    problem: str
-    remedy: str
-    key: str
-
-
 class ContentError(ScenarioError):
     """A mistake in a content file. The message names the file and the entry."""
 
-    _mistake: _Mistake | None = None
 
-
-def content_error(
-    path: Path, entry: str, problem: str, *, remedy: str = "", key: str = ""
-) -> ContentError:
-    """Build the error for a problem in one entry of a file, such as `fencing.level`.
-
-    `errors_with_lines` appends `remedy`, and reports the line of the entry's `key` if one is given.
-    """
-    error = ContentError(f"{path}: {entry}: {problem}" if entry else f"{path}: {problem}")
-    error._mistake = _Mistake(path, entry, problem, remedy, key)
-    return error
-
-
-@contextmanager
-def errors_with_lines() -> Iterator[None]:
-    """Add the line number to any ContentError, for files that are written by hand."""
-    try:
-        yield
-    except ContentError as error:
-        if error._mistake is None or isinstance(error.__cause__, OSError | UnicodeError):
-            raise
-        path, entry, problem, remedy, key = error._mistake
-        if isinstance(error.__cause__, tomllib.TOMLDecodeError):
-            entry = "?"  # no entry has this name, so `_line_of` finds the invalid statement
-            problem = f"{problem.rstrip('.')}. {remedy}"
-        else:
-            problem = f"{entry}: {problem}{remedy}" if entry else f"{problem}{remedy}"
-            entry += f".{key}" if key else ""
-        raise ContentError(f"{path}, line {_line_of(path, entry)}: {problem}") from None
-
-
-def _line_of(path: Path, entry: str) -> int:
-    """Return the line on which an entry starts, or else the first statement that is invalid.
-
-    tomllib reports no positions, so this looks for the last valid prefix without the entry.
-    """
-    lines = read_text(path).split("\n")
-    keys = [
-        int(n) - 1 if n else key
-        for key, n in re.findall(r"([^.# ][^.#]*?)(?= #|\.|$)|#(\d+)", entry)
-    ]
-    found = 1
-    for number, line in enumerate(lines, 1):
-        if _without_invisible(line).strip()[:1] in ("", "#"):
-            continue
-        with suppress(tomllib.TOMLDecodeError):
-            value: Any = _parse("\n".join(lines[: number - 1]))
-            with suppress(LookupError, TypeError):
-                for key in keys:
-                    value = value[key]
-                break
-            found = number
-    return found
+def content_error(path: Path, entry: str, problem: str) -> ContentError:
+    """Build the error for a problem in one entry of a file, such as `fencing.level`."""
+    return ContentError(f"{path}: {entry}: {problem}" if entry else f"{path}: {problem}")
 
 
 def load(path: Path, schema: type[Schema]) -> Schema:
@@ -140,7 +77,7 @@ def load(path: Path, schema: type[Schema]) -> Schema:
     except (OSError, UnicodeDecodeError) as error:
         raise content_error(path, "", f"cannot read the file: {error}") from error
     try:
-        content = _parse(text)
+        content = tomllib.loads(_standard(text))
     except tomllib.TOMLDecodeError as error:
         raise _syntax_error(path, text, error) from error
     if not content:
@@ -148,26 +85,15 @@ def load(path: Path, schema: type[Schema]) -> Schema:
     return cast("Schema", _validate(content, schema, path, ""))
 
 
-def _parse(text: str) -> dict[str, Any]:
-    """Parse TOML. As in TOML 1.1, a date and time may omit the seconds."""
-    lines = _without_invisible(text).split("\n")
-    while True:
-        try:
-            return tomllib.loads("\n".join(lines))
-        except tomllib.TOMLDecodeError as error:
-            position = re.search(r"at line (\d+)", str(error))
-            index = int(position[1]) - 1 if position else -1
-            lines[index], count = _WITHOUT_SECONDS.subn(r"\1:00", lines[index])
-            if not count:
-                raise
-
-
-def _without_invisible(text: str) -> str:
-    """Replace the invisible characters between strings, where TOML allows none of them."""
-    if not _UNUSUAL.search(text):
+def _standard(text: str) -> str:
+    """Between strings, replace invisible characters and add the seconds that TOML 1.0 requires."""
+    if not (_UNUSUAL.search(text) or _WITHOUT_SECONDS.search(text)):
         return text
     pieces = _STRING_OR_COMMENT.split(text)
-    pieces[::2] = [_UNUSUAL.sub(lambda m: visible_form(m[0]), piece) for piece in pieces[::2]]
+    pieces[::2] = [
+        _WITHOUT_SECONDS.sub(r"\1:00", _UNUSUAL.sub(lambda m: visible_form(m[0]), piece))
+        for piece in pieces[::2]
+    ]
     return "".join(pieces)
 
 
@@ -191,7 +117,7 @@ def _syntax_error(path: Path, text: str, error: tomllib.TOMLDecodeError) -> Cont
     The error from tomllib gives only a position.
     """
     position = re.search(r"at line (\d+)", str(error))
-    text = _without_invisible(text)
+    text = _standard(text)
     lines = text.rstrip().split("\n")[: int(position[1]) if position else None]
     table = next((line for line in reversed(lines) if line.startswith("[")), "")
     is_duplicate = str(error).startswith(("Cannot overwrite", "Cannot declare", "Duplicate"))
@@ -206,7 +132,7 @@ def _syntax_error(path: Path, text: str, error: tomllib.TOMLDecodeError) -> Cont
     if hint := pasted_hint(controls + between_strings[::-1]):
         problem += f".{hint}"
     remedy = "Remove or rename one of the two." if is_duplicate else _QUOTING
-    return content_error(path, table.strip("[] "), problem, remedy=remedy)
+    return content_error(path, table.strip("[] "), f"{problem.rstrip('.')}. {remedy}")
 
 
 def _validate(value: Any, schema: Any, path: Path, entry: str) -> Any:
@@ -248,7 +174,7 @@ def _require_type(value: Any, expected: type, path: Path, entry: str) -> None:
     if not isinstance(value, expected):
         problem = f"expected {name}, but found {value!r:.60}."
         remedy = _BRACKETS if expected is list and isinstance(value, dict) else ""
-        raise content_error(path, entry, problem, remedy=remedy)
+        raise content_error(path, entry, problem + remedy)
     if not (value.strip() if isinstance(value, str) else value):
         raise content_error(path, entry, f"expected {name} that is not empty.")
 
@@ -257,7 +183,7 @@ def _require_keys(table: dict[str, Any], schema: Any, path: Path, entry: str) ->
     if unknown := sorted(table.keys() - _fields(schema).keys()):
         hint = pasted_hint("".join(unknown))
         problem = f"unknown key {_quoted(unknown)}.{hint} The keys are {_quoted(_fields(schema))}."
-        raise content_error(path, entry, problem, key=unknown[0])
+        raise content_error(path, entry, problem)
     if missing := [key for key in _required_keys(schema) if key not in table]:
         raise content_error(path, entry, f"missing key {_quoted(missing)}.")
 

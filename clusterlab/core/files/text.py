@@ -1,4 +1,4 @@
-"""Read text files in the encodings that common tools produce, and write them atomically."""
+"""Read UTF-8 text files, and write them atomically."""
 
 import codecs
 import errno
@@ -15,11 +15,7 @@ from typing import IO, Any, cast
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 
 _GZIP = b"\x1f\x8b"
-_UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-_NOT_WESTERN = re.compile(
-    r"[^\t\n\r -~À-ÖØ-öø-üœŒ€°§·«»¿¡\xa0\u2013\u2014\u2018-\u201e…•]|[À-ÿ]{3}|[ÂÃâ][^ -~]"
-)
-"""Matches what other code pages, or damaged UTF-8, look like when read as Windows-1252."""
+UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 OS_ERROR_FIXES = {
     **dict.fromkeys((errno.ENOSPC, errno.EDQUOT), "free some space"),
     **dict.fromkeys((errno.EMFILE, errno.ENFILE), "allow more open files, with `ulimit -n 4096`"),
@@ -141,23 +137,14 @@ def save_text(
 def read_text(path: str | Path, errors: str = "strict") -> str:
     """Read a text file, removing any byte-order mark and normalizing line endings.
 
-    The file can be UTF-8, or UTF-16 with a byte-order mark, and it may be compressed with gzip.
-    Unless you pass `errors`, it can also be Western European text in Windows-1252.
+    The file may be compressed with gzip. See `decode_text` for its encoding.
 
     Raises:
         OSError: The file can't be read, or is larger than MAX_FILE_MB.
         UnicodeDecodeError: The file is not in a supported encoding.
     """
     with open_text(path, errors) as file:
-        try:
-            return file.read()
-        except UnicodeDecodeError as error:
-            file.seek(0)
-            raw = bytes(cast(io.TextIOWrapper, file).buffer.read())
-            text = raw.decode("cp1252", "replace")
-            if _NOT_WESTERN.search(text):
-                raise _NotUtf8Error(error.encoding, raw, error.start, error.end, "") from None
-            return decode_text(text.encode())
+        return decode_text(cast(io.TextIOWrapper, file).buffer.read(), errors)
 
 
 class _NotUtf8Error(UnicodeDecodeError):
@@ -189,8 +176,7 @@ def open_text(
                 # the size recorded in a gzip file can be wrong
                 for _ in _chunks_within_limit(file):
                     pass
-            encoding = "utf-16" if _first_bytes(file) in _UTF16_BOMS else "utf-8-sig"
-            yield stack.enter_context(io.TextIOWrapper(file, encoding, errors))
+            yield stack.enter_context(io.TextIOWrapper(file, _encoding(_first_bytes(file)), errors))
     except (EOFError, zlib.error) as error:
         raise OSError("the compressed data is truncated or damaged") from error
 
@@ -222,6 +208,17 @@ def paragraphs(path: Path) -> list[str]:
 
 
 def decode_text(raw: bytes, errors: str = "strict") -> str:
-    """Decode the bytes of a text file in the same way as `read_text`."""
-    text = raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors)
+    """Decode UTF-8, or UTF-16 with the byte-order mark that Windows PowerShell's `>` writes.
+
+    Raises:
+        UnicodeDecodeError: The text has another encoding. The message says how to fix that.
+    """
+    try:
+        text = raw.decode(_encoding(raw), errors)
+    except UnicodeDecodeError as error:
+        raise _NotUtf8Error(*error.args) from None
     return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+def _encoding(start: bytes) -> str:
+    return "utf-16" if start.startswith(UTF16_BOMS) else "utf-8-sig"

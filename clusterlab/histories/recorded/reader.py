@@ -40,7 +40,8 @@ from pathlib import Path
 from typing import cast
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.files.text import open_text
+from clusterlab.core.files.spreadsheets import decode_code_page
+from clusterlab.core.files.text import decode_text, open_text
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import Trace, no_garbage_collection
@@ -60,7 +61,13 @@ from clusterlab.histories.recorded.events import (
     pair_events,
 )
 from clusterlab.histories.recorded.fields import CLIENT
-from clusterlab.histories.recorded.formats import Entry, entries_of, normalize_name, sample_of
+from clusterlab.histories.recorded.formats import (
+    Entry,
+    entries_of,
+    has_maps,
+    normalize_name,
+    sample_of,
+)
 from clusterlab.histories.recorded.lookalikes import check_keywords
 from clusterlab.histories.recorded.models import MODELS, Model
 from clusterlab.histories.recorded.report import Report
@@ -150,7 +157,7 @@ class Reader:
         `check_sample` raises an error unless it understands the first operations.
         """
         try:
-            with open_text(path, "backslashreplace", unlimited_start=FILE_START) as file:
+            with open_text(path, "surrogateescape", unlimited_start=FILE_START) as file:
                 cast("TextIOWrapper", file).reconfigure(newline="")  # a cell may contain "\r"
                 head = file.read(LARGE_CHARS)
                 if head.startswith("PK\x03\x04"):
@@ -158,15 +165,28 @@ class Reader:
                         f"{path} is a zip file or a workbook: unpack it, or save it as CSV."
                     )
                 if len(head) < LARGE_CHARS:
-                    return head
+                    return self._decoded(head)
                 if not is_trace(head):
                     file.seek(0)
                     sampler = Reader(self.name, self._ignored, Report(), self._request_of)
                     sampler._check_sample(sample_of(file, SAMPLE_CHARS), check_sample)
                 file.seek(0)
-                return file.read()
+                return self._decoded(file.read())
         except OSError as error:
             raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
+        except UnicodeDecodeError as error:
+            raise TraceError(f"cannot read {path}: {error}.") from error
+
+    def _decoded(self, text: str) -> str:
+        """Decode the bytes that aren't UTF-8, which only tables and logs may have."""
+        if text.isascii() or not re.search(r"[\udc80-\udcff]", text):
+            return text
+        raw = text.encode(errors="surrogateescape")
+        if has_maps(text):
+            return decode_text(raw)  # raises the error that names the line
+        text, warning = decode_code_page(raw, self.name, TraceError)
+        self.report.remarks[warning] = 1
+        return text
 
     def _check_sample(self, sample: str, check: Callable[[list[RawOperation]], object]) -> None:
         with self.reading():

@@ -1,17 +1,14 @@
 """Parse CSV as programs and spreadsheets write it."""
 
 import ast
-import csv
-import io
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
-from itertools import islice, repeat
 from operator import add
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.files.spreadsheets import split_rows
 from clusterlab.histories.recorded.edn import (
     MAX_DIGITS,
     TOO_DEEP,
@@ -28,14 +25,9 @@ _NULL_CELLS = ("", "nil", "null", "none", "nan", "n/a", "na", "<nil>", "undefine
 _NUMBER = re.compile(r"-?(0|[1-9]\d*)([.,]\d+)?")
 _NOT_A_NAME = re.compile(r"^[-\d]|[{}<>\"=]")
 _SCIENTIFIC = re.compile(r"-?\d(?:[.,](\d+))?[eE]\+(\d+)")
-_SPACED = re.compile(r"-?\d{1,3}(?:[ \u00a0\u202f']\d{3})+")
-_GROUPED = re.compile(r"-?\d{1,3}([.,]\d{3})+")
+_THOUSANDS = re.compile(r"-?[1-9]\d{0,2}([., \u00a0\u202f']\d{3})+([.,]\d+)?")
+_ADDRESS = re.compile(r"\d+(\.\d+){3}")
 _SMALL = re.compile(r"-?\d{1,3}")
-_THOUSANDS = {
-    ",": re.compile(r"-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?"),
-    ".": re.compile(r"-?[1-9]\d{0,2}(\.\d{3})+(,\d+)?"),
-}
-"""For each thousands separator, a pattern for numbers that use it."""
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|[A-Z/0]{3,}[!?])")
 _DECIMAL = re.compile(r"-?\d+([.,])\d+")
 
@@ -58,13 +50,16 @@ def read_table(text: str, name: str) -> list[Row] | None:
     The delimiter is detected automatically. Rows above the header, empty rows and comments are
     skipped. A repeated header, as in concatenated files, starts a new table.
     """
-    lines = list(io.StringIO(text, newline=""))
-    delimiter = max(";,\t|", key=lambda sign: _width(_trimmed(islice(_rows(lines, sign), 50))))
-    exact = dict(_rows(lines, delimiter, name))
-    rows = _trimmed(exact.items())
+    split, delimiter = split_rows(text, _is_name, name, TraceError)
+    exact = {
+        line: _with_indents(cells, source, delimiter)
+        for line, cells, source in split
+        if any(map(str.strip, cells))
+    }
+    rows = [(line, [*map(str.strip, cells)]) for line, cells in exact.items()]
     start = next((at for at, (_, cells) in enumerate(rows) if _is_header(cells)), None)
     if start is None:
-        if _width(rows[:1]) < NAMES_MIN:
+        if not rows or _is_comment(rows[0][1]) or sum(map(bool, rows[0][1])) < NAMES_MIN:
             return None
         raise TraceError(
             f"{name} is not a history, or it has no header row: in a CSV file, the first row "
@@ -76,7 +71,6 @@ def read_table(text: str, name: str) -> list[Row] | None:
         raise TraceError(f"{name} has two columns named {twice!r}: rename one of them.")
     body = _without_comments(rows[start + 1 :], len(names))
     _remove_padding([exact[line] for line, _ in (rows[start], *body)])
-    _remove_thousands_separators(names, body)
     _check_numbers(names, body, name)
     parsed, part = [], 0
     for line, cells in body:
@@ -97,32 +91,12 @@ def read_table(text: str, name: str) -> list[Row] | None:
     return parsed
 
 
-def _rows(lines: list[str], sign: str, name: str | None = None) -> Iterator[tuple[int, list[str]]]:
-    """Yield the line number and the untrimmed cells of each nonempty row.
-
-    If `name` is given, invalid CSV raises TraceError. Otherwise, parsing stops silently at the
-    error.
-    """
-    reader = csv.reader(lines, delimiter=sign, skipinitialspace=True)
-    # The reader has to skip spaces to find an opening quote. This pattern recovers them.
-    indents = re.compile(rf'( *)(?:"[^"]*")*[^{sign}]*[{sign}]?')
-    first = 0
-    try:
-        for row in reader:
-            source, first = "".join(lines[first : reader.line_num]), reader.line_num
-            if any(map(str.strip, row)):
-                spaces = indents.findall(source) if " " in source else repeat("")
-                yield reader.line_num, [*map(add, spaces, row)]
-    except csv.Error as error:
-        if name is not None:
-            raise TraceError(
-                f"line {reader.line_num} of {name} cannot be read as CSV ({error}): check for an "
-                "unclosed quote, or use JSON for values that are too long for a cell."
-            ) from None
-
-
-def _trimmed(rows: Iterable[tuple[int, list[str]]]) -> list[tuple[int, list[str]]]:
-    return [(line, [*map(str.strip, cells)]) for line, cells in rows]
+def _with_indents(cells: list[str], source: str, delimiter: str) -> list[str]:
+    """Restore the spaces before each cell, which the reader skips to find an opening quote."""
+    if " " not in source:
+        return cells
+    indents = re.findall(rf'( *)(?:"[^"]*")*[^{delimiter}]*[{delimiter}]?', source)
+    return [*map(add, indents, cells)]
 
 
 def _remove_padding(rows: list[list[str]]) -> None:
@@ -144,25 +118,8 @@ def _without_comments(rows: list[tuple[int, list[str]]], width: int) -> list[tup
     return data or [row for row in rows if len(row[1]) == width]
 
 
-def _remove_thousands_separators(names: list[str], rows: list[tuple[int, list[str]]]) -> None:
-    """Remove thousands separators, so that `1,020` becomes `1020`.
-
-    A column is converted only if a cell such as `1,020.5` shows which separator the column uses.
-    """
-    for column in range(len(names)):
-        filled = [cells for _, cells in rows if column < len(cells) and cells[column]]
-        if not all(cells[column].lstrip("-")[:1].isdigit() or cells == names for cells in filled):
-            continue
-        for separator, pattern in _THOUSANDS.items():
-            grouped = [cells for cells in filled if pattern.fullmatch(cells[column])]
-            if any(not _DECIMAL.fullmatch(cells[column]) for cells in grouped):
-                for cells in grouped:
-                    cells[column] = cells[column].replace(separator, "")
-                break
-
-
-def _width(rows: list[tuple[int, list[str]]]) -> int:
-    return max((sum(map(bool, cells)) for _, cells in rows if not _is_comment(cells)), default=0)
+def _is_name(cell: str) -> bool:
+    return bool(cell.strip()) and not _NOT_A_NAME.search(cell)
 
 
 def _is_header(cells: list[str]) -> bool:
@@ -170,21 +127,27 @@ def _is_header(cells: list[str]) -> bool:
     words = [cell for cell in cells if cell]
     if _is_comment(cells):
         return False
-    return len(words) >= NAMES_MIN and not any(_NOT_A_NAME.search(word) for word in words)
+    return len(words) >= NAMES_MIN and all(map(_is_name, words))
 
 
 def _check_numbers(names: list[str], rows: list[tuple[int, list[str]]], name: str) -> None:
-    """Raise TraceError if `1.234` in a column could mean either a decimal fraction or 1234."""
+    """Raise TraceError if a number has thousands separators, or if `1.234` could mean 1234."""
     for column, title in enumerate(names):
         cells = [(line, row[column]) for line, row in rows if column < len(row) and row[column]]
-        grouped = next(((line, cell) for line, cell in cells if _GROUPED.fullmatch(cell)), None)
-        if grouped is None:
+        grouped = [
+            (line, cell)
+            for line, cell in cells
+            if _THOUSANDS.fullmatch(cell) and not _ADDRESS.fullmatch(cell)
+        ]
+        if not grouped:
             continue
+        certain = [(line, cell) for line, cell in grouped if not _DECIMAL.fullmatch(cell)]
         marks = {match[1] for _, cell in cells if (match := _DECIMAL.fullmatch(cell))}
-        others = [cell for _, cell in cells if not _GROUPED.fullmatch(cell)]
-        if len(marks) > 1 or (others and all(map(_SMALL.fullmatch, others))):
+        others = [cell for _, cell in cells if not _THOUSANDS.fullmatch(cell)]
+        if certain or len(marks) > 1 or (others and all(map(_SMALL.fullmatch, others))):
+            line, cell = (certain or grouped)[0]
             raise TraceError(
-                f"line {grouped[0]} of {name} has {grouped[1]!r} as {title}, which may be a "
+                f"line {line} of {name} has {cell[:40]!r} as {title}, which may be a "
                 "fraction or thousands: write numbers without thousands separators."
             )
 
@@ -197,10 +160,8 @@ def _value(cell: str, where: str) -> Any:
         return cell.lower() == "true"
     if _SPREADSHEET_ERROR.fullmatch(cell):
         raise TraceError(f"{where} has the spreadsheet error {cell}: use the original file.")
-    if len(cell) > MAX_DIGITS and (_NUMBER.fullmatch(cell) or _SPACED.fullmatch(cell)):
+    if len(cell) > MAX_DIGITS and _NUMBER.fullmatch(cell):
         raise oversized_error(where, TOO_LONG)
-    if _SPACED.fullmatch(cell):
-        return int(re.sub(r"[^\d-]", "", cell))
     if match := _SCIENTIFIC.fullmatch(cell):
         if int(match[2]) <= len(match[1] or ""):
             return float(cell.replace(",", "."))

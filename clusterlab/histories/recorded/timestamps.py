@@ -1,15 +1,13 @@
-"""Parse timestamps: numbers in any unit, dates, and durations such as `1m2.5s`.
+"""Parse timestamps: numbers in any unit, ISO 8601 dates, and durations such as `1m2.5s`.
 
 All times are converted to nanoseconds. Only their order matters, so the epoch is arbitrary.
 """
 
 import re
-from calendar import timegm
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
-from functools import lru_cache
-from time import strptime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from clusterlab.core.errors import TraceError
@@ -29,25 +27,16 @@ EXAMPLE = "write a number of ns, or 2026-01-05T10:00:00.123"
 _NUMBER = re.compile(r"-?\d+(?:[.,]\d+)?")
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)\s*(ns|us|µs|μs|ms|s|m|h)")  # as Go prints them: 1m2.5s
 _DATE = re.compile(
-    r"(?:([\w/., -]{0,20}\d{4}[\w/., -]{0,9}?)[ T,:]+)?"
-    r"(\d\d?):(\d\d)(?::(\d\d))?(?:[.,](\d+))?\s*([AP]M)?\s*(Z|UTC|GMT|([+-]\d\d):?(\d\d)?)?",
+    r"(?P<day>\d{4}[-/]?\d\d[-/]?\d\d[T ])?(?P<time>\d\d?:\d\d(?(day)(?::\d\d)?|:\d\d))"
+    r"(?:[.,](?P<fraction>\d+))? ?(?P<zone>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?",
     re.IGNORECASE,
 )
-"""Matches a time of day, optionally preceded by a date."""
-_DATE_FORMATS = (
-    "%Y %m %d",
-    "%Y%m%d",
-    "%d %m %Y",
-    "%m %d %Y",
-    "%d %b %Y",
-    "%d %B %Y",
-    "%b %d %Y",
-    "%B %d %Y",
-    "%a %d %b %Y",
+"""A time of day, optionally after a date. `datetime` would round the fraction to microseconds."""
+_OTHER_DATE = re.compile(
+    r"([\w/., -]{0,20}\d{4}[\w/., :-]{1,10})?\d\d?:\d\d(?(1)|:\d\d)[\d\s:.,+APMZUTCG-]*",
+    re.IGNORECASE,
 )
-"""The supported date formats, with each separator replaced by a space."""
-_AMBIGUOUS_DATE = re.compile(r"\d\d?([/-])\d\d?\1\d{4}")
-"""A date in which either the day or the month could come first."""
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _HALF_A_DAY = 12 * 3600 * 10**9
 _SINCE_2001, _UNTIL_2100 = 10**18, 4_102_444_800 * 10**9
 
@@ -55,7 +44,8 @@ _SINCE_2001, _UNTIL_2100 = 10**18, 4_102_444_800 * 10**9
 def parse_time(value: Any, unit: str | None = None) -> int | float | None:
     """Convert a time to ns. Return None if the value isn't a valid time.
 
-    A plain number is interpreted in `unit`, which defaults to ns.
+    A plain number is interpreted in `unit`, which defaults to ns. A date in another format than
+    ISO 8601 raises TraceError, because passing over it could change the order of the operations.
     """
     if isinstance(value, bool) or value is None:
         return None
@@ -68,36 +58,25 @@ def parse_time(value: Any, unit: str | None = None) -> int | float | None:
     if _NUMBER.fullmatch(text):
         return (int(text) if text.lstrip("-").isdigit() else float(text.replace(",", "."))) * scale
     if match := _DATE.fullmatch(text):
-        return _date(match)
+        with suppress(ValueError):
+            return _date(match)
+    if _OTHER_DATE.fullmatch(text):
+        raise TraceError(
+            f"the time {text!r} is not understood, because it isn't in ISO 8601: {EXAMPLE}. "
+            "If its field isn't needed, name it with --ignore."
+        )
     spans = _DURATION.findall(text)
     if spans and "".join(map("".join, spans)) == text.replace(" ", ""):
         return sum(float(number) * UNITS[name] for number, name in spans)
     return None
 
 
-def _date(match: re.Match[str]) -> int | None:
-    day, hour, minute, second, part, half, _, ahead, ahead_minutes = match.groups()
-    since_1970 = _day(day) if day else 0
-    hours = int(hour)
-    if half:
-        hours = hours % 12 + (12 if half.upper() == "PM" else 0)
-    if since_1970 is None or not (day or second) or hours > (23 if day else 99) or minute > "59":
-        return None
-    minutes = hours * 60 + int(minute)
-    if ahead:
-        minutes -= int(ahead) * 60 + int(ahead[0] + (ahead_minutes or "0"))
-    seconds = since_1970 + minutes * 60 + int(second or 0)
-    return seconds * 10**9 + int((part or "0").ljust(9, "0")[:9])
-
-
-@lru_cache
-def _day(text: str) -> int | None:
-    """The start of a day in seconds since 1970, or None if the text isn't a date."""
-    words = re.sub(r"\W+", " ", text)
-    for form in _DATE_FORMATS:
-        with suppress(ValueError):
-            return timegm(strptime(words, form))
-    return None
+def _date(match: re.Match[str]) -> int:
+    day = re.sub(r"\D", "", match["day"] or "1970-01-01")
+    time = re.sub(r"^\d:", r"0\g<0>", match["time"])
+    offset = match["zone"] if match["zone"] and not match["zone"].isalpha() else "Z"
+    seconds = (datetime.fromisoformat(f"{day}T{time}{offset}") - _EPOCH) // timedelta(seconds=1)
+    return seconds * 10**9 + int((match["fraction"] or "0").ljust(9, "0")[:9])
 
 
 def unify_units(times: Sequence[float | None], written: Sequence[Any]) -> Sequence[float | None]:
@@ -111,20 +90,14 @@ def unify_units(times: Sequence[float | None], written: Sequence[Any]) -> Sequen
         return times
     texts = [value.strip() for value in written if isinstance(value, str)]
     dates = [match for text in texts if (match := _DATE.fullmatch(text))]
-    if dates and not dates[0][1]:
+    if dates and not dates[0]["day"]:
         if max(known) - min(known) > _HALF_A_DAY:
             raise TraceError(
                 f"times such as {dates[0][0]} are ambiguous around midnight: include the date, "
                 "as in 2026-01-05T10:00:00.123."
             )
         return times
-    unclear = {match[1] for match in dates if _AMBIGUOUS_DATE.fullmatch(match[1] or "")}
-    if len(unclear) > 1:
-        raise TraceError(
-            f"it is unclear whether the day or the month comes first in {min(unclear)} and "
-            f"{max(unclear)}: write them as 2026-01-05."
-        )
-    zones = {bool(match[7]): match[0] for match in dates}
+    zones = {bool(match["zone"]): match[0] for match in dates}
     if len(zones) == 2:
         raise TraceError(
             f"{zones[True]} has a time zone and {zones[False]} has none, so their order is "

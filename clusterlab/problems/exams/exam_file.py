@@ -1,6 +1,5 @@
 """The file that describes an exam. Every exam comes with one, which a teacher can edit."""
 
-import json
 import re
 import secrets
 import textwrap
@@ -16,7 +15,6 @@ from clusterlab.core.files.content import (
     ContentError,
     content_error,
     double_quoted,
-    errors_with_lines,
     load,
 )
 from clusterlab.core.files.text import read_text
@@ -91,10 +89,9 @@ def read_plan(path: Path | None, options: Mapping[str, Any]) -> Plan:
     """Return the plan that a file and the command's options describe. The options take precedence.
 
     Raises:
-        ScenarioError: There is a mistake. The message names its line, or its option.
+        ScenarioError: There is a mistake. The message names its entry, or its option.
     """
-    with errors_with_lines():
-        return _Reader(path, options).plan()
+    return _Reader(path, options).plan()
 
 
 class _Reader:
@@ -355,11 +352,13 @@ def exam_toml(exam: Exam) -> str:
     return "\n".join([_HEAD, *tables]) + _TAIL + "".join(offers)
 
 
-def _table(values: Mapping[str, object]) -> str:
-    lines = ""
-    for key, value in values.items():
-        if key in ("question", "marking", "instructions") and "'''" not in str(value):
-            lines += f"{key} = '''\n{value}\n'''\n"
-        else:  # JSON is valid TOML here, apart from one character
-            lines += f"{key} = {json.dumps(value, ensure_ascii=False)}\n".replace("\x7f", r"\u007f")
-    return lines
+def _table(values: Mapping[str, Any]) -> str:
+    """Format settings. Markdown goes between ''' and ''', where a teacher can type backslashes."""
+    import tomlkit  # noqa: PLC0415 - JupyterLite imports this module, but lacks the library
+
+    literal = {
+        key: tomlkit.string(text, literal=True, multiline=True)
+        for key, text in values.items()
+        if key in ("question", "marking", "instructions") and "'''" not in text
+    }
+    return tomlkit.dumps({**values, **literal})

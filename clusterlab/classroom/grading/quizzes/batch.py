@@ -29,11 +29,11 @@ from clusterlab.classroom.grading.submissions.archives import VERDICTS, printabl
 from clusterlab.classroom.grading.submissions.reading import read_class
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.classroom.grading.tasks.project import ProjectTask
-from clusterlab.classroom.grading.tasks.settings import Settings, decode_text
+from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.tasks.task import Task
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import explain_write_errors, save_text
+from clusterlab.core.files.text import decode_text, explain_write_errors, save_text
 from clusterlab.exercises.courses import find_course, use_course
 from clusterlab.project.code import FILE
 
@@ -262,5 +262,5 @@ def _python_files(folder: Path) -> Mapping[str, str]:
             if not name.startswith(".") and not Path(parent, name, "pyvenv.cfg").exists()
         ]
         for path in (Path(parent, name) for name in names if name.endswith(".py")):
-            files[path.relative_to(folder).as_posix()] = decode_text(path.read_bytes())
+            files[path.relative_to(folder).as_posix()] = decode_text(path.read_bytes(), "replace")
     return files

@@ -11,10 +11,11 @@ from itertools import pairwise
 from pathlib import Path
 
 from clusterlab.classroom.grading.rosters.names import words_in
-from clusterlab.classroom.grading.rosters.spreadsheets import SAVE_AS_UTF8, is_garbled, read_sheet
+from clusterlab.classroom.grading.rosters.spreadsheets import is_garbled, read_sheet
 from clusterlab.classroom.grading.submissions.archives import printable
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.spreadsheets import SAVE_AS_UTF8
 
 # The patterns for titles apply to the result of `_plain`.
 _PERSON = (

@@ -9,19 +9,11 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import decode_text as decode_unicode
+from clusterlab.core.files.text import decode_text
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz
 from clusterlab.exercises.searches import FuzzCheck
-
-
-def decode_text(raw: bytes) -> str:
-    """Decode a file that is encoded in UTF-8, UTF-16 or the Western European Windows encoding."""
-    try:
-        return decode_unicode(raw)
-    except UnicodeDecodeError:
-        return decode_unicode(raw.decode("cp1252", "replace").encode())
 
 
 class Settings(NamedTuple):
@@ -39,6 +31,8 @@ class Settings(NamedTuple):
             raise ScenarioError(
                 f"can't read {path} ({error.strerror}): check the path given to --with."
             ) from error
+        except UnicodeDecodeError as error:
+            raise ScenarioError(f"can't read {path}: {error}.") from error
 
     def _run(self) -> dict[str, Any]:
         module = sys.modules["grading_settings"] = types.ModuleType("grading_settings")
