@@ -31,7 +31,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from subprocess import PIPE
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from clusterlab._authoring.feedback_times import measure
 from clusterlab._authoring.solutions import compile_class, solution
@@ -53,6 +53,7 @@ from clusterlab.exercises.catalog import (
 from clusterlab.exercises.courses import BUILT_IN, Course, use_course
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.feedback import Feedback, ended
 from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.source.mutation import mutants
 from clusterlab.exercises.source.stubs import replace_with_stubs
@@ -110,10 +111,10 @@ def check_answers(exercise: Exercise) -> Iterator[AnswerResult]:
         yield _check_correct(exercise, answer.__name__, answer)
     for mistake in wrong:
         verdict, seconds = _timed_verdict(exercise, mistake.answer)
-        outcome = "missed" if verdict["passed"] else "caught"
-        if outcome == "caught" and verdict.get("mistake") != mistake.feedback:
+        outcome = "missed" if verdict.ok else "caught"
+        if outcome == "caught" and verdict.mistake != ended(mistake.feedback):
             outcome = "not recognized"
-        yield AnswerResult("mistake", mistake.change.strip(), outcome, seconds, verdict["sentence"])
+        yield AnswerResult("mistake", mistake.change.strip(), outcome, seconds, verdict.sentence)
     for name, answer in with_name_clashes(compile_class(source, names), exercise.base):
         yield _check_name_clash(exercise, name, answer)
     reasons = harmless(exercise.name)
@@ -136,27 +137,27 @@ def _check_wrong(
     verdict, seconds = _timed_verdict(exercise, answer)
     reason = next((reason for change, reason in reasons.items() if change in description), "")
     passed = "harmless" if reason else "missed"
-    outcome = passed if verdict["passed"] else "caught"
-    return AnswerResult(kind, description, outcome, seconds, reason or verdict["sentence"])
+    outcome = passed if verdict.ok else "caught"
+    return AnswerResult(kind, description, outcome, seconds, reason or verdict.sentence)
 
 
 def _check_name_clash(exercise: Exercise, name: str, answer: Answer) -> AnswerResult:
     """Check an otherwise correct answer that overrides a method needed by the base class."""
     verdict, seconds = _timed_verdict(exercise, answer)
-    ok = verdict["passed"] or verdict.get("failure_kind") == "name clash"
+    ok = verdict.ok or verdict.failure_kind == "name clash"
     description = f"defines its own method {name}"
     return AnswerResult(
-        "correct", description, "passed" if ok else "rejected", seconds, verdict["sentence"]
+        "correct", description, "passed" if ok else "rejected", seconds, verdict.sentence
     )
 
 
 def _check_correct(exercise: Exercise, description: str, answer: Answer) -> AnswerResult:
     verdict, seconds = _timed_verdict(exercise, answer)
-    outcome = "passed" if verdict["passed"] else "rejected"
-    return AnswerResult("correct", description, outcome, seconds, verdict["sentence"])
+    outcome = "passed" if verdict.ok else "rejected"
+    return AnswerResult("correct", description, outcome, seconds, verdict.sentence)
 
 
-def _timed_verdict(exercise: Exercise, answer: Answer) -> tuple[dict[str, Any], float]:
+def _timed_verdict(exercise: Exercise, answer: Answer) -> tuple[Feedback, float]:
     started = time.process_time()
     verdict = evaluate(exercise, answer, lambda _: None)
     return verdict, time.process_time() - started

@@ -278,13 +278,10 @@ def _main(draft: Path, solutions: Path) -> None:
     for name, exercise in exercises_in(use_course(draft)).items():
         if isinstance(exercise, Exercise):
             verdict = check_in_subprocess(exercise, load_answer(name, solutions))
-            if not verdict["passed"]:
-                sys.exit(f"The solution of {name} doesn't pass there: {verdict['sentence']}")
+            if not verdict.ok:
+                sys.exit(f"The solution of {name} doesn't pass there: {verdict.sentence}")
             starter = load_answer(name, draft / "labs")
-            if (
-                not unwritten(exercise, starter)
-                and check_in_subprocess(exercise, starter)["passed"]
-            ):
+            if not unwritten(exercise, starter) and check_in_subprocess(exercise, starter).ok:
                 sys.exit(
                     f"The starter code of {name} already passes. Put the solution in the notebook "
                     "between `# BEGIN SOLUTION` and `# END SOLUTION`, or add a public test."

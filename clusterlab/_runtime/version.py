@@ -1,4 +1,4 @@
-"""Identifies the installed code more reliably than the version number does.
+"""Identifies the installed code more reliably than the version number does, and notices edits.
 
 One commit gets different version numbers from a full clone, a shallow clone and a zip file. Also,
 an editable install keeps its old number after `git pull`.
@@ -6,10 +6,14 @@ an editable install keeps its old number after `git pull`.
 
 import hashlib
 import os
+import sys
+import sysconfig
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
 PACKAGE = Path(__file__).parents[1]
+_LIBRARIES = tuple(sysconfig.get_paths()[name] for name in ("stdlib", "platstdlib", "purelib"))
 
 
 @cache
@@ -34,3 +38,14 @@ def source_digest(package: Path = PACKAGE) -> str:
 def _is_source(name: str) -> bool:
     """False for hidden files and for files left behind by Python, editors and merge tools."""
     return not name.startswith((".", "#")) and not name.endswith((".pyc", "~", ".orig", ".rej"))
+
+
+def newest_change_s() -> float:
+    """Return the latest modification time (Unix time) of any loaded non-library module."""
+    changed = [0.0]
+    for module in list(sys.modules.values()):
+        file = getattr(module, "__dict__", {}).get("__file__")
+        if isinstance(file, str) and not file.startswith(_LIBRARIES):
+            with suppress(OSError):
+                changed.append(Path(file).stat().st_mtime)
+    return max(changed)

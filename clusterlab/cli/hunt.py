@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 from rich.console import Console
@@ -91,11 +92,10 @@ def _read(path: Path) -> str:
 
 def _check(text: str) -> int:
     from clusterlab.classroom.grading.checkers.hunt import check_hunt, request_for
-    from clusterlab.exercises.check import feedback_on
     from clusterlab.hunts.hunt import practice_hunt
 
     verdict = check_hunt(request_for(practice_hunt(text), text))
     # The counterexample would be the answer to the first part.
-    feedback = feedback_on("Bug hunt", {**verdict, "trace": None, "story": None})
+    feedback = replace(verdict, exercise="Bug hunt", counterexample_story=None)
     sys.stdout.write(f"{feedback}\n")
     return 0 if feedback.ok else FAILED

@@ -250,14 +250,14 @@ def try_exercise() -> SystemCheck:
         exec(ANSWER, names)  # noqa: S102 - the constant above
         answer: Any = names["Answer"]
         verdict = check_in_subprocess(exercise, answer)
-        if verdict["passed"] and not windows.ON_WINDOWS:
+        if verdict.ok and not windows.ON_WINDOWS:
             cell = f"{ANSWER}\ncheck_exercise({EXERCISE!r}, Answer)"
             (attempt,) = find_attempts([("cell 1", cell)])[EXERCISE]
             request = {"exercise": EXERCISE, "source": attempt.source}
             where = "in the grader"
             with tempfile.TemporaryDirectory(prefix="clusterlab-") as cache:
                 verdict = dict(check_all({"answer": request}, Path(cache), 1))["answer"]
-        problem = verdict.get("ungraded") or verdict["sentence"]
+        problem = verdict.grading.ungraded or verdict.sentence
     except SandboxFailed as error:
         problem = error.reason
     except Exception as error:  # noqa: BLE001 - any error means that checks don't work

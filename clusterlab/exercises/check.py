@@ -26,7 +26,6 @@ from clusterlab.exercises.running.loop_limit import HandlerTimeout, limiting_loo
 from clusterlab.exercises.running.packed_nodes import unpack
 from clusterlab.exercises.source.grader_warning import warning_about_course, warning_in_notebook
 from clusterlab.exercises.source.stubs import is_empty
-from clusterlab.replay.story import Sentence, Story
 from clusterlab.workspace import progress
 
 
@@ -121,7 +120,7 @@ def check_class(exercise: Exercise, answer: Any) -> Feedback:
     if missing:
         return Feedback(exercise.name, False, missing)
     try:
-        verdict = _verdict_on(exercise, answer)
+        feedback = _verdict_on(exercise, answer)
     except KeyboardInterrupt:
         return Feedback(
             exercise.name,
@@ -129,9 +128,8 @@ def check_class(exercise: Exercise, answer: Any) -> Feedback:
             "You stopped the check before it finished. Nothing is still running.",
             interrupted=True,
         )
-    feedback = feedback_on(exercise.name, verdict)
-    if feedback.trace is not None and verdict.get("nodes"):
-        feedback.trace.with_code = partial(_with_code, feedback, verdict["nodes"], answer)
+    if feedback.trace is not None and feedback.packed_run and (nodes := feedback.packed_run.nodes):
+        feedback.trace.with_code = partial(_with_code, feedback, nodes, answer)
     return feedback
 
 
@@ -149,30 +147,7 @@ def _with_code(feedback: Feedback, packed: str, answer: Answer) -> Trace:
     return trace
 
 
-def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
-    """Convert a JSON verdict to a `Feedback`."""
-    lines, story = verdict.get("trace"), verdict.get("story")
-    trace = None if lines is None else Trace.parse(lines)
-    if trace is not None:
-        trace.epoch_names = verdict.get("epoch_names")
-    return Feedback(
-        name,
-        verdict["passed"],
-        verdict["sentence"],
-        tuple(verdict["covered"]),
-        verdict.get("mistake", ""),
-        tuple(verdict.get("printed", ())),
-        property=verdict.get("property"),
-        explanation=verdict.get("explanation", ""),
-        trace=trace,
-        counterexample_story=Story(tuple(Sentence(*sentence) for sentence in story[0]), story[1])
-        if story
-        else None,
-        failure_kind=verdict.get("failure_kind"),
-    )
-
-
-def _verdict_on(exercise: Exercise, answer: Answer) -> dict[str, Any]:
+def _verdict_on(exercise: Exercise, answer: Answer) -> Feedback:
     """Check the answer in a subprocess. In a browser, check it in this process instead."""
     if IN_BROWSER:
         from clusterlab.exercises.running.in_place import check_in_place  # noqa: PLC0415 - only one is used

@@ -5,17 +5,16 @@ process in a browser (`in_place.py`), and a process with a proxy of the answer i
 """
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from typing import Any, Self
+from dataclasses import replace
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.purity import ImpureCall, record_impure_calls
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
-from clusterlab.core.node import NodeId
+from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import answers, mistakes, rules
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import (
@@ -26,7 +25,7 @@ from clusterlab.exercises.exercise import (
     ProgressCallback,
     description_of,
 )
-from clusterlab.exercises.feedback import FailureKind, ended
+from clusterlab.exercises.feedback import Feedback, PackedRun, ended, failed
 from clusterlab.exercises.fields_and_names import (
     configured,
     counters,
@@ -50,7 +49,6 @@ from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.source.stubs import CALLS_THE_SOLUTION
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
-from clusterlab.replay.story import Story
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
 SEARCH_AFTER_FAILURE_S = 0.8
@@ -70,81 +68,6 @@ UNNAMED_PROPERTIES = (
 """Property names that the feedback omits, because they add nothing to the explanation."""
 
 
-@dataclass
-class _FailedCheck:
-    """The result of a failed check, in a form that can leave the checking process."""
-
-    property: str | None
-    explanation: str
-    has_given_up: bool
-    story: Story | None
-    trace_lines: list[str] | None = None
-    packed_nodes: str | None = None
-    epoch_names: dict[NodeId, str | None] = field(default_factory=dict)
-
-    @classmethod
-    def of(cls, result: CheckResult, answer: Answer) -> Self:
-        """Serialize the counterexample and its nodes, if the result has one."""
-        check = cls(result.broken, result.explanation, result.has_given_up, result.story)
-        if result.trace is not None:
-            check.trace_lines = list(result.trace.lines())
-            check.packed_nodes = pack(result.trace.nodes, answer)
-            for node in result.trace.nodes:
-                check.epoch_names[node.id] = node.epoch_name_in_views
-        return check
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the fields that this adds to a verdict."""
-        return {
-            "property": self.property,
-            "explanation": self.explanation,
-            "story": None if self.story is None else [list(self.story.sentences), self.story.end],
-            "trace": self.trace_lines,
-            "nodes": self.packed_nodes,
-            "epoch_names": self.epoch_names,
-        }
-
-
-@dataclass
-class _Verdict:
-    """The outcome of checking an answer. It leaves the checking process as JSON."""
-
-    passed: bool
-    sentence: str = ""
-    """What is wrong and how to fix it."""
-    covered: list[str] = field(default_factory=list)
-    """What was checked, if the answer passed."""
-    failure_kind: FailureKind | None = None
-    failed_check: _FailedCheck | None = None
-    """The check in `Exercise.checks` that failed, if that is why the answer failed."""
-    mistake: str | None = None
-    """The feedback for a known mistake, "" if none matches, or None if none was looked for."""
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the form that `feedback_on` and the grader read."""
-        fields: dict[str, Any] = {
-            "passed": self.passed,
-            "sentence": self.sentence,
-            "covered": self.covered,
-        }
-        if self.failure_kind is not None:
-            fields["failure_kind"] = self.failure_kind
-        if self.failed_check is not None:
-            fields |= self.failed_check.as_json()
-        if self.mistake is not None:
-            fields["mistake"] = self.mistake
-        return fields
-
-
-def _failure(sentence: str, kind: FailureKind | None = None) -> _Verdict:
-    return _Verdict(passed=False, sentence=sentence, failure_kind=kind)
-
-
-def failed(sentence: str) -> dict[str, Any]:
-    """Return a failing verdict with the given explanation, as JSON."""
-    return _failure(sentence).as_json()
-
-
 @skipping_breakpoints()
 def evaluate(
     exercise: Exercise,
@@ -153,7 +76,7 @@ def evaluate(
     *,
     search_s: float = SEARCH_AFTER_FAILURE_S,
     is_proxy: bool = False,
-) -> dict[str, Any]:
+) -> Feedback:
     """Check an answer in this process. This modifies the answer's class.
 
     Args:
@@ -166,10 +89,10 @@ def evaluate(
             that process doesn't count toward detecting an infinite loop.
 
     Returns:
-        The verdict, as a dict that can be serialized to JSON.
+        The verdict. Its counterexample is in `packed_run`, ready to leave this process.
     """
     start_watchdog(cpu_time_only=is_proxy)
-    return _Evaluation(exercise, answer, say, search_s).verdict().as_json()
+    return replace(_Evaluation(exercise, answer, say, search_s).verdict(), exercise=exercise.name)
 
 
 class _Evaluation:
@@ -195,32 +118,54 @@ class _Evaluation:
         # If the class has already run, this cache has its unwrapped handlers.
         answer._handlers.clear()
 
-    def verdict(self) -> _Verdict:
+    def verdict(self) -> Feedback:
         """Check the answer."""
         try:
             verdict = self._check_with_frozen_counters()
             has_finished = True
         except BaseException as error:  # noqa: BLE001 - every error becomes feedback
-            verdict = _failure(self._describe_exception(error))
+            verdict = failed(self._describe_exception(error))
             has_finished = False
         # State outside the declared fields makes the results of all checks unreliable.
         misplaced_state = self.shared_state.problem() or configured(self.exercise, self.answer)
         if misplaced_state:
-            return _failure(misplaced_state)
-        if verdict.passed:
+            return failed(misplaced_state)
+        if verdict.ok:
             problem = self._problem_that_checks_miss()
-            return _failure(problem) if problem else verdict
+            return failed(problem) if problem else verdict
         return self._diagnose(verdict, has_finished=has_finished)
 
-    def _check_with_frozen_counters(self) -> _Verdict:
+    def _check_with_frozen_counters(self) -> Feedback:
         """Run the checks, and run them again if a frozen counter turns out to affect behavior."""
-        verdict = _run_checks(self.exercise, self.answer, self.say, self.search_s)
+        verdict = self._run_checks()
         if self.frozen_counters and self.recorder.depends_on(self.frozen_counters):
             self.frozen_counters.clear()  # `hold` shares this dict, so this unfreezes them
             self.recorder.forget()
-            verdict = _run_checks(self.exercise, self.answer, self.say, self.search_s)
-        _mention_counters(verdict, self.growing_counters, self.frozen_counters)
-        return verdict
+            verdict = self._run_checks()
+        return _with_counters(verdict, self.frozen_counters)
+
+    def _run_checks(self) -> Feedback:
+        """Run the unit tests, the generated tests and the searches, up to the first failure."""
+        exercise, answer, say = self.exercise, self.answer, self.say
+        if (failure := _run_unit_tests(exercise, answer)) is not None:
+            return failure
+        test_results = _run_generated_tests(exercise, answer, say)
+        for result in test_results.values():
+            if not result.ok:
+                found = _find_counterexample(exercise, answer, test_results, say, self.search_s)
+                return self._failure(result if found is None else found)
+        covered = [pluralize(len(exercise.tests), "unit test")] if exercise.tests else []
+        for check in exercise.checks:
+            result = test_results[check] if check in test_results else check(answer, say)
+            if not result.ok:
+                return self._failure(result)
+            covered.append(result.covered)
+        return Feedback(exercise.name, True, "", tuple(covered))
+
+    def _failure(self, result: CheckResult) -> Feedback:
+        verdict = _failure_from(self.exercise, self.answer, result)
+        growing = [name for name in self.growing_counters if name not in self.frozen_counters]
+        return _with_growing_fields(verdict, growing) if result.has_given_up else verdict
 
     def _describe_exception(self, error: BaseException) -> str:
         if isinstance(error, HandlerTimeout):
@@ -241,32 +186,32 @@ class _Evaluation:
             or forgotten(self.exercise, self.answer, self.recorder)
         )
 
-    def _diagnose(self, verdict: _Verdict, *, has_finished: bool) -> _Verdict:
+    def _diagnose(self, verdict: Feedback, *, has_finished: bool) -> Feedback:
         """Add a known mistake to a failing verdict, or report the failure's likely cause."""
-        if has_finished and verdict.failed_check is None:
+        if has_finished and verdict.property is None:
             try:
                 _run_all_tests(self.exercise, self.answer)
             except HandlerTimeout as error:  # every remaining test could hang as well
-                return _failure(describe_timeout(error))
+                return failed(describe_timeout(error))
         # After an exception, the few calls recorded up to that point could match any known mistake,
         # unless the mistake has to raise that exception too.
         if has_finished or self.recorder.has_raised:
-            verdict.mistake = self._known_mistake(verdict)
+            verdict = replace(verdict, mistake=self._known_mistake(verdict))
         # A stub's error can arrive through a search or from the grader's sandbox, as text only.
         if CALLS_THE_SOLUTION in verdict.sentence:
             return verdict
         if self.name_clash:
-            return _failure(self.name_clash, "name clash")
+            return failed(self.name_clash, failure_kind="name clash")
         cause = misused_view_method(self.exercise, self.answer)
         if not cause and not verdict.mistake:
             cause = self.recorder.disturbed or redeclared_fields(
                 self.exercise, self.answer, also_alike=True
             )
-        return _failure(cause) if cause else verdict
+        return failed(cause) if cause else verdict
 
-    def _known_mistake(self, verdict: _Verdict) -> str:
+    def _known_mistake(self, verdict: Feedback) -> str:
         """Return the feedback for the first known mistake that acts like the answer, or ""."""
-        if verdict.failed_check is not None and verdict.failed_check.property == HANDLERS_SUCCEED:
+        if verdict.property == HANDLERS_SUCCEED:
             # If the recorded calls are all correct, they say nothing about an exception elsewhere.
             correct_answers, _ = answers(self.exercise.name)
             if any(self.recorder.same(correct) for correct in correct_answers):
@@ -277,50 +222,32 @@ class _Evaluation:
         return ""
 
 
-def _mention_counters(verdict: _Verdict, growing: list[str], frozen: Collection[str]) -> None:
-    """Tell the learner which of their fields were frozen, or kept a search from finishing."""
-    if verdict.passed:
-        verdict.covered += [
-            f"`{name}` was held constant in these checks, because it seems to affect nothing else"
-            for name in sorted(frozen)
-        ]
-    has_given_up = verdict.failed_check is not None and verdict.failed_check.has_given_up
-    names = [f"`{name}`" for name in growing if name not in frozen]
-    if has_given_up and names:
-        verdict.sentence = (
-            f"{ended(verdict.sentence)} In your class, {join_with_and(names)} can keep changing "
-            "as the same event repeats, and each new value is another state to explore. If you "
-            "count attempts in order to give up, ask what goes wrong when the limit is reached."
-        )
+def _with_counters(verdict: Feedback, frozen: Collection[str]) -> Feedback:
+    """Tell a learner whose answer has passed which of its fields were frozen."""
+    held = (
+        f"`{name}` was held constant in these checks, because it seems to affect nothing else"
+        for name in sorted(frozen)
+    )
+    return replace(verdict, coverage=(*verdict.coverage, *held)) if verdict.ok else verdict
+
+
+def _with_growing_fields(verdict: Feedback, growing: Sequence[str]) -> Feedback:
+    """Tell the learner which of their fields may have kept a search from finishing."""
+    if not growing:
+        return verdict
+    names = join_with_and([f"`{name}`" for name in growing])
+    advice = (
+        f"In your class, {names} can keep changing as the same event repeats, and each new value "
+        "is another state to explore. If you count attempts in order to give up, ask what goes "
+        "wrong when the limit is reached."
+    )
+    return replace(verdict, sentence=f"{verdict.sentence} {advice}")
 
 
 # --- running the checks ---
 
 
-def _run_checks(
-    exercise: Exercise, answer: Answer, say: ProgressCallback, search_s: float
-) -> _Verdict:
-    """Run the unit tests, the generated tests and then the searches, up to the first failure."""
-    if failure := _run_unit_tests(exercise, answer):
-        return failure
-    test_results = _run_generated_tests(exercise, answer, say)
-    for result in test_results.values():
-        if not result.ok:
-            counterexample = _find_counterexample(exercise, answer, test_results, say, search_s)
-            shown = result if counterexample is None else counterexample
-            return _failure_from(exercise, answer, shown)
-    covered = []
-    if exercise.tests:
-        covered.append(pluralize(len(exercise.tests), "unit test"))
-    for check in exercise.checks:
-        result = test_results[check] if check in test_results else check(answer, say)
-        if not result.ok:
-            return _failure_from(exercise, answer, result)
-        covered.append(result.covered)
-    return _Verdict(passed=True, covered=covered)
-
-
-def _run_unit_tests(exercise: Exercise, answer: Answer) -> _Verdict | None:
+def _run_unit_tests(exercise: Exercise, answer: Answer) -> Feedback | None:
     """Return the verdict on the first test that fails, or None if they all pass."""
     for number, test in enumerate(exercise.tests, 1):
         try:
@@ -330,10 +257,10 @@ def _run_unit_tests(exercise: Exercise, answer: Answer) -> _Verdict | None:
             raise NodeError(f"The test “{description_of(test)}” failed: {error}") from error
         if impure_calls:
             cause, call = impure_calls.popitem()
-            return _failure(describe_impure_call(cause, call))
+            return failed(describe_impure_call(cause, call))
         if problem:
             which = f"Test {number} of {len(exercise.tests)} (“{description_of(test)}”)"
-            return _failure(f"{which} failed: {problem}", "unit test")
+            return failed(f"{which} failed: {problem}", failure_kind="unit test")
     return None
 
 
@@ -405,21 +332,30 @@ def _find_counterexample(
 # --- messages ---
 
 
-def _failure_from(exercise: Exercise, answer: Answer, result: CheckResult) -> _Verdict:
+def _failure_from(exercise: Exercise, answer: Answer, result: CheckResult) -> Feedback:
     """Return the verdict on a failed check, in the words of the exercise's rule if it has one."""
-    check = _FailedCheck.of(result, answer)
-    verdict = _Verdict(passed=False, sentence=check.explanation, failed_check=check)
-    if rule := rules(exercise.name).get(check.property or ""):
-        verdict.failure_kind = "broken rule"
-        verdict.sentence = (
-            f"Your code breaks the rule that {rule}. In the counterexample, {check.explanation}"
-        )
-        if check.story:
-            end = f"This breaks the rule that {rule}: {ended(check.explanation)}"
-            check.story = replace(check.story, end=end)
-    elif check.property not in UNNAMED_PROPERTIES:
-        verdict.sentence = f"{ended(check.explanation)} Violated property: {check.property}."
-    return verdict
+    explanation, story = result.explanation, result.story
+    sentence = explanation
+    if rule := rules(exercise.name).get(result.broken or ""):
+        sentence = f"Your code breaks the rule that {rule}. In the counterexample, {explanation}"
+        if story:
+            story = replace(story, end=f"This breaks the rule that {rule}: {ended(explanation)}")
+    elif result.broken not in UNNAMED_PROPERTIES:
+        sentence = f"{ended(explanation)} Violated property: {result.broken}."
+    return failed(
+        sentence,
+        property=result.broken,
+        explanation=explanation,
+        counterexample_story=story,
+        failure_kind="broken rule" if rule else None,
+        packed_run=None if result.trace is None else _packed(result.trace, answer),
+    )
+
+
+def _packed(trace: Trace, answer: Answer) -> PackedRun:
+    """Pack a counterexample while the answer can still run."""
+    epoch_names = {node.id: node.epoch_name_in_views for node in trace.nodes}
+    return PackedRun(list(trace.lines()), pack(trace.nodes, answer), epoch_names)
 
 
 def describe_impure_call(cause: str, call: ImpureCall) -> str:

@@ -1,17 +1,19 @@
-"""The feedback that a learner sees after a check, as plain text and as HTML."""
+"""The verdict on an answer: as JSON for other processes, and as text and HTML for the learner."""
 
 import builtins
 import sys
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from html import escape
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.display.document import prose_html
 from clusterlab.core.display.words import pluralize
+from clusterlab.core.message import NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.replay.story import Story
+from clusterlab.replay.story import Sentence, Story
 
 _BOX = (
     "border-left:4px solid {color};padding:2px 0 2px 12px;margin:4px 0;"
@@ -55,6 +57,34 @@ class Help(NamedTuple):
         return html
 
 
+class PackedRun(NamedTuple):
+    """A counterexample as plain data. Making one may run the answer, to draw its nodes."""
+
+    lines: list[str]
+    nodes: str | None = None
+    """The pickled nodes. Only the learner's own notebook unpacks them (see `packed_nodes.py`)."""
+    epoch_names: dict[NodeId, str | None] | None = None
+
+
+class Grading(NamedTuple):
+    """What the grader knows about a verdict besides the feedback. It is all JSON data."""
+
+    share: float | None = None
+    """The share of the points, from 0 to 1, if the task gives partial credit."""
+    begun: bool = True
+    """Whether the student has written anything. If not, the answer doesn't count as an attempt."""
+    unfinished: bool = False
+    """Whether the check was cut short. Such a verdict isn't cached."""
+    ungraded: str | None = None
+    """If the grader itself failed, the reason. The task then gets no score."""
+    results: Sequence[dict[str, Any]] | None = None
+    """For a project's stage that ran to its end, the fields of each test's `ProjectResult`."""
+    parts: Sequence[Any] = ()
+    """What a check that was stopped had reported until then."""
+    sheet: Sequence[Any] = ((), ())
+    """The fields of the `Sheet` that the writer of a quiz has made."""
+
+
 @dataclass(frozen=True)
 class Feedback(Result):
     """The result of checking an answer. It is `ok` if the answer passed.
@@ -87,10 +117,74 @@ class Feedback(Result):
     """The hints and the worked solution. Only notebooks show them, and only on request."""
     failure_kind: FailureKind | None = field(default=None, kw_only=True, repr=False, compare=False)
     """:meta private:"""
+    packed_run: PackedRun | None = field(default=None, kw_only=True, repr=False, compare=False)
+    """The counterexample as it travels between processes. `from_json` makes `trace` from it.
+
+    :meta private:
+    """
+    grading: Grading = field(default=Grading(), kw_only=True, repr=False, compare=False)
+    """:meta private:"""
 
     def __post_init__(self) -> None:
         for name in ("sentence", "mistake"):
             object.__setattr__(self, name, ended(getattr(self, name)))
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the form in which a verdict leaves a worker, and in which the grader stores it.
+
+        :meta private:
+        """
+        story, run = self.counterexample_story, self.packed_run
+        if run is None and self.trace is not None:
+            run = PackedRun(list(self.trace.lines()))
+        data = {
+            "passed": self.ok,
+            "sentence": self.sentence,
+            "covered": self.coverage,
+            "mistake": self.mistake,
+            "printed": self.printed,
+            "property": self.property,
+            "explanation": self.explanation,
+            "failure_kind": self.failure_kind,
+            "story": None if story is None else [story.sentences, story.end],
+            **self.grading._asdict(),
+        }
+        if run is not None:
+            data |= {"trace": run.lines, "nodes": run.nodes, "epoch_names": run.epoch_names}
+        return data
+
+    @staticmethod
+    def from_json(data: Any, exercise: str = "") -> "Feedback":
+        """Read what `to_json` wrote. This runs none of the answer's code, and unpickles nothing.
+
+        Raises:
+            KeyError, TypeError: The data is not a verdict.
+
+        :meta private:
+        """
+        feedback = Feedback(
+            exercise,
+            data["passed"],
+            data["sentence"],
+            tuple(data["covered"]),
+            mistake=data.get("mistake", ""),
+            printed=tuple(data.get("printed", ())),
+            property=data.get("property"),
+            explanation=data.get("explanation", ""),
+            failure_kind=data.get("failure_kind"),
+            grading=Grading(**{name: data[name] for name in Grading._fields if name in data}),
+        )
+        with suppress(Exception):  # the verdict holds even if its counterexample can't be read
+            if data.get("trace"):
+                run = PackedRun(data["trace"], data.get("nodes"), data.get("epoch_names"))
+                trace = Trace.parse(run.lines)
+                trace.epoch_names = run.epoch_names
+                feedback = replace(feedback, trace=trace, packed_run=run)
+            if data.get("story"):
+                steps, end = data["story"]
+                story = Story(tuple(Sentence(*step) for step in steps), end)
+                feedback = replace(feedback, counterexample_story=story)
+        return feedback
 
     @builtins.property
     def violation(self) -> Violation | None:
@@ -205,6 +299,11 @@ class Feedback(Result):
             return False
         is_repeated = self.failure_kind == "broken rule" or self.sentence.startswith(explanation)
         return is_repeated and not self.warning and explanation in self.counterexample_story.end
+
+
+def failed(sentence: str, **details: Any) -> Feedback:
+    """Return a failing verdict that doesn't name its exercise yet. `details` are other fields."""
+    return Feedback("", False, sentence, **details)
 
 
 def _publish(shown: Any, handle: Any = None, **options: Any) -> Any:

@@ -1,12 +1,9 @@
 """The idle Ray processes that the next cluster can use instead of starting new ones."""
 
-import sys
-import sysconfig
 import threading
-from contextlib import suppress
-from pathlib import Path
 from typing import Any, NamedTuple
 
+from clusterlab._runtime.version import newest_change_s
 from clusterlab.live.machine import is_alive
 
 SPARES_MAX = 6
@@ -14,7 +11,6 @@ SPARES_MAX = 6
 
 This is enough for five servers and the clients.
 """
-_LIBRARIES = tuple(sysconfig.get_paths()[name] for name in ("stdlib", "platstdlib", "purelib"))
 
 
 class Spare(NamedTuple):
@@ -78,14 +74,3 @@ class Spares:
         """Forget all idle processes, because they exited when Ray shut down."""
         with self._lock:
             self._waiting.clear()
-
-
-def newest_change_s() -> float:
-    """Return the latest modification time (Unix time) of any loaded non-library module."""
-    changed = [0.0]
-    for module in list(sys.modules.values()):
-        file = getattr(module, "__dict__", {}).get("__file__")
-        if isinstance(file, str) and not file.startswith(_LIBRARIES):
-            with suppress(OSError):
-                changed.append(Path(file).stat().st_mtime)
-    return max(changed)

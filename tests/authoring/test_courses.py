@@ -187,8 +187,8 @@ def test_an_answer_may_use_the_names_of_private_members(course, result, expected
     use_course(course)
     (attempt,) = find_attempts([("cell", USES_PRIVATE_NAMES.replace("RESULT", result))])[EXERCISE]
     verdict = check_answer({"exercise": EXERCISE, "source": attempt.source}, print)
-    assert expected in verdict["sentence"]
-    assert verdict["passed"] == (not expected), verdict["sentence"]
+    assert expected in verdict.sentence
+    assert verdict.ok == (not expected), verdict.sentence
 
 
 def test_the_build_warns_if_grading_depends_on_a_private_member(course):

@@ -25,6 +25,7 @@ from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import exercises_of
 from clusterlab.exercises.courses import added
+from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.project import ProjectResult
 from clusterlab.workspace.my_labs import labs_in
 from tests.own_course import (
@@ -258,16 +259,16 @@ def test_a_hunt_can_import_a_file_and_is_not_graded_without_a_package():
     assert not task.doubt(work._replace(files={"hunt.py": text, "checks.py": "invariant = bool"}))
 
 
-def project_verdict(message, secret=""):
+def failed_project(message, secret=""):
     task = ProjectTask("store", 10, secret, {"stages": [1]})
     ((_, tests),) = task.stages()
     rows = [asdict(ProjectResult(test.id, False, 0, 1, message, seed=987654)) for test in tests]
-    return task.combine([{"results": rows}])
+    return task, [Feedback("", False, "", grading=Grading(results=rows))]
 
 
 def test_a_projects_secret_seeds_stay_with_the_teacher():
-    verdict = project_verdict("Get('k') returned 5.", secret="a secret")
-    public = str(verdict.pop("public"))
+    task, stages = failed_project("Get('k') returned 5.", secret="a secret")
+    verdict, public = task.combine(stages), str(task.combine_for_student(stages).to_json())
     assert all(text in str(verdict) and text not in public for text in ("987654", "returned 5"))
 
 
@@ -280,7 +281,8 @@ def test_a_projects_secret_seeds_stay_with_the_teacher():
     ],
 )
 def test_a_project_that_needs_a_missing_package_is_not_graded(message, is_blank):
-    assert ("ungraded" in project_verdict(message)) is is_blank
+    task, stages = failed_project(message)
+    assert bool(task.combine(stages).grading.ungraded) is is_blank
 
 
 def test_the_report_says_which_of_two_uploads_with_one_name_counted(tmp_path):

@@ -11,7 +11,7 @@ from clusterlab.classroom.grading import scoring
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in, misplaced_answers
 from clusterlab.classroom.grading.submissions.reading import exercise_shapes
 from clusterlab.cli import main
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback
 from clusterlab.runner import landlock
 from clusterlab.workspace.my_labs import labs_folder
 
@@ -44,7 +44,7 @@ def grade(tmp_path, monkeypatch, capsys):
 
     def verdicts(requests, *_):
         for key, request in requests.items():
-            yield key, failed("Wrong.") | {"passed": "True" in str(request["source"])}
+            yield key, Feedback("", "True" in str(request["source"]), "Wrong.")
 
     def grade(files, roster=None, *, groups=None, extensions="", code=0):
         inputs = {f"in/{name}": text for name, text in files.items()}

@@ -17,7 +17,7 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.cli import main
 from clusterlab.exercises.catalog import find_exercise
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.stages import find_tests
 from clusterlab.runner import landlock
@@ -38,7 +38,7 @@ HEADER = (
 )
 KINDS = {"exercise": "15/step-down", "bug-hunt": "hunt", "project": "store"}
 SERVER = (Path(__file__).parents[2] / "solutions/project/single_server.py").read_text("utf-8")
-PASSED = failed("") | {"passed": True}
+PASSED = Feedback("", True, "")
 STEP_DOWN = "class Mine:\n    def f(self):\n        {}\ncheck_exercise('15/step-down', Mine)"
 
 
@@ -73,7 +73,7 @@ def seen_by_student(results):
 
 def passing(request):
     results = [asdict(ProjectResult(test, True, 1, 1)) for test in request.get("seeds", ())]
-    return PASSED | {"results": results}
+    return Feedback("", True, "", grading=Grading(results=results))
 
 
 @pytest.fixture
@@ -97,14 +97,16 @@ def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, visibility):
     files |= {"hunt.py": f"HUNT_ID = {hunt_id!r}", "store.py": "x = 1"}
     files["progress.jsonl"] = json.dumps({"did": "passed", "name": "15/step-down", "value": None})
     submit(tmp_path, files, users=[{"name": "Mia Novak"}])
-    wrong = failed("The hidden test sends 40.")
-    outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}]
+    outcomes = [Grading(), Grading(share=0.5), Grading(begun=False), Grading(unfinished=True)]
+    wrong = [failed("The hidden test sends 40.", grading=outcome) for outcome in outcomes]
     views, scores = [], set()
-    for verdict in (None, *(wrong | outcome for outcome in outcomes)):
+    for verdict in (None, *wrong):
 
         def check(request, _, verdict=verdict):
-            is_impossible = verdict and "begun" in verdict and "exercise" not in request
-            return wrong if is_impossible else verdict or passing(request)
+            if verdict is None:
+                return passing(request)
+            is_possible = verdict.grading.begun or "exercise" in request
+            return verdict if is_possible else wrong[0]
 
         check_with(check)
         scores.add(gradescope.grade_submission(tmp_path, assignment, visibility)["score"])
@@ -250,7 +252,7 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
     ((_, verdict),) = pool.check_all({"key": request}, tmp_path / "cache", 1, timeout_s=1000)
     combined = task.combine([verdict])
     assert task.earned(combined) == 5
-    assert combined["covered"] == [
+    assert list(combined.coverage) == [
         f"{first} passed, 2 of 2",
         f"{second} not finished, 0 of 2",
         "To run the tests that were graded: clusterlab project test --tests-version 2",

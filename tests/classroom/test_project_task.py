@@ -16,7 +16,7 @@ from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.project import ProjectTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.folder import start_project
 from clusterlab.project.stages import find_tests
@@ -144,11 +144,13 @@ def test_the_seeds_depend_on_the_secret_which_stays_with_the_grader():
 def test_a_stage_that_could_not_be_checked_costs_only_its_own_points(tmp_path):
     write(tmp_path, {"hw.toml": HEADER + only("1/outage", "2/data_survives")})
     (task,) = read_assignment(tmp_path / "hw.toml").tasks
-    first = {"results": [asdict(ProjectResult("1/outage", True, 1, 1))]}
+    first = Feedback(
+        "", True, "", grading=Grading(results=[asdict(ProjectResult("1/outage", True, 1, 1))])
+    )
     verdict = task.combine([first, failed("It takes too long.")])
     assert task.earned(verdict) == 10
-    assert "Stage 2: 0 of 2 (It takes too long)" in verdict["sentence"]
-    assert "unfinished" in verdict
+    assert "Stage 2: 0 of 2 (It takes too long)" in verdict.sentence
+    assert verdict.grading.unfinished
 
 
 @pytest.mark.long

@@ -27,6 +27,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.blame import Blame
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import BUILT_IN
+from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.exercises.source.answer_code import find_attempts
 from clusterlab.project.stage import ScriptedTest
 from clusterlab.project.stages import STAGES, find_tests
@@ -204,7 +205,8 @@ def write(tmp_path, monkeypatch):
 
     def check_all(requests, *_):
         for key, request in requests.items():
-            yield key, {"sentence": "", "sheet": quiz_of("", request["seed"], 1).sheet}
+            grading = Grading(sheet=quiz_of("", request["seed"], 1).sheet)
+            yield key, Feedback("", True, "", grading=grading)
 
     def write(seed, *works, tasks=(), roster=None):
         write.lines = batch.write_quizzes(works, tasks, seed, tmp_path, 1, roster)
@@ -322,7 +324,9 @@ def test_a_sheet_has_the_roster_s_name(tmp_path, write):
 
 def test_the_marks_file_of_a_late_student_without_questions_is_named(write, monkeypatch):
     write("a", student("Ann", "1"))
-    monkeypatch.setattr(batch, "check_all", lambda keys, *_: ((k, {"sentence": ""}) for k in keys))
+    monkeypatch.setattr(
+        batch, "check_all", lambda keys, *_: ((k, Feedback("", True, "")) for k in keys)
+    )
     write("a", student("Bo", "2"))
     assert "marks-2.csv" in write.lines[-1]
 
@@ -406,7 +410,7 @@ def test_a_failing_answer_is_asked_about_and_its_key_has_a_rule_or_the_report(mo
     for harm in (None, damage, blamed):
         monkeypatch.setattr(labs, "_find_damage", lambda *_, harm=harm: harm)
         page = pages.keys_page(
-            [pages.StudentQuiz("Ann", "", questions.write_quiz(request, print)["sheet"])]
+            [pages.StudentQuiz("Ann", "", questions.write_quiz(request, print).grading.sheet)]
         )
         assert ("The rule:" in page) == (harm is blamed)
         assert ("report says: It proposes too early." in page) == (harm is not blamed)
@@ -447,7 +451,7 @@ def test_a_project_is_asked_about_its_stage_in_its_own_words():
     paths = sorted((BUILT_IN.solutions / "project").glob("*.py"))
     files = {path.name: path.read_text(encoding="utf-8") for path in paths}
     request = {"seed": "a", "answers": {}, "files": files, "stages": [2], "failed": {}}
-    asked = questions.write_quiz(request | {"settings": ()}, print)["sheet"].questions
+    asked = questions.write_quiz(request | {"settings": ()}, print).grading.sheet.questions
     assert ["volatile(" in question["line"] for question in asked] == [True]
     assert not any("data" in question["line"] for question in asked), "that needs no other node"
     assert not re.search(r"field.\d", str([question["steps"] for question in asked]))
@@ -456,4 +460,4 @@ def test_a_project_is_asked_about_its_stage_in_its_own_words():
         " and m.serial == self.serial", ""
     )
     request |= {"stages": [1], "settings": ()}
-    assert not questions.write_quiz(request, print)["sheet"].questions, "no change is to blame"
+    assert not questions.write_quiz(request, print).grading.sheet.questions, "no change is to blame"

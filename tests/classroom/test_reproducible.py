@@ -34,10 +34,10 @@ def verdicts(check, exercise, answer):
 def test_the_search_after_a_failed_unit_test_has_no_time_limit():
     answer = mistakes(NAME)[2].answer
     fast, slow = verdicts(evaluate_reproducibly, find_exercise(NAME), answer)
-    assert fast["property"] == "LeaderCompleteness"
-    assert slow == fast
+    assert fast.property == "LeaderCompleteness"
+    assert slow.to_json() == fast.to_json()
     _, hurried = verdicts(in_a_notebook, find_exercise(NAME), answer)
-    assert hurried["sentence"].startswith("The test")
+    assert hurried.sentence.startswith("The test")
 
 
 @pytest.mark.long
@@ -46,8 +46,8 @@ def test_shrinking_has_no_time_limit():
     fuzzing = tuple(check for check in exercise.checks if isinstance(check, FuzzCheck))
     exercise = exercise._replace(tests=(), checks=fuzzing)
     fast, slow = verdicts(evaluate_reproducibly, exercise, mistakes(exercise.name)[0].answer)
-    assert fast["trace"]
-    assert slow == fast
+    assert fast.packed_run
+    assert slow.to_json() == fast.to_json()
 
 
 def test_a_state_limit_ends_a_model_check_early():

@@ -214,7 +214,7 @@ def test_the_grader_agrees_with_the_notebook(name):
     (attempt,) = attempts_in("answer.py", code)[exercise.name]
     verdict = check_answer({"exercise": exercise.name, "source": attempt.source}, print)
     feedback = exercise.check(answer_in(exercise, source))
-    assert (verdict["passed"], verdict["sentence"]) == (feedback.ok, feedback.sentence)
+    assert (verdict.ok, verdict.sentence) == (feedback.ok, feedback.sentence)
 
 
 def test_without_ray_every_experiment_shows_its_recording(monkeypatch, capsys):

@@ -103,4 +103,4 @@ def test_the_grader_passes_only_the_correct_rule(limit):
     rule = f"def rule(commit, last, leader, verified): return max(commit, min(leader, {limit}))"
     (attempt,) = attempts_in("answer.py", f"{rule}\ncheck_exercise({RULE!r}, rule)")[RULE]
     verdict = check_answer({"exercise": RULE, "source": attempt.source}, print)
-    assert verdict["passed"] == (limit == "verified"), verdict["sentence"]
+    assert verdict.ok == (limit == "verified"), verdict.sentence

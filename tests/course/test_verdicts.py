@@ -95,8 +95,8 @@ class StatusAsText(Bully):
 )
 def test_a_wrong_answer_is_rejected_with_its_cause(name, answer, message):
     verdict = verdict_of(name, answer)
-    assert not verdict["passed"]
-    assert message in verdict["sentence"]
+    assert not verdict.ok
+    assert message in verdict.sentence
 
 
 @pytest.mark.long
@@ -105,11 +105,11 @@ def test_a_set_may_share_fields_of_its_own():
         replicated_fields = ("held", "known")
 
     verdict = verdict_of("13/set", Unannotated)
-    assert verdict["passed"], verdict["sentence"]
+    assert verdict.ok, verdict.sentence
 
 
 def test_a_shared_field_of_a_set_must_be_durable():
     class Forgetful(WithVersionVector):
         held: set = volatile(set())
 
-    assert "a crash loses no update" in verdict_of("13/set", Forgetful)["sentence"]
+    assert "a crash loses no update" in verdict_of("13/set", Forgetful).sentence

@@ -111,7 +111,7 @@ def test_an_answer_gets_the_same_verdict_after_refactoring(name):
 
     def passes(text):
         verdict = check_in_place(exercise, run(text, names)[class_name])
-        return verdict["passed"], verdict["sentence"]
+        return verdict.ok, verdict.sentence
 
     wrong = [mutant.source for mutant in mutants(source)]
     failing = next(text for text in Random(name).sample(wrong, len(wrong)) if not passes(text)[0])

@@ -79,13 +79,13 @@ def test_a_field_with_a_high_limit_is_not_frozen(kind, acts_in):
 @pytest.mark.parametrize("kind", ["dict", "list"])
 def test_a_harmless_field_is_frozen_and_named(kind):
     verdict = evaluate(SHORT, shop(kind), lambda _: None)
-    assert verdict["passed"]
-    assert verdict["covered"][-1].startswith("`tries` was held constant")
+    assert verdict.ok
+    assert verdict.coverage[-1].startswith("`tries` was held constant")
 
 
 def test_a_search_that_gives_up_names_the_growing_field():
     exercise = SHORT._replace(checks=(with_state_limit(RETRY.checks[0], 200),))
-    sentence = evaluate(exercise, shop("dict", "timeout"), lambda _: None)["sentence"]
+    sentence = evaluate(exercise, shop("dict", "timeout"), lambda _: None).sentence
     assert "gave up" in sentence
     assert "`tries` can keep changing" in sentence
     assert "paper" not in sentence

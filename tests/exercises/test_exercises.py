@@ -9,6 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import answers, exercises, mistakes
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.source.mutation import mutants
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.paxos import Accept, Proposal
@@ -47,8 +48,8 @@ def test_known_mistakes_are_caught_and_named(name):
     # `search_s=0` skips the search for a counterexample, which the next test covers.
     for mistake in mistakes(name)[: None if THOROUGH else 1]:
         verdict = evaluate(exercises()[name], mistake.answer, lambda text: None, search_s=0)
-        assert not verdict["passed"], mistake.answer
-        assert verdict["mistake"] == mistake.feedback, mistake.answer
+        assert not verdict.ok, mistake.answer
+        assert verdict.mistake == ended(mistake.feedback), mistake.answer
     stop_watchdog()
 
 
@@ -157,4 +158,4 @@ def test_an_unused_counter_does_not_fail_an_answer(name):
     right, _ = answers(name)
     verdict = evaluate(exercises()[name], with_counters(right[0]), lambda _: None)
     stop_watchdog()
-    assert verdict["passed"], verdict["sentence"]
+    assert verdict.ok, verdict.sentence

@@ -11,7 +11,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.course.lab_14_paxos.exercises import ACCEPTOR
 from clusterlab.exercises.assertions import has
-from clusterlab.exercises.check import feedback_on, unwritten
+from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.evaluation import _failure_from, evaluate
 from clusterlab.exercises.exercise import CheckResult
 from clusterlab.exercises.feedback import Feedback, Help, Line
@@ -82,7 +82,7 @@ def test_a_counterexample_names_epochs_as_its_nodes_do():
     with Cluster(paxos_cluster(), engine="sim") as cluster:
         cluster.invoke("p1", Propose("Ada"))
     result = CheckResult(broken="Agreement", explanation="p1 is wrong", trace=cluster.trace)
-    feedback = feedback_on("14/acceptor", _failure_from(ACCEPTOR, Acceptor, result).as_json())
+    feedback = Feedback.from_json(_failure_from(ACCEPTOR, Acceptor, result).to_json())
     assert not feedback.trace.nodes
     assert "epoch" not in show(feedback).svg()
 
@@ -201,4 +201,4 @@ def test_a_verdict_says_that_a_unit_test_failed():
         verdict = evaluate(ACCEPTOR, Silent, lambda _: None, search_s=0)
     finally:
         stop_watchdog()
-    assert feedback_on(ACCEPTOR.name, verdict).failure_kind == "unit test", verdict["sentence"]
+    assert verdict.failure_kind == "unit test", verdict.sentence

@@ -20,8 +20,9 @@ NAME = "15/step-down"
 def every_answer_fails(monkeypatch, tmp_path):
     monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
     monkeypatch.setattr(hints, "_failed", defaultdict(set))
-    verdict = {"passed": False, "sentence": "Wrong.", "covered": []}
-    monkeypatch.setattr(check, "_verdict_on", lambda *_: verdict)
+    monkeypatch.setattr(
+        check, "_verdict_on", lambda exercise, _: Feedback(exercise.name, False, "Wrong.")
+    )
 
 
 def attempt(body):

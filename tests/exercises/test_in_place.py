@@ -19,10 +19,10 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     exercise, answer = find_exercise("14/acceptor"), acceptor()
     ignores_its_promise = mistakes("14/acceptor")[0].answer
     before = {cls: dict(vars(cls)) for cls in (answer, Acceptor, ignores_its_promise)}
-    assert in_place.check_in_place(exercise, answer)["passed"]
+    assert in_place.check_in_place(exercise, answer).ok
     wrong = in_place.check_in_place(exercise, ignores_its_promise)
-    assert wrong["property"] == "Agreement"
-    assert wrong["trace"]
+    assert wrong.property == "Agreement"
+    assert wrong.trace.events
     assert {cls: dict(vars(cls)) for cls in before} == before
     assert reference_class(answer) is Acceptor
 
@@ -36,13 +36,13 @@ def test_calling_the_solution_is_reported_before_an_overridden_name():
             super().on_write_block(src, m)
 
     verdict = in_place.check_in_place(find_exercise("09/fencing"), UsesTheHook)
-    assert "can't call Storage.on_write_block" in verdict["sentence"]
+    assert "can't call Storage.on_write_block" in verdict.sentence
 
 
 def test_a_hidden_function_is_restored():
     before = convergent.latest_versions
     right, _ = answers("12/merge")
-    assert in_place.check_in_place(find_exercise("12/merge"), right[0])["passed"]
+    assert in_place.check_in_place(find_exercise("12/merge"), right[0]).ok
     assert convergent.latest_versions is before
 
 
@@ -57,5 +57,5 @@ if sys.version_info >= (3, 12):  # older versions have no sys.monitoring
         verdict = in_place.check_in_place(
             find_exercise("14/acceptor"), acceptor_that_accepts(loops)
         )
-        assert "Your code doesn't terminate. It was stopped in loops, line " in verdict["sentence"]
+        assert "Your code doesn't terminate. It was stopped in loops, line " in verdict.sentence
         assert vars(sys)["monitoring"].get_tool(timeouts.MONITORING_TOOL_ID) is None

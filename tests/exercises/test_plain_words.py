@@ -129,7 +129,7 @@ def test_a_counterexample_loses_a_ticket_and_not_a_no_op(name, mistake):
     verdict = evaluate(exercises()[name], answer, lambda _: None, search_s=60)
     stop_watchdog()
     noun = "ticket" if name == "05/manager" else "order"
-    assert f"Ada's {noun} for seat 7" in verdict["explanation"]
+    assert f"Ada's {noun} for seat 7" in verdict.explanation
 
 
 @pytest.mark.parametrize(

@@ -124,5 +124,5 @@ def test_an_exception_outside_the_exercises_methods_is_no_known_mistake():
 
     exercise = find_exercise("14/acceptor")
     verdict = check_in_place(exercise._replace(tests=(), checks=exercise.checks[:1]), Misspelled)
-    assert "acepted" in verdict["sentence"]
-    assert not verdict.get("mistake")
+    assert "acepted" in verdict.sentence
+    assert not verdict.mistake

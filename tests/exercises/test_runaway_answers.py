@@ -299,9 +299,9 @@ ACCEPTS = [
 def test_a_class_that_cannot_be_checked_gets_an_explanation(exercise, answer, sentence):
     # These cases don't need a subprocess, so they run in place, as in a browser.
     verdict = in_place.check_in_place(find_exercise(exercise), answer)
-    assert not verdict["passed"]
-    assert sentence in verdict["sentence"]
-    assert "\n" not in verdict["sentence"]
+    assert not verdict.ok
+    assert sentence in verdict.sentence
+    assert "\n" not in verdict.sentence
 
 
 def test_a_class_that_cannot_be_pickled_gets_a_clear_error():

@@ -11,6 +11,7 @@ from clusterlab.core.effects import Deliver, Start
 from clusterlab.core.node import durable, volatile
 from clusterlab.exercises.assertions import sends
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
+from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.running.in_place import check_in_place
 from clusterlab.exercises.simulated_runs import RunTest, histories
 from clusterlab.exercises.small_models import SmallModelCheck
@@ -89,9 +90,9 @@ def test_the_runs_of_raft_reach_the_states_that_handwritten_tests_miss():
 def test_a_mistake_that_shows_only_in_a_running_node_is_named(name, words, expected):
     wrong = mistake(name, words)
     verdict = check_in_place(without_searches(name), wrong.answer)
-    assert not verdict["passed"]
-    assert expected in verdict["sentence"]
-    assert verdict["mistake"] == wrong.feedback
+    assert not verdict.ok
+    assert expected in verdict.sentence
+    assert verdict.mistake == ended(wrong.feedback)
 
 
 @pytest.mark.long
@@ -176,7 +177,7 @@ def in_small_models(name, answer):
 )
 def test_a_small_model_finds_a_mistake_that_needs_a_rare_state(name, words, expected):
     verdict = in_small_models(name, mistake(name, words).answer)
-    assert expected in verdict["sentence"]
+    assert expected in verdict.sentence
 
 
 def test_an_error_in_a_small_model_comes_with_the_nodes_state():
@@ -188,7 +189,7 @@ def test_an_error_in_a_small_model_comes_with_the_nodes_state():
             return max(self.complete[::-1], key=lambda node: self.ends.get(node, (0, 0)))
 
     verdict = in_small_models("05/manager", PromotesASilentServer)
-    assert "`self.ends`={'n1': (0, 0)}" in verdict["sentence"]
+    assert "`self.ends`={'n1': (0, 0)}" in verdict.sentence
 
 
 class Disk(Storage):

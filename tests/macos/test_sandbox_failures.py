@@ -126,7 +126,7 @@ def test_gradescope_gets_no_score(reason, tmp_path):
 def test_a_course_that_the_grader_cannot_load_gets_no_score(tmp_path):
     request = {"exercise": "99/gone", "source": Source([], (), "answer")}
     ((_, verdict),) = check_all({"key": request}, tmp_path, 1)
-    assert "99/gone" in verdict["ungraded"]
+    assert "99/gone" in verdict.grading.ungraded
 
 
 @pytest.mark.long

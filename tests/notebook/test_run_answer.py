@@ -16,6 +16,7 @@ from clusterlab._authoring.solutions import solution
 from clusterlab.core.spec import Put
 from clusterlab.exercises import Demo, Exercise, check
 from clusterlab.exercises.catalog import exercises, find_exercise
+from clusterlab.exercises.feedback import Feedback
 from clusterlab.notebook import run_answer as module
 from clusterlab.protocols.client import Client
 from clusterlab.views.cluster_view import ClusterView
@@ -32,9 +33,9 @@ def checked(monkeypatch, tmp_path):
     monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
     classes = []
 
-    def examine(_, answer):
+    def examine(exercise, answer):
         classes.append(answer)
-        return {"passed": answer.__name__ != "Wrong", "sentence": "", "covered": []}
+        return Feedback(exercise.name, answer.__name__ != "Wrong", "")
 
     monkeypatch.setattr(check, "_verdict_on", examine)
     return classes

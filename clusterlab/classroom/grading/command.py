@@ -6,6 +6,7 @@ import math
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, redirect_stdout, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from rich.console import Console
@@ -33,7 +34,6 @@ from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.catalog import find_exercise
-from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.runner import landlock
@@ -315,7 +315,7 @@ def _together(works: Iterable[StudentWork], options: argparse.Namespace, console
     ):
         bar = progress.add_task("Checking clusters", total=len(groups))
         for key, verdict in results:
-            found[key] = feedback_on(", ".join(requests[key]["together"]), verdict)
+            found[key] = replace(verdict, exercise=", ".join(requests[key]["together"]))
             progress.update(bar, advance=1)
     feedback = [found[key] for key in requests]
     pages.save_clusters(feedback, options.out / "together.html")

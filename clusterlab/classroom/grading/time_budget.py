@@ -18,7 +18,7 @@ from clusterlab.classroom.grading.scoring import (
     next_to_check,
 )
 from clusterlab.classroom.grading.tasks.task import Task
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import failed
 
 
 def grade_until(deadline_s: float, work: StudentWork, tasks: Sequence[Task], cache: Path) -> Grade:
@@ -50,7 +50,8 @@ def grade_until(deadline_s: float, work: StudentWork, tasks: Sequence[Task], cac
             take_turns(batch)
 
     take_all_turns()
-    others = {key: verdict for key, verdict in known.items() if "out_of_time" not in verdict}
+    out_of_time = OUT_OF_TIME.grading.ungraded
+    others = {key: each for key, each in known.items() if each.grading.ungraded != out_of_time}
     take_turns(next_to_check(tasks, entries, others))
     take_all_turns()
     return grade_of(work, tasks, entries, known)

@@ -8,12 +8,12 @@ import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
-from typing import Any
+from dataclasses import replace
 
 from clusterlab.core.node import Node
 from clusterlab.exercises.evaluation import SEARCH_AFTER_FAILURE_S, evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.feedback import Line
+from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.exercises.side_effects import restoring_attributes
 from clusterlab.exercises.source.stubs import forget_original, modules_with, replace_with_stubs
 from clusterlab.runner.output import FirstLines
@@ -23,7 +23,7 @@ SEARCH_S = 4 * SEARCH_AFTER_FAILURE_S
 """Python is slower in a browser, and its CPU clock there also counts the time spent waiting."""
 
 
-def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
+def check_in_place(exercise: Exercise, answer: Answer) -> Feedback:
     """Check an answer in this process and return the verdict."""
     printed, line, started = FirstLines(), Line(), time.monotonic()
 
@@ -42,8 +42,9 @@ def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     finally:
         stop_watchdog()
         line.clear()
-    as_json: dict[str, Any] = json.loads(json.dumps({**verdict, "printed": printed.shown()}))
-    return as_json
+    # As after a subprocess, the result must hold nothing of the classes that the check modified.
+    text = json.dumps(replace(verdict, printed=tuple(printed.shown())).to_json())
+    return Feedback.from_json(json.loads(text), exercise.name)
 
 
 @contextmanager

@@ -18,17 +18,15 @@ import time
 import types
 from base64 import b64encode
 from pathlib import Path
-from typing import Any
 
 from clusterlab._runtime.context import Context
 from clusterlab._runtime.shipping import dumps_by_value
+from clusterlab._runtime.version import newest_change_s
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.courses import added, is_course_module
-from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.feedback import Line
-from clusterlab.live.idle import newest_change_s
+from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.runner.jobs import Job
 from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, Limit, Limits
 from clusterlab.runner.process import ProcessEndedError
@@ -64,11 +62,8 @@ def _take_worker(name: str) -> Job:
     return Job(WORKER, LIMITS, arguments=[name], path=_path())
 
 
-def check_in_subprocess(exercise: Exercise, answer: Answer) -> dict[str, Any]:
+def check_in_subprocess(exercise: Exercise, answer: Answer) -> Feedback:
     """Check an answer in a subprocess. An interrupt also kills the subprocess.
-
-    Returns:
-        The verdict: a dict with `passed`, `sentence` and any details.
 
     Raises:
         ScenarioError: The answer can't be pickled.
@@ -93,12 +88,11 @@ def check_in_subprocess(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     with _take_worker(exercise.name) as job:
         try:
             job.submit(request)
-            verdict: dict[str, Any] = job.result(show_progress)
+            return Feedback.from_json(job.result(show_progress), exercise.name)
         except ProcessEndedError as error:
-            return failed(_describe_end(error))
+            return Feedback(exercise.name, False, _describe_end(error))
         finally:
             line.clear()
-    return verdict
 
 
 def _describe_end(error: ProcessEndedError) -> str:

@@ -9,13 +9,14 @@ import signal
 import sys
 from base64 import b64decode
 from collections.abc import Callable
-from typing import Any
+from dataclasses import replace
 
 from clusterlab._runtime.context import Context
 from clusterlab.exercises.catalog import exercises, find_exercise, mistakes
 from clusterlab.exercises.courses import use_course
-from clusterlab.exercises.evaluation import describe_error, evaluate, failed
+from clusterlab.exercises.evaluation import describe_error, evaluate
 from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.feedback import Feedback, failed
 from clusterlab.exercises.source.stubs import replace_with_stubs
 from clusterlab.runner.connection import Connection
 from clusterlab.runner.importer import register_source
@@ -55,12 +56,12 @@ def main() -> None:
     for name, level in request["log_levels"].items():
         logging.getLogger(name).setLevel(level)
     verdict = _check(exercise, context, b64decode(request["answer"]), connection.report)
-    connection.finish({**verdict, "printed": printed.shown()})
+    connection.finish(replace(verdict, printed=tuple(printed.shown())).to_json())
 
 
 def _check(
     exercise: Exercise | None, context: Context, pickled: bytes, report: Callable[[str], None]
-) -> dict[str, Any]:
+) -> Feedback:
     """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
     try:
         context.modules.load()

@@ -5,6 +5,7 @@ The proxy goes through the same unit tests, model checking and fuzzing as a clas
 
 import sys
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.classroom.grading.checkers.mixed_clusters import check_mixed_cluster
@@ -19,8 +20,8 @@ from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import first_unwritten
-from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback, Quiz
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.source.answer_code import Source
 from clusterlab.exercises.source.stubs import replace_with_stubs
@@ -28,7 +29,7 @@ from clusterlab.exercises.student_checks import without_reference
 from clusterlab.runner.timeouts import stop_watchdog
 
 
-def _check_class(exercise: Exercise, source: Source) -> dict[str, Any]:
+def _check_class(exercise: Exercise, source: Source) -> Feedback:
     """Check an answer. This modifies the exercise's base class in this process."""
     with AnswerSandbox.for_exercise(exercise, source) as sandbox:
         try:
@@ -39,12 +40,12 @@ def _check_class(exercise: Exercise, source: Source) -> dict[str, Any]:
         except MALFORMED as error:
             return failed(f"The grader could not load your class ({error}).")
         if missing:
-            return {**failed(missing.message), "begun": missing.has_wrong_parameters}
+            return failed(missing.message, grading=Grading(begun=missing.has_wrong_parameters))
         replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
         verdict = evaluate_reproducibly(exercise, answer)
         stop_watchdog()
         problem = sandbox.impurity()
-        if verdict["passed"] and not problem:
+        if verdict.ok and not problem:
             try:
                 problem = sandbox.nondeterminism()
             except NodeError as error:
@@ -52,7 +53,7 @@ def _check_class(exercise: Exercise, source: Source) -> dict[str, Any]:
         return failed(problem) if problem else verdict
 
 
-def _check_quiz(quiz: Quiz, source: Source) -> dict[str, Any]:
+def _check_quiz(quiz: Quiz, source: Source) -> Feedback:
     """Check the answer to a quiz, which may be a plain value, a function or a class."""
     with AnswerSandbox(source) as sandbox:
         if sandbox.load_problem is not None:
@@ -75,16 +76,7 @@ def _check_quiz(quiz: Quiz, source: Source) -> dict[str, Any]:
         problem = sandbox.nondeterminism() if feedback.ok else ""
     if problem:
         return failed(problem)
-    story = feedback.counterexample_story
-    return {
-        "passed": feedback.ok,
-        "sentence": feedback.sentence,
-        "covered": list(feedback.coverage),
-        "property": feedback.property,
-        "explanation": feedback.explanation,
-        "story": None if story is None else [list(story.sentences), story.end],
-        "trace": None if feedback.trace is None else list(feedback.trace.lines()),
-    }
+    return replace(feedback, mistake="", printed=())  # only a notebook shows these for a quiz
 
 
 def with_secret_seeds(exercise: Exercise, first_seed: int) -> Exercise:
@@ -108,7 +100,7 @@ class _SecretSeeds(ReproducibleFuzzCheck):
         return CheckResult(f"{result.covered} (secret seeds)") if is_ok else result
 
 
-def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> dict[str, Any]:
+def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> Feedback:
     """Return the verdict on one answer, or on a cluster of several students' answers.
 
     Raises:

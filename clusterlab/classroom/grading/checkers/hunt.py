@@ -9,18 +9,19 @@ import re
 import warnings
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.properties import PredicateResult, is_satisfied
 from clusterlab.check.search.report import Report
-from clusterlab.classroom.grading.checkers.pool import Request, Verdict
+from clusterlab.classroom.grading.checkers.pool import Request
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.remote.nodes import MALFORMED
 from clusterlab.core.errors import ClusterlabError, SandboxFailed
 from clusterlab.core.node import Node
-from clusterlab.exercises.feedback import ended
+from clusterlab.exercises.feedback import Feedback, Grading, PackedRun, ended
 from clusterlab.exercises.source.answer_code import (
     ANSWER_MAX,
     Attempt,
@@ -51,14 +52,17 @@ class _WrongAnswerError(Exception):
     def __init__(self, message: str, report: Report | None = None) -> None:
         super().__init__(message)
         self.details: dict[str, Any] = {}
+        """The fields of the verdict that describe the counterexample."""
         if report is None or report.trace is None:
             return
         with suppress(ClusterlabError):  # a class that fails at startup can't be replayed
             story = report.story()
             self.details = {
                 "property": report.property,
-                "trace": list(report.trace.lines()),
-                "story": [list(story.sentences), message if message == _VIOLATED else story.end],
+                "packed_run": PackedRun(list(report.trace.lines())),
+                "counterexample_story": replace(story, end=message)
+                if message == _VIOLATED
+                else story,
             }
 
 
@@ -74,7 +78,7 @@ def attempt_in(text: str, expression: str, modules: Mapping[str, str] | None) ->
     return find_attempts(cells, modules=modules)["hunt"][0]
 
 
-def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None) -> Verdict:
+def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None) -> Feedback:
     """Grade a file. Each part that is correct earns a third of the points."""
     checker = _HuntChecker(Hunt(*request["hunt"]), request["text"], request["modules"])
     parts = {"Scenario": checker.scenario, "Invariant": checker.invariant, "Fix": checker.fix}
@@ -91,13 +95,9 @@ def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None
             if found := getattr(error, "details", None):
                 details, shown = found, [f"The counterexample is for the {name.lower()}."]
     is_solved = len(passed) == len(parts)
-    return {
-        "passed": is_solved,
-        "sentence": "" if is_solved else "\n".join([*lines, *shown]),
-        "covered": passed,
-        "share": len(passed) / len(parts),
-        **details,
-    }
+    sentence = "" if is_solved else "\n".join([*lines, *shown])
+    grading = Grading(share=len(passed) / len(parts))
+    return Feedback("", is_solved, sentence, tuple(passed), grading=grading, **details)
 
 
 class _HuntChecker:

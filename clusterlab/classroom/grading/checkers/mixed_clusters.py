@@ -18,6 +18,7 @@ from clusterlab.core.node import Node, durable, volatile
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.feedback import Feedback, PackedRun, failed
 from clusterlab.exercises.source.answer_code import Source
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import FuzzReport
@@ -41,7 +42,7 @@ def fuzz_target_for(exercise: Exercise) -> FuzzTarget:
     )
 
 
-def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> dict[str, Any]:
+def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> Feedback:
     """Fuzz a cluster with one node per student, starting at `n1`, and return the verdict.
 
     If a student's answer can't be run, that node runs the reference solution instead.
@@ -77,7 +78,7 @@ def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> di
             never = ", ".join(report.unreached)
             message = f"No fuzz run reached a state in which {never}." if never else ""
             covered = [*nodes, f"{len(SEEDS)} fuzz runs with random faults"]
-            return {"passed": not message, "sentence": message, "covered": covered}
+            return Feedback("", not message, message, tuple(covered))
         suspects = []
         for position, student in enumerate(answers):
             others = [
@@ -87,14 +88,13 @@ def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> di
                 suspects.append(f"{student} (n{position + 1})")
         shrunk = shrink_reproducibly(model, report.run)
         message = shrunk.explanation[:1].upper() + shrunk.explanation[1:]
-        return {
-            "passed": False,
-            "sentence": f"{message}. {_describe_suspects(suspects)}",
-            "covered": nodes,
-            "property": shrunk.property,
-            "explanation": shrunk.explanation,
-            "trace": list(shrunk.trace.lines()),
-        }
+        return failed(
+            f"{message}. {_describe_suspects(suspects)}",
+            coverage=tuple(nodes),
+            property=shrunk.property,
+            explanation=shrunk.explanation,
+            packed_run=PackedRun(list(shrunk.trace.lines())),
+        )
 
 
 def _describe_suspects(names: Sequence[str]) -> str:

@@ -6,13 +6,14 @@ import math
 import sys
 from collections.abc import Generator, Mapping
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeAlias
 
 from clusterlab._runtime.version import source_digest
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.core.files.text import save_text
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.runner.jobs import Job, run_jobs
 from clusterlab.runner.limits import Limit, Limits
 from clusterlab.runner.process import ProcessEndedError
@@ -27,16 +28,10 @@ A request's "time_factor" multiplies both time limits.
 
 Request: TypeAlias = dict[str, Any]
 """The input of a checker."""
-Verdict: TypeAlias = dict[str, Any]
-"""The output of a checker. A verdict with the key "unfinished" is inconclusive, and isn't cached.
-
-The key "ungraded" holds the reason if the grader itself failed. The task then gets no score.
-"""
-OUT_OF_TIME: Verdict = failed("Checking this took more than its share of the time limit.") | {
-    "unfinished": True,
-    "out_of_time": True,
-    "ungraded": "out of time",
-}
+OUT_OF_TIME = failed(
+    "Checking this took more than its share of the time limit.",
+    grading=Grading(unfinished=True, ungraded="out of time"),
+)
 
 
 def cache_key(request: Request) -> str:
@@ -50,7 +45,7 @@ def cache_key(request: Request) -> str:
 
 def check_all(
     requests: Mapping[str, Request], cache: Path, workers: int, timeout_s: float = math.inf
-) -> Generator[tuple[str, Verdict], None, None]:
+) -> Generator[tuple[str, Feedback], None, None]:
     """Yield the key and the verdict of each request. Closing the generator ends all processes.
 
     A check that takes longer than `timeout_s` gets the verdict `OUT_OF_TIME`.
@@ -58,7 +53,7 @@ def check_all(
     cache.mkdir(parents=True, exist_ok=True)
     waiting: dict[str, tuple[object, Limits]] = {}
     for key, request in requests.items():
-        if cached := read_cached(cache / f"{key}.json"):
+        if (cached := read_cached(cache / f"{key}.json")) is not None:
             yield key, cached
         else:
             factor = request.get("time_factor", 1)
@@ -67,37 +62,34 @@ def check_all(
     with closing(run_jobs(WORKER, waiting, workers)) as jobs:
         for key, job in jobs:
             verdict = _verdict_of(job, timeout_s)
-            if "unfinished" not in verdict:
-                save_text("a verdict", cache / f"{key}.json", [json.dumps(verdict)])
+            if not verdict.grading.unfinished:
+                save_text("a verdict", cache / f"{key}.json", [json.dumps(verdict.to_json())])
             yield key, verdict
 
 
-def read_cached(path: Path) -> Verdict | None:
+def read_cached(path: Path) -> Feedback | None:
     """Return a stored verdict, or None if the file is missing or damaged."""
     try:
-        verdict = parse_json(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError, RecursionError):
+        return Feedback.from_json(parse_json(path.read_text(encoding="utf-8")))
+    except (OSError, ValueError, RecursionError, KeyError, TypeError, AttributeError):
         return None
-    is_complete = isinstance(verdict, dict) and {"passed", "sentence", "covered"} <= verdict.keys()
-    return verdict if is_complete else None
 
 
-def _verdict_of(job: Job, timeout_s: float) -> Verdict:
-    """Return a job's verdict. If it was stopped early, add the "parts" that it had finished."""
+def _verdict_of(job: Job, timeout_s: float) -> Feedback:
+    """Return a job's verdict. If it was stopped early, add the parts that it had finished."""
     try:
-        verdict: Verdict = job.result()
+        return Feedback.from_json(job.result())
     except ProcessEndedError as error:
         # No student code runs in that process, so a crash is always the grader's failure.
         failure = SandboxFailed.after_exit(error.exit_code, error.stderr)
     except SandboxFailed as error:
         failure = error
-    else:
-        return verdict
-    verdict = _over_limit(job, timeout_s) or _ungraded(failure)
-    return verdict | {"parts": list(job.reports)} if job.reports else verdict
+    if (verdict := _over_limit(job, timeout_s)) is None:
+        verdict = _ungraded(failure)
+    return replace(verdict, grading=verdict.grading._replace(parts=list(job.reports)))
 
 
-def _over_limit(job: Job, timeout_s: float) -> Verdict | None:
+def _over_limit(job: Job, timeout_s: float) -> Feedback | None:
     """Return the verdict for a job that was killed because it exceeded a limit."""
     exceeded, wall_s = job.monitor.exceeded, job.limits.wall_s
     if exceeded is Limit.MEMORY:
@@ -111,5 +103,5 @@ def _over_limit(job: Job, timeout_s: float) -> Verdict | None:
     return _ungraded(SandboxFailed(f"no result after {wall_s // 60} minutes"))
 
 
-def _ungraded(failure: SandboxFailed) -> Verdict:
-    return failed(str(failure)) | {"unfinished": True, "ungraded": failure.reason}
+def _ungraded(failure: SandboxFailed) -> Feedback:
+    return failed(str(failure), grading=Grading(unfinished=True, ungraded=failure.reason))

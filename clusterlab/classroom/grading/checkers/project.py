@@ -11,6 +11,7 @@ from typing import Any
 from clusterlab.classroom.grading.remote.project_host import GC_ALLOCATIONS
 from clusterlab.classroom.grading.remote.project_proxy import CPU_S, ProjectSandbox, SandboxedCode
 from clusterlab.classroom.grading.remote.spot_check import SpotCheck
+from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.project.evaluation import run_test
 from clusterlab.project.results import Borrowed
 from clusterlab.project.runner import RunRequest
@@ -81,11 +82,11 @@ def run_stage(
     return results
 
 
-def check_stage(request: Mapping[str, Any], report: Callable[[Any], None]) -> dict[str, Any]:
+def check_stage(request: Mapping[str, Any], report: Callable[[Any], None]) -> Feedback:
     """Return the verdict on one stage. This limits the process, so only a worker calls it."""
     # With this limit, running out of memory fails one test instead of the whole stage.
     set_kernel_limits(Limits(MEMORY_MIB, 2 * CPU_S))
     gc.set_threshold(GC_ALLOCATIONS)
     results = run_stage(request, report)
     passed = all(result["points"] for result in results)
-    return {"passed": passed, "sentence": "", "covered": [], "results": results}
+    return Feedback("", passed, "", grading=Grading(results=results))

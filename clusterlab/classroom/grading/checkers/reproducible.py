@@ -6,11 +6,11 @@ and steps instead, so that the same submission gets the same report in every run
 
 from dataclasses import dataclass
 from math import inf
-from typing import Any
 
 from clusterlab.check.model.model import Model
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.searches import FuzzCheck
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
@@ -31,7 +31,7 @@ class ReproducibleFuzzCheck(FuzzCheck):
         return shrink_reproducibly(model, run)
 
 
-def evaluate_reproducibly(exercise: Exercise, proxy: Answer) -> dict[str, Any]:
+def evaluate_reproducibly(exercise: Exercise, proxy: Answer) -> Feedback:
     """Return the verdict on an answer, like `evaluate`, without any time limit on the searches."""
     checks = tuple(
         ReproducibleFuzzCheck(**vars(check)) if type(check) is FuzzCheck else check

@@ -6,17 +6,16 @@ code runs in this process, so the verdict travels over a pipe that such code can
 """
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from pkgutil import resolve_name
 from tempfile import TemporaryDirectory
-from typing import Any
 
 from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed, ScenarioError
 from clusterlab.core.files.text import read_text
 from clusterlab.exercises.courses import MANIFEST, find_course, use_course
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback, failed
 from clusterlab.exercises.source.markers import student_modules
 from clusterlab.runner.connection import Connection
 
@@ -37,7 +36,7 @@ def main() -> None:
         except ClusterlabError as error:
             sys.exit(str(error))
         verdict = _check(connection)
-    connection.finish(verdict)
+    connection.finish(verdict.to_json())
 
 
 @contextmanager
@@ -57,9 +56,9 @@ def _student_version(location: str) -> Iterator[Path]:
         yield Path(folder, course.code.name if course.is_single_file else "")
 
 
-def _check(connection: Connection) -> Any:
+def _check(connection: Connection) -> Feedback:
     request = connection.request
-    checker = resolve_name(request.get("checker", DEFAULT_CHECKER))
+    checker: Callable[..., Feedback] = resolve_name(request.get("checker", DEFAULT_CHECKER))
     connection.announce_ready()
     try:
         return checker(request, connection.report)

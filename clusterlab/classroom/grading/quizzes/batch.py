@@ -60,17 +60,17 @@ def _request(work: StudentWork, tasks: Sequence[Task], seed: str, cache: Path) -
         usable = [entry for entry in entries if not entry.candidate.error]
         verdicts = [(e.candidate.request, read_cached(cache / f"{e.key}.json")) for e in usable]
         if isinstance(task, ExerciseTask) and usable:
-            passed = [pair for pair in verdicts if pair[1] and pair[1]["passed"]]
+            passed = [pair for pair in verdicts if pair[1] is not None and pair[1].ok]
             answer, verdict = (passed or verdicts)[0]
             request["answers"][task.name] = answer["source"]
-            if verdict and not verdict["passed"]:
-                request["failed"][task.name] = verdict.get("mistake") or verdict["sentence"]
+            if verdict is not None and not verdict.ok:
+                request["failed"][task.name] = verdict.mistake or verdict.sentence
             request["settings"] = task.settings
         elif isinstance(task, ProjectTask) and usable:
             request["files"] = usable[0].candidate.request["files"]
             request["stages"] += [stage["stage"] for stage, _ in verdicts]
             for stage, verdict in verdicts:
-                results = verdict.get("results", ()) if verdict else ()
+                results = () if verdict is None else verdict.grading.results or ()
                 if not all(each["passed"] for each in results):
                     request["failed"][f"stage {stage['stage']}"] = ""
     return request
@@ -126,9 +126,9 @@ def _quizzes(
     ):
         bar = progress.add_task("Writing quizzes", total=len(works))
         for key, verdict in results:
-            sheet, work = Sheet(*verdict.get("sheet", ([], []))), students[key]
+            sheet, work = Sheet(*verdict.grading.sheet), students[key]
             quiz = StudentQuiz(work.learner, work.id, sheet, _listed_as(work, roster))
-            yield quiz, printable(verdict["sentence"])
+            yield quiz, printable(verdict.sentence)
             progress.update(bar, advance=1)
 
 

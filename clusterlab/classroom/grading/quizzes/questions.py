@@ -16,7 +16,7 @@ from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.core.files.content import load
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.exercise import Exercise
-from clusterlab.exercises.feedback import ended
+from clusterlab.exercises.feedback import Feedback, Grading, ended
 from clusterlab.exercises.source.answer_code import Source
 
 QUESTIONS_MIN, QUESTIONS_MAX = 2, 3
@@ -60,8 +60,8 @@ class Sheet(NamedTuple):
 KEYS = load(Path(__file__).with_name("rules.toml"), dict[str, Key])
 
 
-def write_quiz(request: Mapping[str, Any], _report: Callable[[Any], None]) -> dict[str, Any]:
-    """Return a verdict whose "sheet" has a student's quiz.
+def write_quiz(request: Mapping[str, Any], _report: Callable[[Any], None]) -> Feedback:
+    """Return a verdict whose `grading.sheet` has a student's quiz.
 
     Args:
         request: The "seed", the "answers" by exercise, a project's "files" and "stages", the
@@ -72,7 +72,7 @@ def write_quiz(request: Mapping[str, Any], _report: Callable[[Any], None]) -> di
     chosen = choose(_searches(request, is_practice=is_practice))
     if is_practice and not chosen:
         chosen = choose(_searches(request, is_practice=False))[:1]
-    return {"passed": True, "sentence": "", "covered": [], "sheet": write_sheet(chosen)}
+    return Feedback("", True, "", grading=Grading(sheet=write_sheet(chosen)))
 
 
 def _searches(request: Mapping[str, Any], *, is_practice: bool) -> Iterator[Iterator[Finding]]:

@@ -7,12 +7,11 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import PurePosixPath
 
-from clusterlab.classroom.grading.checkers.pool import Verdict
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.submissions.archives import printable
 from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.evaluation import failed
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.project.code import FILE
 from clusterlab.project.reports import borrowed_note, replay_command
 from clusterlab.project.results import ProjectResult
@@ -120,30 +119,31 @@ class ProjectTask(Task):
             return "The project is too large."
         return super().doubt(work)
 
-    def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
+    def combine(self, verdicts: Sequence[Feedback]) -> Feedback:
         """Add up the points of the stages, and list the result of every test."""
-        rows = (row for verdict in verdicts for row in verdict.get("results", ()))
+        rows = (row for verdict in verdicts for row in verdict.grading.results or ())
         for row in rows:
             if missing := _MISSING_PACKAGE.search(row["message"]):
                 reason = describe_lacking([(missing[1] or missing[2])[:60]])
-                return failed(reason) | {"ungraded": reason}
-        combined = self._add_up(verdicts, hides_runs=False)
-        if self.secret:
-            combined["public"] = self._add_up(verdicts, hides_runs=True)
-        return combined
+                return failed(reason, grading=Grading(ungraded=reason))
+        return self._add_up(verdicts, hides_runs=False)
 
-    def _add_up(self, verdicts: Sequence[Verdict], *, hides_runs: bool) -> Verdict:
+    def combine_for_student(self, verdicts: Sequence[Feedback]) -> Feedback | None:
+        """With secret seeds, leave out how each test failed."""
+        return self._add_up(verdicts, hides_runs=True) if self.secret else None
+
+    def _add_up(self, verdicts: Sequence[Feedback], *, hides_runs: bool) -> Feedback:
         lines: list[str] = []
         summaries = []
         earned = points_max = 0.0
         for (stage, tests), verdict in zip(self.stages(), verdicts, strict=True):
-            rows = verdict.get("results") or verdict.get("parts", ())
+            rows = verdict.grading.results or verdict.grading.parts
             results = [ProjectResult(**row) for row in rows]
             passed = {result.test for result in results if result.points}
             got = sum(self._points(test) for test in tests if test.id in passed)
             possible = sum(map(self._points, tests))
             earned, points_max = earned + got, points_max + possible
-            note = borrowed_note(results) if "results" in verdict else verdict["sentence"]
+            note = verdict.sentence if verdict.grading.results is None else borrowed_note(results)
             summary = f"Stage {stage.number}: {got:g} of {possible:g}"
             summaries.append(f"{summary} ({note.rstrip('.')})." if note else f"{summary}.")
             lines += map(partial(_line, hides_run=hides_runs), results, map(self._points, tests))
@@ -152,15 +152,11 @@ class ProjectTask(Task):
             "To run the tests that were graded: clusterlab project test --tests-version "
             f"{self.version}"
         )
-        combined = {
-            "passed": earned == points_max,
-            "share": earned / points_max,
-            "sentence": " ".join([f"{earned:g} of {points_max:g} test points.", *summaries]),
-            "covered": lines,
-        }
-        if any("results" not in verdict for verdict in verdicts):
-            combined["unfinished"] = True  # this lists the result among the problems
-        return combined
+        sentence = " ".join([f"{earned:g} of {points_max:g} test points.", *summaries])
+        # An unfinished result is listed among the problems.
+        unfinished = any(verdict.grading.results is None for verdict in verdicts)
+        grading = Grading(share=earned / points_max, unfinished=unfinished)
+        return Feedback(self.name, earned == points_max, sentence, tuple(lines), grading=grading)
 
 
 def _line(result: ProjectResult, points: float, *, hides_run: bool) -> str:

@@ -6,9 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple
 
-from clusterlab.classroom.grading.checkers.pool import Request, Verdict
+from clusterlab.classroom.grading.checkers.pool import Request
 from clusterlab.classroom.grading.grades import StudentWork
-from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.feedback import Feedback
 
 
@@ -87,23 +86,17 @@ class Task(ABC):
         """Why a right answer may have been missed. This is reported if no answer passes."""
         return []
 
-    def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
-        """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this.
-
-        If the result reveals a secret, its key "public" holds the verdict for the student.
-        """
+    def combine(self, verdicts: Sequence[Feedback]) -> Feedback:
+        """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this."""
         raise NotImplementedError
 
-    def feedback(self, verdict: Verdict) -> Feedback:
-        """Convert a verdict to the feedback on the student's page."""
-        try:
-            return feedback_on(self.name, verdict)
-        except Exception:  # noqa: BLE001 - one unusual trace must not stop the grading
-            return feedback_on(self.name, {**verdict, "trace": None, "story": None})
+    def combine_for_student(self, verdicts: Sequence[Feedback]) -> Feedback | None:  # noqa: ARG002 - for subclasses
+        """If the result of `combine` reveals a secret, return the verdict for the student."""
+        return None
 
-    def earned(self, verdict: Verdict) -> float:
+    def earned(self, verdict: Feedback) -> float:
         """The points for a verdict. A verdict with a `share` from 0 to 1 gets partial credit."""
-        share = float(verdict["share" if "share" in verdict else "passed"])
+        share = float(verdict.ok if verdict.grading.share is None else verdict.grading.share)
         return self.points if share == 1 else round(self.points * share, 2)
 
     def secret_number(self, *purpose: str) -> int:
