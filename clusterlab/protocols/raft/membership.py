@@ -259,6 +259,10 @@ class Membership(Administered, Configurable):
     # --- For the cluster's `add_server` and `remove_server` ---------------------------------------
 
     def create_joining_server(self, server: Node | NodeId) -> Node:
+        """Return a server that waits for the leader to add it.
+
+        :meta private:
+        """
         name = server if isinstance(server, str) else server.id
         model = server if isinstance(server, Membership) else self
         # Like the others, it starts from the initial configuration, in which it has no vote.
@@ -270,6 +274,10 @@ class Membership(Administered, Configurable):
         return type(model)(**{**model.configuration(), **place})
 
     def membership_change_operation(self, server: NodeId, *, joins: bool) -> AdminOperation:
+        """Return the operation that adds or removes a server.
+
+        :meta private:
+        """
         return AddServer(server) if joins else RemoveServer(server)
 
     def status(self) -> dict[str, Any]:
