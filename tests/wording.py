@@ -71,7 +71,6 @@ STANDARD_NAMES = {
 
 _NAME_WORDS = {word: term for words, term in STANDARD_NAMES.items() for word in words.split()}
 KEPT_NAMES = {
-    "clusterlab/course/lab_01_how_a_cluster_works/answers.py": {"told"},  # a field in traces
     "clusterlab/course/planted_bugs/services.py": {"LosesPatience"},  # a node class in traces
     "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
     "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import labs, notebooks_of
+from clusterlab.exercises.catalog import labs
 from clusterlab.exercises.exercise import Answer
 
 
@@ -26,7 +26,7 @@ def solution(name: str, solutions: Path | None = None) -> tuple[str, dict[str, A
     """
     number = name.partition("/")[0]
     solutions = solutions or next((lab.course.solutions for lab in labs(number)), None) or Path()
-    paths = (path for lab in notebooks_of(name) for path in solutions.glob(f"{lab}*/*.ipynb"))
+    paths = solutions.glob(f"{number}*/*.ipynb")
     for path in sorted(paths, key=lambda p: p.stem != p.parent.name):
         cells = {}
         for cell in json.loads(path.read_text(encoding="utf-8-sig"))["cells"]:

@@ -67,7 +67,7 @@ BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stab
 OTHER_BROWSERS = ("firefox", "microsoft-edge")
 BROWSER_OF_SYSTEM = {"darwin": "Safari", "win32": "Microsoft Edge"}
 
-EXERCISE = "01/hedge"
+EXERCISE = "07/hedge"
 ANSWER = """from clusterlab.protocols.load_balancing import Coordinator
 
 class Answer(Coordinator):

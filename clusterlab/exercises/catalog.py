@@ -39,6 +39,7 @@ from clusterlab.exercises.exercise import Exercise, Mistake
 from clusterlab.experiments.question import Observer, read
 from clusterlab.replay.explaining.disclosure import ExerciseMethods, added_exercises, full_name
 from clusterlab.workspace.my_labs import labs_folder, notebook_in
+from clusterlab.workspace.old_progress import exercise_name
 
 if TYPE_CHECKING:
     from clusterlab.exercises.challenge import Challenge
@@ -57,18 +58,10 @@ DESIGN_CHALLENGES = {
 LAB_CHALLENGES = {"disasters": "35/disasters"}
 """The same for those that belong to a lab, and have no interview."""
 
-MOVED_EXERCISES = {"01/deadline": "07", "01/hedge": "07"}
-"""The exercises that have kept their names and packages, but are now in another lab's notebook."""
-
-
-def notebooks_of(name: str) -> list[str]:
-    """Return the numbers of the labs whose notebooks may contain an exercise, its own lab first."""
-    return [name.partition("/")[0], *filter(None, [MOVED_EXERCISES.get(name)])]
-
 
 def lab_of(name: str) -> str:
-    """Return the number of the lab whose notebook contains an exercise."""
-    return notebooks_of(name)[-1]
+    """Return the number of the lab that an exercise belongs to."""
+    return name.partition("/")[0]
 
 
 @cache
@@ -183,15 +176,9 @@ def challenges(lab: str = "") -> dict[str, Challenge]:
     return {challenge.name: challenge for module in modules for challenge in module.CHALLENGES}
 
 
-def exercises_of(lab: str) -> list[str]:
-    """Return the names of the exercises in a lab's notebook."""
-    names = dict.fromkeys([*exercises(lab), *MOVED_EXERCISES])
-    return [name for name in names if lab_of(name) == lab]
-
-
 def tasks_in(lab: str) -> list[str]:
     """Return the names of the exercises and challenges in a lab's notebook."""
-    return [*exercises_of(lab), *challenges(lab)]
+    return [*exercises(lab), *challenges(lab)]
 
 
 def exercises_in(course: Course) -> dict[str, Exercise | Quiz]:
@@ -206,6 +193,9 @@ def _exercises(lab: Lab) -> list[Exercise | Quiz]:
     for exercise in found:
         if not exercise.name.startswith(f"{lab.number}/"):
             problem = f"the name must start with {lab.number}/."
+            raise content_error(lab.folder, exercise.name, problem)
+        if (other := exercise_name(exercise.name)) != exercise.name:
+            problem = f"this is the old name of {other}. Rename the exercise, or remove it."
             raise content_error(lab.folder, exercise.name, problem)
     if not lab.course.is_for_students:
         return found
@@ -237,6 +227,7 @@ def find_exercise(name: str) -> Exercise | Quiz:
     Raises:
         ScenarioError: There is no such exercise. The message suggests similar names.
     """
+    name = exercise_name(name)
     lab = str(name).partition("/")[0]
     found = exercises(lab).get(name) if lab else None
     return found or find(name, exercises(), "exercise")

@@ -15,7 +15,7 @@ from types import CodeType
 from typing import Any, TypedDict
 
 from clusterlab.core.files.content import content_error, load, require_one_of
-from clusterlab.exercises.catalog import exercises, labs, notebooks_of
+from clusterlab.exercises.catalog import exercises, labs
 from clusterlab.exercises.feedback import Feedback, Help
 
 HINTS_MIN, HINTS_MAX = 2, 4
@@ -71,8 +71,7 @@ def worked_solution(name: str) -> str:
     check = re.compile(rf"""^.*check_exercise\(\s*["']{re.escape(name)}["']\s*,""", re.MULTILINE)
     number = name.partition("/")[0]
     folders = filter(None, (lab.course.solutions for lab in labs(number)))
-    patterns = [f"{lab}_*/*.ipynb" for lab in notebooks_of(name)]
-    paths = (path for folder in folders for pattern in patterns for path in folder.glob(pattern))
+    paths = (path for folder in folders for path in folder.glob(f"{number}_*/*.ipynb"))
     for path in sorted(paths, key=lambda path: path.stem != path.parent.name):  # duplicates last
         latest = ""  # the check may be in a later cell than the solution
         for cell in json.loads(path.read_text(encoding="utf-8-sig"))["cells"]:

@@ -22,6 +22,7 @@ from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
 from clusterlab.views.page import run_id
+from clusterlab.workspace.old_progress import exercise_name
 
 N = TypeVar("N", bound=Node)
 
@@ -95,7 +96,7 @@ def run_answer(name: str, answer: type[Node], *, engine: str | None = None) -> A
     )
     if unwritten(exercise, answer):
         return AnswerRun(f"{class_name} isn't finished yet. Complete the exercise above. {advice}")
-    if not has_passed(name, answer):
+    if not has_passed(exercise.name, answer):
         return AnswerRun(f"{class_name} hasn't passed yet. See the feedback above. {advice}")
     demo = demo_of(exercise, answer)
     cluster = Cluster(demo.nodes, engine=engine, network=demo.network, speed=demo.speed)
@@ -116,7 +117,7 @@ def your_answer(name: str, default: type[N]) -> type[N]:
     Raises:
         ScenarioError: The exercise doesn't exist.
     """
-    if answer := passing_answers.get(name):
+    if answer := passing_answers.get(exercise_name(name)):
         print(f"Using your {answer.__name__}.")  # noqa: T201 - for the learner
         return answer
     find_exercise(name)

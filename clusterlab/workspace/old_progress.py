@@ -20,6 +20,14 @@ B263D25_RELEASED = "2026-12-24T17:58:17"
 Records have no time zone, so a comparison with this time can be off by several hours.
 """
 
+NEW_EXERCISE_NAMES = {"01/deadline": "07/deadline", "01/hedge": "07/hedge"}
+"""Maps the name that an exercise has in old records, assignments and notebooks to its own."""
+
+
+def exercise_name(stored: str) -> str:
+    """Return the current name of an exercise that may have been renamed."""
+    return NEW_EXERCISE_NAMES.get(str(stored), stored)
+
 
 class Tables(TypedDict):
     """The schema of `old_progress.toml`."""

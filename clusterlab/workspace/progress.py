@@ -28,7 +28,7 @@ from clusterlab._compat.content_names import question_name
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.files.text import read_text
 from clusterlab.workspace.my_labs import WORKSPACE_NAME, existing_workspace
-from clusterlab.workspace.old_progress import CHOICES, option_name, with_options
+from clusterlab.workspace.old_progress import CHOICES, exercise_name, option_name, with_options
 
 VARIABLE = "CLUSTERLAB_PROGRESS"
 FILE = "progress.jsonl"
@@ -297,5 +297,7 @@ def _parse(text: str) -> Iterator[dict[str, Any]]:
 
 
 def _current_name(kind: object, name: str) -> str:
-    """Translate the name of a renamed question. Exercises and incidents have their own names."""
+    """Translate the name of a renamed question or exercise. Other kinds have their own names."""
+    if kind == "passed":
+        return exercise_name(name)
     return question_name(name) if kind in (*CHOICES, "awaited", "reported") else name

@@ -23,7 +23,7 @@ from clusterlab.classroom.grading.tasks.labs import choose_tasks
 from clusterlab.classroom.grading.tasks.project import ProjectTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import exercises_of
+from clusterlab.exercises.catalog import exercises
 from clusterlab.exercises.courses import added
 from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.project import ProjectResult
@@ -36,6 +36,7 @@ from tests.own_course import (
     new_course,
     submission,
 )
+from tests.releases.archives import files_of
 from tests.sample_class import ROOT, notebook
 
 SOLUTIONS = {path.name[:2]: path for path in labs_in(ROOT / "solutions")}
@@ -70,7 +71,7 @@ def test_a_labs_exercises_are_those_that_its_solution_answers(tmp_path):
     works = read_class(write(tmp_path, files)).works
     for lab, work in zip(SOLUTIONS, works, strict=True):
         answered = {name for name in work.answers if ExerciseTask(name, 1).has_answer(work)}
-        assert answered == work.answers.keys() == {*exercises_of(lab)}
+        assert answered == work.answers.keys() == {*exercises(lab)}
         if answered:
             assert {*choose_tasks([work], [lab], {})} == {*choose_tasks([work], [], {})} == answered
         else:
@@ -83,20 +84,31 @@ def test_a_labs_exercises_are_those_that_its_solution_answers(tmp_path):
     [
         pytest.param(lab, marks=pytest.mark.long if lab in ("07", "12") else pytest.mark.extra)
         for lab in SOLUTIONS
-        if exercises_of(lab)
+        if exercises(lab)
     ],
 )
 def test_a_solution_gets_full_points_with_its_own_lab(lab, tmp_path):
     row = grade(tmp_path, {"ann.ipynb": SOLUTIONS[lab]}, "--lab", lab)["ann"]
-    assert (row["points"], row["problems"]) == (str(len(exercises_of(lab))), "")
+    assert (row["points"], row["problems"]) == (str(len(exercises(lab))), "")
+
+
+@pytest.mark.long
+def test_an_assignment_and_a_lab_may_use_the_old_name_of_an_exercise(tmp_path):
+    homework = tmp_path / "homework.toml"
+    task = 'kind = "exercise"\nname = "01/hedge"\npoints = 3'
+    homework.write_text(f'title = "Hedging"\n[[tasks]]\n{task}', encoding="utf-8")
+    old = files_of("003345263", "solutions")["07_computing_clusters.ipynb"]
+    files = {"ann.ipynb": old, "ben.ipynb": SOLUTIONS["07"], "cem.ipynb": TEMPLATES["07"]}
+    rows = grade(tmp_path, files, "--assignment", homework)
+    assert [row["points"] for row in rows.values()] == ["3", "3", "0"]
 
 
 def test_classmates_and_untouched_labs_do_not_change_the_maximum(tmp_path):
     write(tmp_path, {f"ann/{lab}.ipynb": TEMPLATES[lab] for lab in ("02", "15")})
     write(tmp_path, {"ann/12.ipynb": SOLUTIONS["12"], "ben/12.ipynb": TEMPLATES["12"]})
-    assert [*choose_tasks(read_class(tmp_path).works, [], {})] == exercises_of("12")
+    assert [*choose_tasks(read_class(tmp_path).works, [], {})] == [*exercises("12")]
     works = read_class(write(tmp_path, {"cem/15.ipynb": SOLUTIONS["15"]})).works
-    assert [*choose_tasks(works, ["12"], {})] == exercises_of("12")
+    assert [*choose_tasks(works, ["12"], {})] == [*exercises("12")]
     with pytest.raises(ScenarioError, match="which of the labs 12, 15 count"):
         choose_tasks(works, [], {})
 

@@ -280,8 +280,8 @@ ACCEPTS = [
         ("14/acceptor", Calls, "can't call Acceptor.may_accept"),
         ("06/two-choices", DrawsUntilTwoDiffer, "It was stopped in pick, line "),
         ("07/retry", Waits, "It was stopped in reassign_work, line "),
-        ("01/deadline", RespondsTwice, "which failed at `src, request = self.origins.pop"),
-        ("01/deadline", ForgetsAll, "`self.missing` on leader should have the type `dict[int"),
+        ("07/deadline", RespondsTwice, "which failed at `src, request = self.origins.pop"),
+        ("07/deadline", ForgetsAll, "`self.missing` on leader should have the type `dict[int"),
         ("06/two-choices", DrawsAPair, "lb starts with `up`=('n3',)"),
         (
             "06/two-choices",

@@ -79,7 +79,7 @@ def test_the_runs_of_raft_reach_the_states_that_handwritten_tests_miss():
         ("15/election-restriction", "its committed entries", "should answer no, but it answers"),
         ("16/append-entries", "at `prev` instead", "can't delete committed entry"),
         ("16/commit-rule", "cluster of one server", "is the only server in its cluster"),
-        ("01/deadline", "after a restart", "KeyError"),
+        ("07/deadline", "after a restart", "KeyError"),
         ("05/manager", "empty log", "length 0"),
         ("09/fencing", "which server is writing", "should send Fenced(newest=3) to n1"),
         ("11/coordinator", "answers twice", "should return None"),
@@ -119,8 +119,8 @@ def test_a_shortcut_that_works_in_small_cases_fails(name, check, words, expected
 
 
 def test_duplicates_may_change_an_answers_own_field_if_its_behavior_stays_the_same():
-    (answer,) = (one for one in answers("01/deadline")[0] if "arrived" in one._volatile)
-    assert not any(test.problem(answer) for test in find_exercise("01/deadline").tests)
+    (answer,) = (one for one in answers("07/deadline")[0] if "arrived" in one._volatile)
+    assert not any(test.problem(answer) for test in find_exercise("07/deadline").tests)
 
 
 class Pay(Message):
@@ -168,7 +168,7 @@ def in_small_models(name, answer):
 @pytest.mark.parametrize(
     ("name", "words", "expected"),
     [
-        ("01/deadline", "result is empty", "should send the client a response"),
+        ("07/deadline", "result is empty", "should send the client a response"),
         ("09/fencing", "beyond a gap", "it is empty. After n2's write to block 2 with token 1"),
         ("14/acceptor", "value of None", "should report None in ballot 1.p1"),
         ("15/request-vote", "free again", "follows n3 in term 1 and has voted for n3"),

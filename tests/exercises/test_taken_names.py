@@ -19,4 +19,4 @@ class UsesOldName(Coordinator):
 
 @pytest.mark.parametrize(("answer", "name"), [(UsesNewName, "respond"), (UsesOldName, "tell")])
 def test_the_message_has_the_name_that_the_learner_wrote(answer, name):
-    assert taken_name(find_exercise("01/deadline"), answer).startswith(f"`{name}` is a method")
+    assert taken_name(find_exercise("07/deadline"), answer).startswith(f"`{name}` is a method")

@@ -4,7 +4,10 @@ import pytest
 
 from clusterlab import Buy, Client, run_experiment, show
 from clusterlab.cluster import ENGINE_VARIABLE
-from clusterlab.course.lab_01_how_a_cluster_works.answers import DeadlineSolution, HedgeSolution
+from clusterlab.course.lab_07_computing_clusters.search_answers import (
+    DeadlineSolution,
+    HedgeSolution,
+)
 from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.notebook.captions import captions

@@ -4,11 +4,11 @@ from itertools import product
 
 import pytest
 
-from clusterlab import Kill, Restart, progress, watch_traffic
+from clusterlab import Kill, Restart, check_exercise, progress, watch_traffic, your_answer
 from clusterlab.course.lab_01_how_a_cluster_works import puzzles
 from clusterlab.course.lab_01_how_a_cluster_works.search import start_search
-from clusterlab.exercises.catalog import MOVED_EXERCISES, challenges, questions
-from clusterlab.exercises.hints import worked_solution
+from clusterlab.course.lab_07_computing_clusters.search_answers import HedgeSolution
+from clusterlab.exercises.catalog import challenges, questions
 from clusterlab.replay.explaining.aspects import narrator_of
 from clusterlab.workspace import progress as records
 
@@ -139,9 +139,15 @@ def test_a_learner_with_an_old_copy_keeps_lab_01_done_and_its_exercises_passed()
     for name, option in {"01/three-shops": "refused", "01/bottleneck": "forty"}.items():
         for kind in ("guessed", "awaited", "saw"):
             records.add_record(kind, name, option)
-    for name in MOVED_EXERCISES:
+    for name in ("01/deadline", "01/hedge"):
         records.add_record("passed", name)
-        assert "(Coordinator)" in worked_solution(name)
     labs = {lab.number: done for lab, done in progress()._labs.items()}
     assert labs["01"].status.state == "done"
     assert (labs["07"].passed, labs["07"].required.done) == ((2, 4), 0)
+
+
+@pytest.mark.long
+def test_an_old_copy_of_lab_07_checks_the_same_exercise():
+    assert check_exercise("01/hedge", HedgeSolution)
+    assert [*records.latest_values("passed")] == ["07/hedge"]
+    assert your_answer("01/hedge", object) is HedgeSolution

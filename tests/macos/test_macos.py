@@ -44,7 +44,7 @@ def test_the_doctor_passes_an_exercise_in_a_notebook_and_in_the_grader(mac):
 def test_a_correct_answer_passes_without_ray_as_on_an_intel_mac(mac):
     mac.at_startup(f"{LIKE_MACOS}import sys; sys.modules['ray'] = None")
     mac.write({"answer.py": homework.answer()})
-    assert "01/hedge passed" in mac.run("answer.py")
+    assert "07/hedge passed" in mac.run("answer.py")
 
 
 @pytest.mark.long
@@ -75,7 +75,7 @@ def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(ma
             "class/Cem/answer.py": homework.answer("time.sleep(1000)"),
         }
     )
-    assert grades(mac, "01/hedge", "store") == {"Ann Lee": "4", "Ben": "0", "Cem": "0"}
+    assert grades(mac, "07/hedge", "store") == {"Ann Lee": "4", "Ben": "0", "Cem": "0"}
     assert (mac.folder / "graded/Ben.html").read_text().count("uses too much memory") == 2
     report = (mac.folder / "graded/Cem.html").read_text()
     assert "Your code blocks" in report or "tried to sleep" in report  # depends on Python's version
@@ -86,7 +86,7 @@ def test_a_worker_that_has_exited_is_cleaned_up(mac):
     program = """
 import psutil, time
 from clusterlab.exercises.running.subprocess_check import prestart_worker
-job = prestart_worker("01/hedge")
+job = prestart_worker("07/hedge")
 psutil.Process(job.popen.pid).kill()
 while psutil.Process(job.popen.pid).status() != psutil.STATUS_ZOMBIE:
     time.sleep(0.01)

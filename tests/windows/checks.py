@@ -186,7 +186,7 @@ class Answer(Coordinator):
         {body}
 
 {setup}
-print(check_exercise("01/hedge", Answer))
+print(check_exercise("07/hedge", Answer))
 """
 CORRECT = (
     "for p in sorted(self.missing.get(t.number, ())): "
@@ -195,7 +195,7 @@ CORRECT = (
 STUCK_IN_C = "sum(range(10**15))"
 """Python's signal handlers don't run during this call, so only the parent can stop it."""
 ANSWERS = {
-    "correct": (CORRECT, "01/hedge passed"),
+    "correct": (CORRECT, "07/hedge passed"),
     "correct, with the null device": (
         f"open(os.devnull, 'w').close()\n        {CORRECT}",
         "passed.",

@@ -294,8 +294,8 @@ def _save_moodle_feedback(grades: Sequence[Grade], folder: Path) -> str:
 
 def _together(works: Iterable[StudentWork], options: argparse.Namespace, console: Console) -> int:
     """Check five-node clusters in which each node runs a different student's latest answer."""
-    name = options.together
-    exercise = find_exercise(name)
+    exercise = find_exercise(options.together)
+    name = exercise.name
     if isinstance(exercise, Quiz):
         raise ScenarioError(f"the answers to {name} aren't nodes, so they can't form a cluster.")
     fuzz_target_for(exercise)

@@ -30,6 +30,7 @@ from clusterlab.exercises.source.answer_imports import (
     is_foreign,
     resolve,
 )
+from clusterlab.workspace.old_progress import exercise_name
 
 CHECK = "check_exercise"
 ANSWER = "_answer_"
@@ -176,7 +177,7 @@ class _Notebook:
             where = f"line {line} of {cell}" if line else cell
             reason = f"Python can't parse {where}: {getattr(error, 'msg', error)}."
             for exercise in _CHECK_IN_TEXT.findall(source):
-                self.checks.append(_Check(exercise, ast.Constant(None), 0, reason))
+                self.checks.append(_Check(exercise_name(exercise), ast.Constant(None), 0, reason))
             return
         self._lines[cell] = text.split("\n")
         for statement in tree.body:
@@ -264,7 +265,8 @@ class _Notebook:
             if isinstance(name, ast.Name) and self._binders[name.id]:
                 name = getattr(self.statements[self._binders[name.id][-1]].tree, "value", None)
             if isinstance(name, ast.Constant) and "answer" in arguments:
-                self.checks.append(_Check(str(name.value), arguments["answer"], position))
+                exercise = exercise_name(str(name.value))
+                self.checks.append(_Check(exercise, arguments["answer"], position))
 
     def unchecked_classes(self, shapes: Shapes) -> Iterator[_Check]:
         """Find classes that look like answers to exercises that the notebook never checks."""

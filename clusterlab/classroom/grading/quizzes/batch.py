@@ -36,6 +36,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import decode_text, explain_write_errors, save_text
 from clusterlab.exercises.courses import find_course, use_course
 from clusterlab.project.code import FILE
+from clusterlab.workspace.old_progress import NEW_EXERCISE_NAMES, exercise_name
 
 CHECKER = "clusterlab.classroom.grading.quizzes.questions:write_quiz"
 FOLDER = "quiz"
@@ -77,7 +78,10 @@ def _request(work: StudentWork, tasks: Sequence[Task], seed: str, cache: Path) -
 
 
 def _digest(request: Request) -> str:
-    code = json.dumps([request["answers"], request["files"]], sort_keys=True)
+    """Registers store this digest, so it uses the first name of a renamed exercise."""
+    first_names = {new: old for old, new in NEW_EXERCISE_NAMES.items()}
+    answers = {first_names.get(name, name): code for name, code in request["answers"].items()}
+    code = json.dumps([answers, request["files"]], sort_keys=True)
     return hashlib.sha256(code.encode()).hexdigest()
 
 
@@ -92,7 +96,7 @@ def check_homework(tasks: Sequence[Task], folder: Path) -> None:
     """Raise a `ScenarioError` if the folder has a quiz about none of these tasks."""
     names = set(_task_names(tasks))
     for entry in read_register(folder):
-        if entry.tasks and names.isdisjoint(entry.tasks):
+        if entry.tasks and names.isdisjoint(map(exercise_name, entry.tasks)):
             raise ScenarioError(
                 f"the quiz in {folder} is about {', '.join(entry.tasks)}, which you aren't "
                 "grading. Give each homework its own --out."

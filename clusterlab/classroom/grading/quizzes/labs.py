@@ -22,7 +22,7 @@ from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.blame import Blame, blames_in
-from clusterlab.exercises.catalog import damage, labs, notebooks_of
+from clusterlab.exercises.catalog import damage, lab_of, labs
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.evaluation import UNNAMED_PROPERTIES
 from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
@@ -78,8 +78,8 @@ def _is_given_call(code: str, starter: set[str]) -> bool:
 
 def starter_lines(name: str) -> set[str]:
     """Return the lines that every student is given for an exercise, without their indentation."""
-    cells = []
-    for number, course in ((n, lab.course) for n in notebooks_of(name) for lab in labs(n)):
+    number, cells = lab_of(name), []
+    for course, _ in labs(number):
         folder = course.solutions or course.location / "solutions"
         pattern = f"{number}_*/{number}_*.ipynb"
         for path in [*folder.glob(pattern)] or folder.with_name("labs").glob(pattern):

@@ -40,7 +40,7 @@ from clusterlab.classroom.grading.submissions.overlooked import (
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import decode_text
-from clusterlab.exercises.catalog import exercises, notebooks_of
+from clusterlab.exercises.catalog import exercises, lab_of
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.source.answer_code import Attempt, Shapes
 from clusterlab.project.code import FILE as PROJECT_FILE
@@ -285,7 +285,7 @@ def _own_answers(
     answers: dict[str, list[Attempt]] = {}
     for name in sorted({name for found in by_file.values() for name in found}):
         attempts = dict.fromkeys(a for found in by_file.values() for a in found.get(name, ()))
-        provided = set().union(*map(_provided, notebooks_of(name)))
+        provided = _provided(lab_of(name))
         original = [attempt for attempt in attempts if attempt not in provided]
         answers[name] = original[:ATTEMPTS_MAX]
         if len(original) > ATTEMPTS_MAX:
@@ -347,7 +347,7 @@ def _provided(lab: str) -> set[Attempt]:
 @cache
 def _lab_texts(exercise: str) -> list[str]:
     """The notebooks that come with an exercise, whose classes aren't the student's."""
-    paths = (path for lab in notebooks_of(exercise) for path in labs_in(labs_folder(), lab))
+    paths = labs_in(labs_folder(), lab_of(exercise))
     return [path.read_text(encoding="utf-8") for path in paths]
 
 

@@ -28,6 +28,7 @@ from clusterlab.classroom.grading.tasks.task import Task
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import Code, content_error, load, require_one_of
 from clusterlab.exercises.courses import Course, find_course, use_course
+from clusterlab.workspace.old_progress import exercise_name
 
 KINDS: dict[str, type[Task]] = {
     "exercise": ExerciseTask,
@@ -136,7 +137,8 @@ def _task(table: dict[str, Any], secret: str, path: Path, entry: str) -> Task:
     if type(points) not in (int, float) or not 0 <= points < math.inf:
         raise content_error(path, f"{entry}.points", f"write a number of 0 or more: {points!r}.")
     options = {key: table[key] for key in kind.OPTIONS if key in table}
-    task = kind(str(table["name"]), float(points), secret, options)
+    name = exercise_name(str(table["name"])) if kind is ExerciseTask else str(table["name"])
+    task = kind(name, float(points), secret, options)
     try:
         task.validate()
     except ScenarioError as error:

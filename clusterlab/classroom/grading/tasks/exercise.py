@@ -11,9 +11,10 @@ from clusterlab.classroom.grading.submissions.notebooks import is_empty
 from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
 from clusterlab.core.display.words import join_with_and
-from clusterlab.exercises.catalog import MOVED_EXERCISES, find_exercise, lab_of, labs
+from clusterlab.exercises.catalog import find_exercise, lab_of, labs
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.source.answer_code import Attempt
+from clusterlab.workspace.old_progress import NEW_EXERCISE_NAMES
 from clusterlab.workspace.progress import SUCCESSORS
 
 
@@ -65,7 +66,7 @@ class ExerciseTask(Task):
                 "Either its cell was never run, or its clicked answers were cleared with the "
                 "outputs. The student can run the cell and submit again."
             )
-        is_newer_than_lab = self.name in SUCCESSORS or self.name in MOVED_EXERCISES
+        is_newer_than_lab = self.name in SUCCESSORS or self.name in NEW_EXERCISE_NAMES.values()
         has_lab = lab_of(self.name) in map(lab_of, work.answers)
         if is_newer_than_lab and has_lab and self.name not in work.answers:
             return "The submitted lab doesn't have this exercise, and may be an older version."

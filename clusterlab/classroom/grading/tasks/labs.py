@@ -9,7 +9,7 @@ from importlib import import_module
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import exercises, exercises_of, lab_of, optional_in
+from clusterlab.exercises.catalog import exercises, lab_of, optional_in
 from clusterlab.exercises.courses import added
 
 
@@ -28,10 +28,10 @@ def choose_tasks(
     if not labs:
         chosen = _exercises_in_settings()
         declared = sorted({lab_of(name) for name in points if name not in chosen})
-        chosen += [name for lab in declared for name in exercises_of(lab)]
+        chosen += [name for lab in declared for name in exercises(lab)]
         submitted = sorted({lab for work in works for lab in _labs_in(work)})
         if not chosen and len(submitted) == 1:
-            chosen = exercises_of(submitted[0])
+            chosen = [*exercises(submitted[0])]
         if set(submitted) - set(map(lab_of, chosen)):
             candidates = sorted({*submitted, *map(lab_of, chosen)})
             raise ScenarioError(
@@ -42,8 +42,8 @@ def choose_tasks(
 
 
 def _exercises_to_grade(lab: str) -> list[str]:
-    if names := exercises_of(lab.partition("_")[0].zfill(2)):
-        return names
+    if found := exercises(lab.partition("_")[0].zfill(2)):
+        return [*found]
     known = ", ".join(sorted(set(map(lab_of, exercises()))))
     raise ScenarioError(f"there are no exercises in lab {lab}: --lab takes one of {known}.")
 

@@ -14,6 +14,7 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz
 from clusterlab.exercises.searches import FuzzCheck
+from clusterlab.workspace.old_progress import exercise_name
 
 
 class Settings(NamedTuple):
@@ -66,7 +67,7 @@ class Settings(NamedTuple):
                 raise ScenarioError(
                     f"POINTS[{exercise!r}] must be a number of 0 or more, not {value!r}."
                 )
-        return {exercise: float(value) for exercise, value in names["POINTS"].items()}
+        return {exercise_name(name): float(value) for name, value in names["POINTS"].items()}
 
     def apply(self, exercise: Exercise | Quiz) -> Exercise | Quiz:
         """Return the exercise with the teacher's SEEDS and additional checks (CHECKS) applied."""
@@ -78,4 +79,5 @@ class Settings(NamedTuple):
             replace(check, seeds=seeds) if seeds and isinstance(check, FuzzCheck) else check
             for check in exercise.checks
         ]
-        return exercise._replace(checks=(*checks, *names.get("CHECKS", {}).get(exercise.name, ())))
+        added = {exercise_name(name): own for name, own in names.get("CHECKS", {}).items()}
+        return exercise._replace(checks=(*checks, *added.get(exercise.name, ())))

@@ -1,4 +1,4 @@
-"""The small models in which lab 01 tests its exercises: a leader with up to two requests."""
+"""The small models that test the exercises on search: a leader with up to two requests."""
 
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace

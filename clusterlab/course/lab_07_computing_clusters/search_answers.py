@@ -1,4 +1,4 @@
-"""Correct answers to the exercises in lab 01. `answers.toml` derives known mistakes from them."""
+"""Correct answers to the exercises on search. `answers.toml` derives known mistakes from them."""
 
 from clusterlab.core.node import volatile
 from clusterlab.protocols.load_balancing import Coordinator
@@ -20,21 +20,21 @@ class DeadlineSolution(Coordinator):
 
 
 class TracksReceivedParts(Coordinator):
-    come: dict[int, set[int]] = volatile({})
-    told: set[int] = volatile(set())
+    received: dict[int, set[int]] = volatile({})
+    answered: set[int] = volatile(set())
 
     def on_done(self, src, m):
         number = m.request.number
-        if number in self.missing and number not in self.told:
-            self.come.setdefault(number, set()).add(m.request.key)
-            self.missing[number] = set(range(len(self.workers))) - self.come[number]
+        if number in self.missing and number not in self.answered:
+            self.received.setdefault(number, set()).add(m.request.key)
+            self.missing[number] = set(range(len(self.workers))) - self.received[number]
             if not self.missing[number]:
-                self.told.add(number)
+                self.answered.add(number)
                 self.respond(number)
 
     def on_deadline_over(self, t):
-        if t.number not in self.told:
-            self.told.add(t.number)
+        if t.number not in self.answered:
+            self.answered.add(t.number)
             self.respond(t.number)
 
 
@@ -48,6 +48,6 @@ class HedgeSolution(Coordinator):
 
 
 RIGHT = {
-    "01/deadline": (DeadlineSolution, TracksReceivedParts),
-    "01/hedge": (HedgeSolution,),
+    "07/deadline": (DeadlineSolution, TracksReceivedParts),
+    "07/hedge": (HedgeSolution,),
 }

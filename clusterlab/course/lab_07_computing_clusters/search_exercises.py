@@ -1,4 +1,4 @@
-"""Exercises for lab 01: scatter-gather with a deadline, and hedged requests."""
+"""Optional exercises for lab 07: scatter-gather with a deadline, and hedged requests."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
@@ -9,8 +9,8 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import CancelTimer, Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node
-from clusterlab.course.lab_01_how_a_cluster_works.models import DEADLINE_MODELS, HEDGE_MODELS
 from clusterlab.course.lab_01_how_a_cluster_works.search import search_nodes
+from clusterlab.course.lab_07_computing_clusters.search_models import DEADLINE_MODELS, HEDGE_MODELS
 from clusterlab.exercises.assertions import (
     Assertion,
     AssertionsFromReference,
@@ -217,7 +217,7 @@ def _search_demo(answer: Answer, invitation: str, **options: Any) -> Demo:
 
 
 DEADLINE = Exercise(
-    name="01/deadline",
+    name="07/deadline",
     base=Coordinator,
     demo=partial(
         _search_demo,
@@ -336,7 +336,7 @@ HEDGE_STEPS = StepRule(_expect_hedges, ("missing",), _describe_leader, EVENT_LAB
 
 
 HEDGE = Exercise(
-    name="01/hedge",
+    name="07/hedge",
     base=Coordinator,
     demo=partial(
         _search_demo,
