@@ -12,6 +12,17 @@ from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.protocols.raft import VoteReply
 
 
+def next_leader(cluster: BaseCluster) -> str | None:
+    """Report whether the current leader won a majority of the votes in a later term."""
+    leader = cluster.leader()
+    if leader is None:
+        return None
+    term = cluster.status(leader)["epoch"]
+    replies = [event.data["msg"] for event in cluster.trace.of("deliver") if event.node == leader]
+    granted = sum(getattr(reply, "granted", False) and reply.term == term for reply in replies)
+    return "same-term" if term == 1 else "majority-later-term" if 1 + granted >= 3 else None
+
+
 def same_timeout(cluster: BaseCluster) -> str:
     return "never" if cluster.leader() is None else "first-timeout"
 
