@@ -36,6 +36,7 @@ USES_DEPENDENCIES = (
     "tests/classroom/test_slides.py",
     "tests/classroom/test_submissions.py",
     "tests/interviews/test_review_history.py",
+    "tests/problems/test_exam_file.py",
     "tests/cli/test_doctor.py",
     "tests/labs/test_lab_00.py",
     *(

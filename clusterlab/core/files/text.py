@@ -144,7 +144,7 @@ def read_text(path: str | Path, errors: str = "strict") -> str:
         UnicodeDecodeError: The file is not in a supported encoding.
     """
     with open_text(path, errors) as file:
-        return decode_text(cast(io.TextIOWrapper, file).buffer.read(), errors)
+        return decode_text(bytes(cast(io.TextIOWrapper, file).buffer.read()), errors)
 
 
 class _NotUtf8Error(UnicodeDecodeError):
