@@ -222,7 +222,10 @@ class Acceptor(Node):
         return ballot >= self.promised
 
     def expand_initial_state(self, given: dict[str, Any]) -> dict[str, Any]:
-        """Accept a number as a ballot, and a pair as a proposal. A vote implies its promise."""
+        """Accept a number as a ballot, and a pair as a proposal. A vote implies its promise.
+
+        :meta private:
+        """
         accepted = given.get("accepted")
         if accepted is not None:
             if not isinstance(accepted, tuple | list) or len(accepted) != 2:

@@ -16,7 +16,10 @@ FORM = "Write a list of terms, as in [1, 1, 2], or of terms with commands, as in
 
 
 def read_state(server: Any, given: dict[str, Any]) -> dict[str, Any]:
-    """Return the fields with a log of entries. The term defaults to that of the last entry."""
+    """Return the fields with a log of entries. The term defaults to that of the last entry.
+
+    :meta private:
+    """
     if given.get("voted_for") not in (None, *server.members):
         raise BadValue(f"voted_for must be None or one of {', '.join(server.members)}.")
     log = given.get("log", ())
@@ -37,7 +40,10 @@ def read_state(server: Any, given: dict[str, Any]) -> dict[str, Any]:
 
 
 def unread_state(server: Any) -> dict[str, Any]:
-    """Return a log that was assigned to a server as terms, with the term if that was assigned."""
+    """Return a log that was assigned to a server as terms, with the term if that was assigned.
+
+    :meta private:
+    """
     is_ours = declared_type(type(server), "log") is not Any  # a subclass may have its own entries
     if not is_ours or not any(map(_is_shorthand, server.log)):
         return {}
