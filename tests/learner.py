@@ -4,8 +4,8 @@ import json
 import re
 from pathlib import Path
 
-from clusterlab.exercises.catalog import asked_in, tasks_in
 from clusterlab.workspace.lab_list import ListedLab
+from clusterlab.workspace.lab_tasks import asked_in, tasks_in
 from clusterlab.workspace.my_labs import labs_folder
 from clusterlab.workspace.progress import add_record
 

@@ -47,6 +47,10 @@ def printed(program: str, **environment: str) -> str:
             ("clusterlab.views",),
         ),
         (
+            "from clusterlab.notebook.overview import overview; overview()",
+            ("clusterlab.course", "clusterlab.exercises", "clusterlab.views", "clusterlab.sim"),
+        ),
+        (
             "from clusterlab.cli.system_checks import diagnose; diagnose()",
             ("ray", "jupyterlab", "ipykernel", "plotly", "anywidget"),
         ),

@@ -10,9 +10,10 @@ import pytest
 
 from clusterlab._authoring.release import unlisted
 from clusterlab.core.trace import FAULT_KINDS
-from clusterlab.exercises.catalog import asked_in, challenges, exercises, questions
+from clusterlab.exercises.catalog import challenges, exercises, questions
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.raft import Raft
+from clusterlab.workspace.lab_tasks import asked_in
 from tests import pages
 from tests.pages import BLOCK
 from tests.tools import TOOLS

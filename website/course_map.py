@@ -8,9 +8,9 @@ from clusterlab._compat.content_names import (
     NEW_QUESTION_NAMES,
     question_name,
 )
-from clusterlab.exercises.catalog import asked_in, optional_in, tasks_in
 from clusterlab.notebook.course_map import map_html
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
+from clusterlab.workspace.lab_tasks import asked_in, optional_in, tasks_in
 from clusterlab.workspace.progress import STAND_INS, SUCCESSORS
 from website import lab_pages
 from website.links import relink

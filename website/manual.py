@@ -12,8 +12,8 @@ from string import Template
 
 from clusterlab._entrances import PREPARE
 from clusterlab.course.game_levels import GAME
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews.cheat_sheets import CheatSheets
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 from website import lab_pages, questions, redirects, reference, search, sidebar, topics
 from website.course_map import course_map
 from website.links import relink

@@ -17,7 +17,6 @@ from typing import Any
 from urllib.parse import urlencode
 
 from clusterlab._entrances import PREPARE
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.game.site_page import site_page
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.design_round.sketching import OWN
@@ -31,6 +30,7 @@ from clusterlab.problems.kinds import KINDS
 from clusterlab.problems.standing import SUBJECTS
 from clusterlab.views.page import script
 from clusterlab.workspace.lab_list import listed_labs
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 from website import practice_overview, practice_worker
 from website.packages import pinned_wheels, precompile
 from website.paths import HERE, PLAY, ROOT

@@ -8,13 +8,13 @@ from collections.abc import Iterable, Mapping
 from html import escape
 
 from clusterlab._entrances import LEARN
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.incidents.play import incidents
 from clusterlab.interviews.mock_page import DEFAULTS, LENGTHS
 from clusterlab.interviews.questions import LEVELS, topics
 from clusterlab.problems.standing import SUBJECTS, Standing
 from clusterlab.views import page_frames as ui
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 
 # The pictures on the three cards are decoration, so screen readers skip them.
 CONVERSATION = """<p class="pr-speech">How do you know that the leader has

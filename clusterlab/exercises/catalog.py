@@ -19,7 +19,6 @@ The name of a question or an exercise starts with the lab's number, as in `14/ac
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from difflib import get_close_matches
@@ -38,7 +37,6 @@ from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_an
 from clusterlab.exercises.exercise import Exercise, Mistake
 from clusterlab.experiments.question import Observer, read
 from clusterlab.replay.explaining.disclosure import ExerciseMethods, added_exercises, full_name
-from clusterlab.workspace.my_labs import labs_folder, notebook_in
 from clusterlab.workspace.old_progress import exercise_name
 
 if TYPE_CHECKING:
@@ -50,41 +48,9 @@ COURSE = BUILT_IN.code
 """The folder with the content of the built-in course."""
 
 
-DESIGN_CHALLENGES = {
-    name: f"22/{name}"
-    for name in ("short-links", "region-loss", "noisy-neighbor", "tickets", "payments", "news-feed")
-}
-"""The design challenges, easiest first, each with its name in the progress file."""
-LAB_CHALLENGES = {"disasters": "35/disasters"}
-"""The same for those that belong to a lab, and have no interview."""
-
-
 def lab_of(name: str) -> str:
     """Return the number of the lab that an exercise belongs to."""
     return name.partition("/")[0]
-
-
-@cache
-def asked_in(lab: str) -> tuple[str, ...]:
-    """Return the names of the questions that a lab's notebook asks."""
-    return tuple(map(question_name, re.findall(r'predict\("([^"]+)', _text_of(lab))))
-
-
-@cache
-def optional_in(lab: str) -> frozenset[str]:
-    """Return the questions and exercises in the sections whose headings end in "(optional)"."""
-    sections = re.split(r"(?m)^## ", _text_of(lab))
-    optional = (text for text in sections if text.partition("\n")[0].endswith("(optional)"))
-    names = re.findall(r'(predict|check_exercise)\("([^"]+)', "".join(optional))
-    return frozenset(question_name(name) if call == "predict" else name for call, name in names)
-
-
-def _text_of(lab: str) -> str:
-    path = next(filter(None, map(notebook_in, sorted(labs_folder().glob(f"{lab}_*")))), None)
-    if path is None:
-        return ""
-    cells = json.loads(path.read_text(encoding="utf-8-sig")).get("cells", ())
-    return "\n".join("".join(cell["source"]) for cell in cells)
 
 
 class Lab(NamedTuple):
@@ -174,11 +140,6 @@ def challenges(lab: str = "") -> dict[str, Challenge]:
     """Return the challenges by name, for one lab or, by default, for all labs."""
     modules = (module for each in labs(lab) for module in each.modules("challenges"))
     return {challenge.name: challenge for module in modules for challenge in module.CHALLENGES}
-
-
-def tasks_in(lab: str) -> list[str]:
-    """Return the names of the exercises and challenges in a lab's notebook."""
-    return [*exercises(lab), *challenges(lab)]
 
 
 def exercises_in(course: Course) -> dict[str, Exercise | Quiz]:

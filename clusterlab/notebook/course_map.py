@@ -8,7 +8,6 @@ from collections.abc import Mapping, Sequence
 from html import escape
 from typing import NamedTuple
 
-from clusterlab.views.page import style
 from clusterlab.workspace.lab_list import LabGroup, ListedLab, State, next_step
 
 IMAGE_WIDTH = 940
@@ -40,6 +39,8 @@ def map_html(
         latest: The number of the lab that the learner worked on last.
         opened: The number of the lab that shows this map. The next step is then another lab.
     """
+    from clusterlab.views.page import style  # noqa: PLC0415 - slow, and a terminal needs none
+
     known = statuses or {}
     states: dict[str, State] = {number: status.state for number, status in known.items()}
     upcoming = next_step(groups, states, latest)

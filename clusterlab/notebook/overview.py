@@ -11,14 +11,9 @@ from urllib.parse import quote
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import (
-    DESIGN_CHALLENGES,
-    asked_in,
-    optional_in,
-    tasks_in,
-)
 from clusterlab.notebook.course_map import LabStatus, map_html
 from clusterlab.workspace.lab_list import ListedLab, State, lab_groups, next_step
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES, asked_in, optional_in, tasks_in
 from clusterlab.workspace.my_labs import PROJECT, copy_lab, labs_folder, workspace_around
 from clusterlab.workspace.progress import (
     chosen_options,
@@ -73,8 +68,8 @@ def overview() -> str:
 
 def _progress_in(labs: list[ListedLab]) -> dict[ListedLab, _Progress]:
     guessed, saw = chosen_options("guessed"), chosen_options("saw")
-    passed = latest_values("passed").keys() | tasks_done_earlier()
-    finished = finished_questions() | tasks_done_earlier()
+    earlier = tasks_done_earlier()
+    passed, finished = latest_values("passed").keys() | earlier, finished_questions() | earlier
     found = {}
     for lab in labs:
         lab_questions, lab_exercises = asked_in(lab.number), tasks_in(lab.number)

@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from typing import TypedDict
 
 from clusterlab.core.display.words import pluralize
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews.mock import PASS_SCORE, review_states
 from clusterlab.interviews.questions import in_topic, questions, topics
 from clusterlab.problems.kinds import KINDS, select_kinds
 from clusterlab.workspace import progress
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 
 SUBJECTS = {
     "clusters": "Majorities and bottlenecks",

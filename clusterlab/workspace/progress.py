@@ -253,8 +253,9 @@ def _all_records() -> list[tuple[datetime, dict[str, Any]]]:
                 f"The progress saved in {path} could not be read ({error.strerror}).\n"
             )
             continue
-        known = {repr(record) for _, record in records}
-        records = [*(note for note in notes if repr(note[1]) not in known), *records]
+        if known := {repr(record) for _, record in records}:
+            notes = [note for note in notes if repr(note[1]) not in known]
+        records = [*notes, *records]
     now = datetime.now(UTC)
     return [
         *sorted(records, key=itemgetter(0)),

@@ -36,6 +36,7 @@ PARTS = {
     "maelstrom": "maelstrom",
     "challenges": "challenges",
     "lab": "lab",
+    "commands": "commands",
     "views": "views",
     "replays": "replays",
     "feed": "keeping_up",

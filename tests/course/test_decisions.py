@@ -8,8 +8,9 @@ import pytest
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.history import History
 from clusterlab.course.decisions import SCENARIOS, be_the_node, decision
-from clusterlab.exercises.catalog import _text_of, mistakes
+from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.decisions import generate
+from clusterlab.workspace.lab_tasks import text_of
 
 
 @pytest.mark.long
@@ -53,7 +54,7 @@ def test_the_card_shows_the_run_of_each_choice():
 
 @pytest.mark.parametrize("lab", ["14", "15", "16"])
 def test_a_round_comes_after_the_exercises_of_the_main_path(lab):
-    main_path = re.split(r"## .*\(optional\)", _text_of(lab))[0]
+    main_path = re.split(r"## .*\(optional\)", text_of(lab))[0]
     assert main_path.index("be_the_node(") > main_path.rindex("check_exercise(")
 
 

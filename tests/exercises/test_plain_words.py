@@ -8,7 +8,7 @@ import pytest
 from clusterlab import Deliver, Raft
 from clusterlab.core.errors import NodeError
 from clusterlab.exercises import UnitTest, has
-from clusterlab.exercises.catalog import _text_of, exercises, labs, mistakes, rules
+from clusterlab.exercises.catalog import exercises, labs, mistakes, rules
 from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.feedback import Feedback
@@ -18,6 +18,7 @@ from clusterlab.exercises.unit_tests import GeneratedTests
 from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.raft import VoteReply
 from clusterlab.runner.timeouts import stop_watchdog
+from clusterlab.workspace.lab_tasks import text_of
 
 FOLDERS = [lab.folder for lab in labs()]
 WORDS_MAX = 35
@@ -77,7 +78,7 @@ def test_every_property_that_an_answer_can_violate_is_stated_in_words():
 def test_only_the_hints_state_a_rule_that_the_learner_invents(name, recipe):
     assert exercises(name[:2])[name].invented
     assert re.search(recipe, " ".join(hints(name)))
-    earlier, _ = _text_of(name[:2]).split(f'check_exercise("{name}"')
+    earlier, _ = text_of(name[:2]).split(f'check_exercise("{name}"')
     for text in (earlier, *(mistake.feedback for mistake in mistakes(name))):
         assert not re.search(recipe, text)
 

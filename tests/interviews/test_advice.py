@@ -21,13 +21,13 @@ from clusterlab.design import (
 from clusterlab.design.follow_ups import diagnosis
 from clusterlab.design.follow_ups.diagnosis import causes_of, split_causes
 from clusterlab.design.scoring.scorecard import card_contents
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.challenges.rules import HARDWARE
 from clusterlab.interviews.challenges.verdict import ADVICE as GENERAL_ADVICE
 from clusterlab.interviews.design_round.screens import Causes, Choice, Screen, as_html, as_text
 from clusterlab.interviews.design_round.whiteboard import _verdict
 from clusterlab.views.scorecard.html import card_html
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 from tests.interviews.challenge_designs import (
     FAN_OUT,
     MISTAKES,

@@ -26,7 +26,6 @@ from clusterlab.design import Append, AppServers, Cache, Database, Design, Log, 
 from clusterlab.design.follow_ups.review import EVENTS_MAX
 from clusterlab.design.scoring.scorecard import _card_of, card_contents
 from clusterlab.design.scoring.wrong_results import Request
-from clusterlab.exercises.catalog import DESIGN_CHALLENGES
 from clusterlab.interviews import terminal
 from clusterlab.interviews.challenges.challenge import RUNS, design_challenges
 from clusterlab.interviews.challenges.rules import HARDWARE, with_conditions
@@ -34,6 +33,7 @@ from clusterlab.interviews.questions import questions
 from clusterlab.interviews.studio import Studio
 from clusterlab.protocols.services.database import SingleDatabase
 from clusterlab.views.scorecard.html import card_html
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 from clusterlab.workspace.my_labs import labs_folder
 from clusterlab.workspace.progress import add_record
 from tests.interviews import challenge_designs as designs

@@ -12,11 +12,12 @@ import pytest
 
 from clusterlab.cli import parser
 from clusterlab.course.game_levels import GAME
-from clusterlab.exercises.catalog import COURSE, DESIGN_CHALLENGES
+from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.challenges.challenge import find_challenge
 from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.interviews.questions import ESSENTIALS, STANDARD_TOPICS, questions, topics
 from clusterlab.workspace.lab_list import lab_groups, listed_labs, next_step
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
 from clusterlab.workspace.my_labs import lab_names
 from tests.learner import closing_link, texts_of
 

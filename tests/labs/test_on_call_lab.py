@@ -14,11 +14,12 @@ from clusterlab.course.lab_19_watching_a_cluster.challenges import (
 )
 from clusterlab.course.lab_19_watching_a_cluster.observations import gray
 from clusterlab.course.lab_19_watching_a_cluster.service import MACHINES
-from clusterlab.exercises.catalog import asked_in, challenges
+from clusterlab.exercises.catalog import challenges
 from clusterlab.experiments.operations.deployments import VersionSkew
 from clusterlab.protocols.monitoring.alerts import Alarm, HighCpu
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.workspace import progress
+from clusterlab.workspace.lab_tasks import asked_in
 from tests.labs.reader import Reader
 
 FIRST, SECOND = "19/on-call", "19/second-page"

@@ -6,11 +6,12 @@ import json
 import pytest
 
 from clusterlab import Kill, Restart, progress, watch_traffic
-from clusterlab.exercises.catalog import asked_in, challenges, exercises
+from clusterlab.exercises.catalog import challenges, exercises
 from clusterlab.notebook import prediction
 from clusterlab.notebook.traffic_run import TrafficRun
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.workspace import progress as records
+from clusterlab.workspace.lab_tasks import asked_in
 from tests.effort import THOROUGH
 from tests.labs.notebooks import path_of
 from tests.labs.reader import imports_in

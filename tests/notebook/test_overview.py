@@ -10,7 +10,7 @@ import clusterlab
 from clusterlab.cli import main
 from clusterlab.exercises import catalog
 from clusterlab.notebook import overview
-from clusterlab.workspace import lab_list, my_labs, progress
+from clusterlab.workspace import lab_list, lab_tasks, my_labs, progress
 from tests.learner import closing_link, finish, work_on
 from tests.releases.archives import files_of
 from tests.releases.versions import RELEASES
@@ -62,7 +62,7 @@ def test_a_lab_is_done_when_all_predictions_are_made_and_all_exercises_pass():
     for name in catalog.exercises("15"):
         progress.add_record("passed", name)
     assert "started" in row_of("15")
-    for name in catalog.asked_in("15"):
+    for name in lab_tasks.asked_in("15"):
         progress.add_record("guessed", name, "any")
     assert "✓ done" in row_of("15")
 
@@ -85,14 +85,21 @@ def test_a_new_row_in_the_readme_and_a_project_appear_on_the_map(copy, monkeypat
 
 
 def test_optional_sections_are_not_needed_to_finish_a_lab():
-    optional = catalog.optional_in("05")
+    optional = lab_tasks.optional_in("05")
     assert optional == {"05/catch-up"}
-    for name in catalog.asked_in("05"):
+    for name in lab_tasks.asked_in("05"):
         progress.add_record("guessed", name, "any")
     progress.add_record("passed", "05/catch-up")
     assert "4 of 5 done" in row_of("05")
     progress.add_record("passed", "05/manager")
     assert "✓ done" in row_of("05")
+
+
+@pytest.mark.long
+def test_the_map_counts_every_exercise_and_challenge():
+    for lab in catalog.labs():
+        defined = {*catalog.exercises(lab.number), *catalog.challenges(lab.number)}
+        assert {*lab_tasks.tasks_in(lab.number)} == defined
 
 
 def test_the_map_in_a_lab_leads_to_another_lab(copy):

@@ -5,10 +5,10 @@ import json
 import pytest
 
 import clusterlab
-from clusterlab.exercises.catalog import asked_in
 from clusterlab.notebook.course_map import map_html
 from clusterlab.workspace import progress
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
+from clusterlab.workspace.lab_tasks import asked_in
 from tests.browser import browser
 from tests.learner import finish, work_on
 from website.course_map import lab_steps

@@ -13,9 +13,8 @@ import pytest
 from clusterlab._authoring import release
 from clusterlab.classroom.grading.submissions import reading
 from clusterlab.cli import main
-from clusterlab.exercises import catalog
 from clusterlab.notebook import overview
-from clusterlab.workspace import lab_list, my_labs, untouched
+from clusterlab.workspace import lab_list, lab_tasks, my_labs, untouched
 from tests.labs.notebooks import ROOT, path_of
 
 LAB = Path("14_paxos/14_paxos.ipynb")
@@ -176,7 +175,7 @@ def test_a_duplicated_or_renamed_notebook_in_labs_is_harmless(kit, monkeypatch, 
         monkeypatch.setattr(release, "labs_from", lambda _: {})
         assert duplicate.relative_to(kit.labs) not in release.stale(kit.labs, kit.labs)
     assert [kit.labs / listed.path for listed in lab_list.listed_labs()[1:]] == [lab]
-    assert 'predict("14/' in catalog._text_of("14")
+    assert 'predict("14/' in lab_tasks.text_of("14")
     monkeypatch.chdir(lab.parent)
     assert overview._url_of(lab.relative_to(kit.labs)) in ("My%20Paxos%20%232.ipynb", LAB.name)
 

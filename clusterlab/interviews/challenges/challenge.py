@@ -19,12 +19,13 @@ from clusterlab.design.scoring.checker import Evidence
 from clusterlab.design.scoring.rows import rows_of
 from clusterlab.design.scoring.run import run_design
 from clusterlab.design.scoring.wrong_results import Finding, Request
-from clusterlab.exercises.catalog import COURSE, DESIGN_CHALLENGES, LAB_CHALLENGES
+from clusterlab.exercises.catalog import COURSE
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.interviews.challenges.brief import Brief, ChallengeText
 from clusterlab.interviews.challenges.rules import Conditions, with_conditions
 from clusterlab.interviews.challenges.verdict import AuditedRequirements, Verdict
 from clusterlab.workspace import progress
+from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES, LAB_CHALLENGES
 
 RUNS = 3
 """A design must pass with this many seeds, so that it doesn't pass by luck."""

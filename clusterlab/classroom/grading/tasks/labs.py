@@ -9,8 +9,9 @@ from importlib import import_module
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import exercises, lab_of, optional_in
+from clusterlab.exercises.catalog import exercises, lab_of
 from clusterlab.exercises.courses import added
+from clusterlab.workspace.lab_tasks import optional_in
 
 
 def choose_tasks(
