@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from contextlib import suppress
+from pathlib import Path
 
 from rich.console import Console
 
@@ -44,4 +46,26 @@ def run(options: argparse.Namespace) -> int:
             copies.append(my_labs.copy_lab(name))
     if notice := my_labs.update_copies(*copies):
         Console(highlight=False).print(notice)
+    if my_labs.is_outdated(notebook) and _wants_new_version(notebook):
+        my_labs.copy_lab(options.name, fresh=True)
     my_labs.open_lab(notebook, port=options.port, browser=not options.no_browser)
+
+
+def _wants_new_version(copy: Path) -> bool:
+    """Ask at the terminal, unless JupyterLab has the copy open and could save over the new one."""
+    from rich.prompt import Confirm
+
+    from clusterlab.workspace.untouched import possibly_open
+
+    console = Console(highlight=False)
+    if not (sys.stdin and sys.stdin.isatty() and sys.stdout.isatty()) or possibly_open([copy]):
+        return False
+    console.print(
+        f"Your copy of {copy.stem} comes from another version, so some cells may no longer run. "
+        "You can open the new version instead. Your progress still counts, and your copy stays "
+        "next to the new one, with the date in its name."
+    )
+    try:
+        return Confirm.ask("Open the new version?", console=console, default=False)
+    except EOFError:
+        return False

@@ -3,8 +3,8 @@
 `ipython/startup.py` loads this extension when a kernel starts, if its notebook imports clusterlab.
 So hints are available after a restart, even before that import has run. In any other kernel,
 `import clusterlab` loads it. The extension finds the other cells by reading the notebook's file. An
-error keeps its traceback unless a stopped cluster, an interrupt or a lab's skipped cell
-explains it.
+error keeps its traceback unless a stopped cluster, an interrupt, a lab's skipped cell or an old
+copy of a lab explains it.
 """
 
 import json
@@ -174,6 +174,8 @@ class Guide:
                 name.startswith("clusterlab.") for name in _modules(error.__traceback__)
             )
             return "The cell was interrupted. You can run it again." if is_from_clusterlab else None
+        if _is_failed_import(error) and (advice := _advice_for_old_copy()):
+            return f"{error}\n{advice}"
         cells = cells_around(source)
         sources = [cell.source for cell in cells]
         near = get_close_matches(source, sources, n=1)  # the notebook may have unsaved edits
@@ -234,6 +236,23 @@ class Guide:
                     missing.add(index)
                     self._missing_cells(cells, index, missing)
         return missing
+
+
+def _is_failed_import(error: BaseException) -> bool:
+    """Whether a cell imported a module or a name that clusterlab doesn't have."""
+    return isinstance(error, ImportError) and (error.name or "").split(".")[0] == "clusterlab"
+
+
+def _advice_for_old_copy() -> str:
+    """Return what to do if this kernel's notebook is an outdated copy of a lab, or else ""."""
+    from clusterlab.workspace import my_labs  # noqa: PLC0415 - rarely needed
+
+    notebook = Path(os.environ.get("JPY_SESSION_NAME", ""))
+    with suppress(OSError, ClusterlabError):
+        if notebook.suffix == ".ipynb" and my_labs.is_outdated(notebook):
+            advice = my_labs.update_advice(notebook.name[:2])
+            return f"Your copy of this lab comes from another version of clusterlab. {advice}"
+    return ""
 
 
 def _modules(traceback: TracebackType | None) -> Iterator[str]:

@@ -12,8 +12,10 @@ from typing import Any, Literal
 import traitlets
 
 from clusterlab._compat.content_names import question_name
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
-from clusterlab.exercises.catalog import find, questions
+from clusterlab.exercises.catalog import find, lab_of, labs, questions
+from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import (
     START_OVER,
@@ -28,6 +30,7 @@ from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
+from clusterlab.workspace.my_labs import update_advice
 from clusterlab.workspace.old_progress import retired_options
 
 UNUSUAL = (
@@ -50,7 +53,16 @@ def find_question(name: str) -> Question:
     from clusterlab.experiments import known  # noqa: PLC0415 - slow, and rarely needed
 
     predictions = {experiment: cls.prediction for experiment, cls in known().items()}
-    question: Question = find(name, {**questions(), **predictions}, "question")
+    try:
+        question: Question = find(name, {**questions(), **predictions}, "question")
+    except ScenarioError as error:
+        number = lab_of(str(name))
+        if not any(lab.number == number and lab.course == BUILT_IN for lab in labs(number)):
+            raise
+        raise ScenarioError(
+            f"{error} An old copy of lab {number} may ask a question that has since been removed. "
+            f"{update_advice(number)}"
+        ) from None
     return question
 
 

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Literal, NoReturn
 
 from clusterlab._runtime import windows
+from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.installing import install_command
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
@@ -190,7 +191,7 @@ def update_copies(*copies: Path) -> str:
     untouched = []
     for copy in copies:
         with suppress(OSError):  # the old copy still works
-            if _has_changed(copy) and is_untouched_lab(copy):
+            if is_outdated(copy) and is_untouched_lab(copy):
                 untouched.append(copy)
     replaceable, updated = set(untouched) - possibly_open(untouched), set()
     labs = labs_folder()
@@ -200,7 +201,7 @@ def update_copies(*copies: Path) -> str:
             if copy in replaceable:
                 _copy_notebook(lab, copy)
                 updated.add(copy)
-            if not _has_changed(copy):  # an old notebook needs its old figures
+            if not is_outdated(copy):  # an old notebook needs its old figures
                 _copy_linked_files(lab, copy.parents[1], replace="untouched")
     return f"Updated {pluralize(len(updated), 'lab')} that you hadn't started." if updated else ""
 
@@ -260,7 +261,7 @@ def outdated_notice(*copies: Path) -> str:
 
     A copy is outdated if the original lab has changed since the copy was made.
     """
-    if not (others := [copy.stem for copy in copies if _has_changed(copy)]):
+    if not (others := [copy.stem for copy in copies if is_outdated(copy)]):
         return ""
     return (
         f"These copies come from another version and were left unchanged: {', '.join(others)}. "
@@ -268,7 +269,17 @@ def outdated_notice(*copies: Path) -> str:
     )
 
 
-def _has_changed(copy: Path) -> bool:
+def update_advice(number: str) -> str:
+    """Return how a learner gets the current version of a lab without losing their own copy."""
+    if IN_BROWSER:
+        return f"To get the new lab {number} and keep yours too, rename yours and reload the page."
+    return (
+        "To get the new version and keep yours too, save and close the notebook, and run "
+        f"`clusterlab lab {number} --fresh`."
+    )
+
+
+def is_outdated(copy: Path) -> bool:
     """Whether the lab has changed since this copy of it was made."""
     lab = labs_folder() / copy.parent.name / copy.name
     if not lab.exists():  # the learner created this notebook

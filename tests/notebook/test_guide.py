@@ -7,6 +7,7 @@ from clusterlab.core.errors import ClusterStopped, ScenarioError
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.notebook import guide
 from clusterlab.notebook.guide import Guide, exercise_ahead
+from clusterlab.workspace import my_labs
 
 
 def test_a_cell_that_adds_a_client_can_be_run_again():
@@ -87,6 +88,17 @@ def test_a_skipped_cell_is_named_if_the_object_it_changes_was_recreated(shell):
     assert shell.run("made[1]") is None
     shell.run("made = [floor(2.5)]")
     assert shell.run("made[1]") == expected
+
+
+def test_a_failed_import_in_an_old_copy_says_how_to_get_the_new_lab(shell, tmp_path, monkeypatch):
+    copy = my_labs.copy_lab("02", to=tmp_path)
+    monkeypatch.setenv("JPY_SESSION_NAME", str(copy))
+    source, error = "import clusterlab.gone", ModuleNotFoundError("Gone.", name="clusterlab.gone")
+    assert Guide(shell).hint(source, error) is None
+    copy.write_text('{"cells": []}')
+    (copy.parent / my_labs.DIGEST_FILE).write_text("another version")
+    assert "`clusterlab lab 02 --fresh`" in Guide(shell).hint(source, error)
+    assert Guide(shell).hint(source, ModuleNotFoundError(name="numpy")) is None
 
 
 def test_a_learners_own_mistake_gets_no_hint(shell):

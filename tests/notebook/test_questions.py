@@ -124,6 +124,11 @@ def test_an_inconclusive_run_is_reported_and_not_counted():
     assert progress.latest_value("saw", "14/second-proposal") is None
 
 
+def test_a_removed_question_says_how_to_get_the_new_lab():
+    with pytest.raises(ScenarioError, match=r"old copy of lab 02.*`clusterlab lab 02 --fresh`"):
+        predict("02/late-write")
+
+
 def test_a_misspelled_question_name_gives_a_clear_error():
     with pytest.raises(ScenarioError, match="Did you mean '00/leader-dies'"):
         predict("00/leader-dead")

@@ -1,4 +1,5 @@
 import errno
+import io
 import json
 import os
 import re
@@ -13,7 +14,7 @@ from jupyterlab_server.config import get_federated_extensions
 
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.workspace import my_labs
+from clusterlab.workspace import my_labs, untouched
 
 
 @pytest.fixture
@@ -87,6 +88,23 @@ def test_other_labs_and_stray_copies_are_left_alone(project, monkeypatch):
     assert my_labs.copy_lab("00").name == "00_start_here.ipynb"
     assert my_labs.lab_names() == ["00_start_here", "01_how", "09_split"]
     assert my_labs.copy_lab("9").stem == "09_split"
+
+
+@pytest.mark.parametrize(
+    ("typed", "is_open", "is_replaced"),
+    [("y\n", False, True), ("\n", False, False), ("", False, False), ("y\n", True, False)],
+)
+def test_a_terminal_offers_the_new_version(project, monkeypatch, typed, is_open, is_replaced):
+    my_labs.copy_lab("09").write_text("my own work")
+    (project / "labs" / "09_split" / "09_split.ipynb").write_text("a new lab")
+    monkeypatch.setattr(os, "execve", lambda *_: None)
+    monkeypatch.setattr(untouched, "possibly_open", lambda copies: {*copies} if is_open else set())
+    monkeypatch.setattr(sys, "stdin", io.StringIO(typed))
+    for stream in (sys.stdin, sys.stdout):
+        monkeypatch.setattr(stream, "isatty", lambda: True)
+    main(["lab", "09"])
+    copies = [path.read_text() for path in sorted(project.glob("my-labs/09_split/*.ipynb"))]
+    assert copies == ["my own work"] + ["a new lab"] * is_replaced
 
 
 def test_an_outdated_copy_is_reported(project, monkeypatch, capsys):
