@@ -74,7 +74,6 @@ KEPT_NAMES = {
     "clusterlab/course/planted_bugs/services.py": {"LosesPatience"},  # a node class in traces
     "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
     "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class
-    "clusterlab/interviews/incidents/incident.py": {"cures"},  # for the text format of old releases
     # The state of a question's widget is stored in notebooks.
     "clusterlab/notebook/decision_card.py": {"said"},
     "clusterlab/notebook/observation.py": {"said"},
@@ -84,7 +83,7 @@ KEPT_NAMES = {
     "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces
     "tests/check/test_model.py": {"storm"},  # overrides a method of an old class
 }
-"""The names in each file that can't change, because traces store them or a release offered them."""
+"""The names in each file that can't change, because traces or notebooks store them."""
 
 SUFFIXES = {".py", ".js", ".toml", ".md", ".ipynb"}
 CHECKED = ("README.md", "docs", "clusterlab", "website", "solutions", "labs/README.md")

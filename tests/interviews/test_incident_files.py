@@ -57,9 +57,3 @@ def test_every_option_that_old_progress_files_refer_to_still_exists():
     for name, stages in old_progress.tables()["incidents"].items():
         for stage, options in stages.items():
             assert set(options) <= set(incidents()[name].option_names[stage]), (name, stage)
-
-
-def test_the_text_format_of_earlier_releases_still_loads():
-    text = "Alarm: a\nFirst: b\nCause: c\nCure: d\n  e\nModel: f https://example.org\nLab: 06, g"
-    incident = Incident.from_text(text, first=[None], cures=[None], scene=None, pager_ms=0)
-    assert (incident.alert, incident.fixes[0].label, incident.question) == ("a", "d e", "g")

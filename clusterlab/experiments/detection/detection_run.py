@@ -103,7 +103,9 @@ class DetectionRun(Experiment):
         self.all = suspicion_events(cluster.trace)
         self.wrong = [a for a in self.all if a.since_ms is None and begin_ms < a.at_ms <= end_ms]
         """The false positives that occurred before the first crash."""
-        self.buried = [a for a in suspicion_events(cluster.trace, DEAD) if a.since_ms is None]
+        self.declared_dead = [
+            a for a in suspicion_events(cluster.trace, DEAD) if a.since_ms is None
+        ]
         """The cases in which a healthy node was declared dead."""
         context.say(f"false positives: {len(self.wrong)}")
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -60,10 +58,6 @@ class RequestCounts(NamedTuple):
 
 def _no_incorrect_results(_: Scene) -> Collection[Operation]:
     return ()
-
-
-def _choices(labels: Sequence[str], actions: Sequence[Action | None]) -> list[Choice]:
-    return [Choice(*both) for both in zip(labels, actions, strict=True)]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -164,41 +158,6 @@ class Incident(KeepsOwnNames):
                 "cure": answer_first(fix),
             },
             **settings,
-        )
-
-    @classmethod
-    def from_text(
-        cls,
-        text: str,
-        *,
-        first: Sequence[Action | None],
-        cures: Sequence[Action | None],
-        **others: Any,
-    ) -> Self:
-        """Build an incident from the text format of earlier releases. Prefer `from_toml`.
-
-        Each paragraph starts with a label (`Alarm`, `System`, `First`, `Cause`, `Cure`, `Why`,
-        `Model`, `There` or `Lab`). `first` and `cures` are matched with the paragraphs by position.
-        """
-        words = defaultdict[str, list[str]](list)
-        for kind, paragraph in re.findall(r"^(\w+): (.+(?:\n +.+)*)", text, re.MULTILINE):
-            words[kind].append(" ".join(paragraph.split()))
-        page, system, why, summary = (
-            " ".join(words[label]) for label in ("Alarm", "System", "Why", "There")
-        )
-        title, _, url = words["Model"][0].rpartition(" ")
-        lab, _, question = words["Lab"][0].partition(", ")
-        return cls(
-            alert=page,
-            system=system,
-            mitigations=_choices(words["First"], first),
-            causes=words["Cause"],
-            fixes=_choices(words["Cure"], cures),
-            explanation=why,
-            postmortem=PostMortem(title, url, summary),
-            lab=lab,
-            question=question,
-            **others,
         )
 
     def served(self, scene: Scene, since_ms: float, until_ms: float) -> RequestCounts:
