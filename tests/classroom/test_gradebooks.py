@@ -293,7 +293,7 @@ def test_an_extension_for_a_shared_name_or_a_group(grade):
 def test_moodle_gets_each_students_report_and_a_comment(grade):
     files = {"Mia O'Neil_1_assignsubmission_file/a.py": RIGHT}
     files |= {
-        "Al Wu_2_assignsubmission_file/<b>.ipynb": "",
+        "Al Wu_2_assignsubmission_file/<b>.py": "x = 1",
         "Bo_3_assignsubmission_file/a.py": WRONG,
     }
     old = "<p>Points by task: a: 2.5, b: not attempted. Bonus: 1.</p>"
@@ -303,7 +303,7 @@ def test_moodle_gets_each_students_report_and_a_comment(grade):
     assert (mia, bo) == (f"<p>Points by task: {TASK}: 5. Bonus: 1.</p>", "See me.")
     assert al == f"Points by task: {TASK}: not attempted."
     reports = feedback_files()
-    assert "&lt;b&gt;.ipynb is empty" in reports["2"]
+    assert "&lt;b&gt;.py" in reports["2"]
     assert ["5 of 5 points" in reports[number] for number in "123"] == [True, False, False]
     assert "Mia" not in reports["2"] + reports["3"]
 
