@@ -10,7 +10,6 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from clusterlab._compat import import_hook
 from clusterlab.core.display.tables import set_drawing_source, set_renderer
 
 if TYPE_CHECKING:
@@ -77,7 +76,6 @@ if TYPE_CHECKING:
     from clusterlab.experiments import compare, run_experiment
     from clusterlab.fuzz.combined_search import deep_search
     from clusterlab.fuzz.fuzzer import fuzz_model
-    from clusterlab.fuzz.trial import Trial
     from clusterlab.histories.durability import lost_writes
     from clusterlab.histories.linearizability import check_linearizability
     from clusterlab.interviews import interview
@@ -139,7 +137,6 @@ _HOMES = {
     "experiments": "compare run_experiment",
     "fuzz.combined_search": "deep_search",
     "fuzz.fuzzer": "fuzz_model",
-    "fuzz.trial": "Trial",
     "check.model.model": "Model",
     "check.model.faults": "Faults",
     "check.model.bounds": "Bounds",
@@ -241,7 +238,6 @@ __all__ = [
     "Timer",
     "Trace",
     "TraceError",
-    "Trial",
     "Txn",
     "UndeclaredField",
     "UnhandledMessage",
@@ -321,7 +317,6 @@ def _compute_drawings(trace: Trace) -> dict[str, Any] | None:
     return stored
 
 
-import_hook.install()
 if sys.platform == "win32":
     import_module("clusterlab._runtime.windows").tolerate_code_page()
 set_drawing_source(_compute_drawings)

@@ -69,12 +69,13 @@ def test_nothing_loads_before_it_is_needed(program: str, late: tuple[str, ...]) 
         pytest.param(
             """
 from clusterlab.core.values import encode
+from clusterlab.fuzz import run_seed
 from clusterlab.fuzz.targets import TARGETS
 from tests.sim.gossip import gossip
 print(encode({"b", "a", 3, 1, None, ("x", 1), 2.5, True}))
 print(gossip(7).trace.digest())
 for name in ("raft", "paxos"):
-    print(TARGETS[name].trials()[1].run(seed=5).trace.digest())
+    print(run_seed(TARGETS[name].models()[1], seed=5).trace.digest())
 """,
             id="simulator",
         ),

@@ -66,9 +66,8 @@ MAY_IMPORT: dict[str, set[str]] = {
     "_authoring": TEACHING | {"course", "hunts", "interviews"},
     "cli": TEACHING
     | {"_authoring", "course", "classroom", "exports", "maelstrom", "project", "hunts"},
-    "_compat": TEACHING | {"course", "classroom", "cli"},
     "__main__": {"cli"},
-    "": TEACHING | {"classroom", "_compat"},
+    "": TEACHING | {"classroom"},
 }
 
 # A handler that reads a clock, a random number or the machine cannot be replayed.
@@ -122,8 +121,7 @@ def problem(part: str, name: str, package: Path) -> str | None:
     root = name.split(".", maxsplit=1)[0]
     if root == "clusterlab":
         target = part_of(name, package)
-        is_table = name.startswith("clusterlab._compat.content_names.")  # it imports nothing
-        if not is_table and target != part and target not in MAY_IMPORT[part]:
+        if target != part and target not in MAY_IMPORT[part]:
             return f"{part or root} may not import {target or root}"
     elif part in PURE_PARTS and root in IMPURE:
         return f"{part} must stay pure and may not import {root}"

@@ -14,7 +14,6 @@ import pytest
 import clusterlab
 from clusterlab import Cluster, Raft
 from clusterlab._api import PUBLIC_MODULES
-from clusterlab.core.naming.old_imports import exported_names
 
 ROOT = Path(__file__).parent.parent
 IMPORT = re.compile(
@@ -32,7 +31,9 @@ def private_imports(code):
             found += [name for name in names if name not in PUBLIC_MODULES]
         else:
             module = statement.module
-            public = exported_names(import_module(module)) if module in PUBLIC_MODULES else ()
+            public = (
+                vars(import_module(module)).get("__all__", ()) if module in PUBLIC_MODULES else ()
+            )
             paths = [f"{module}.{name}" for name in names if name not in public]
             found += [path for path in paths if path not in PUBLIC_MODULES]
     return found
@@ -66,7 +67,7 @@ for module in sys.argv[1:]:
 
 
 def test_the_top_level_table_matches_its_all():
-    assert set(exported_names(clusterlab)) == set(clusterlab._HOME_OF)
+    assert set(clusterlab.__all__) == set(clusterlab._HOME_OF)
 
 
 @pytest.mark.parametrize("module", ["clusterlab", "clusterlab.check", "clusterlab.protocols.raft"])
@@ -87,7 +88,7 @@ def test_private_imports_are_detected():
 from clusterlab import Raft, _draw
 # from clusterlab.core.node import Node
 from clusterlab.fuzz import (
-    Trial,
+    run_seed,
     nemesis,
 )
 import clusterlab.live

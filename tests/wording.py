@@ -73,7 +73,6 @@ _NAME_WORDS = {word: term for words, term in STANDARD_NAMES.items() for word in 
 KEPT_NAMES = {
     "clusterlab/course/planted_bugs/services.py": {"LosesPatience"},  # a node class in traces
     "clusterlab/fuzz/builtin_models/operations.py": {"Said", "on_said"},  # a message
-    "clusterlab/fuzz/trial.py": {"mortals", "storm"},  # the interface of an old class
     # The state of a question's widget is stored in notebooks.
     "clusterlab/notebook/decision_card.py": {"said"},
     "clusterlab/notebook/observation.py": {"said"},
@@ -81,7 +80,6 @@ KEPT_NAMES = {
     "clusterlab/notebook/questions.py": {"said"},
     "clusterlab/protocols/computing/all_reduce.py": {"said"},  # a durable field
     "clusterlab/protocols/systems/ecs.py": {"wish"},  # a field in traces
-    "tests/check/test_model.py": {"storm"},  # overrides a method of an old class
 }
 """The names in each file that can't change, because traces or notebooks store them."""
 
@@ -89,13 +87,15 @@ SUFFIXES = {".py", ".js", ".toml", ".md", ".ipynb"}
 CHECKED = ("README.md", "docs", "clusterlab", "website", "solutions", "labs/README.md")
 EXEMPT: tuple[str, ...] = (
     "clusterlab/views/bundles",  # generated from views/js
+    "clusterlab/core/values/former_names.py",  # these two list names that stored files contain
+    "clusterlab/workspace/old_progress.py",
     "clusterlab/replay/old_versions.py",  # spells out the role names that old traces contain
     "clusterlab/problems/figures.py",  # these two use "cut" as Chandy and Lamport do
     "clusterlab/problems/kinds/clocks.py",
 )
 """Paths that are not checked, each with its reason."""
-OLD_CODE = re.compile(r"clusterlab/_compat/|tests/releases/|tests/test_renamed.py")
-"""The files whose purpose is to define or use old names."""
+STORED_FILES = "tests/releases/"
+"""The folder whose files keep the names that their release used."""
 
 
 def prose_in(path: Path) -> Iterator[str]:
@@ -213,7 +213,7 @@ def main(paths: list[str]) -> int:
     found += [
         f"{name}: {problem}"
         for name in files
-        if not OLD_CODE.match(name)
+        if not name.startswith(STORED_FILES)
         for problem in name_problems(ROOT / name, KEPT_NAMES.get(name, ()))
     ]
     print(*found, f"Wording: {len(found)} problems in {len(files)} files.", sep="\n")

@@ -3,14 +3,10 @@
 import json
 import re
 
-from clusterlab._compat.content_names import (
-    NEW_EXPERIMENT_NAMES,
-    NEW_QUESTION_NAMES,
-    question_name,
-)
 from clusterlab.notebook.course_map import map_html
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
 from clusterlab.workspace.lab_tasks import asked_in, optional_in, tasks_in
+from clusterlab.workspace.old_progress import NEW_QUESTION_NAMES
 from clusterlab.workspace.progress import STAND_INS, SUCCESSORS
 from website import lab_pages
 from website.links import relink
@@ -53,8 +49,7 @@ def lab_steps() -> dict[str, list[list[str]]]:
 
 def _steps_of(lab: str) -> list[list[str]]:
     def spellings(question: str) -> list[str]:
-        names = (question, *NEW_EXPERIMENT_NAMES, *NEW_QUESTION_NAMES)
-        return [name for name in names if question_name(name) == question]
+        return [question, *(old for old, new in NEW_QUESTION_NAMES.items() if new == question)]
 
     records = {name: [f"guessed {alias}" for alias in spellings(name)] for name in asked_in(lab)}
     records |= {name: [f"passed {name}"] for name in tasks_in(lab)}

@@ -10,7 +10,6 @@ from textwrap import indent
 from types import ModuleType
 
 from clusterlab._api import PUBLIC_MODULES
-from clusterlab.core.naming.old_imports import exported_names
 from website.docstrings import to_rst
 
 INTRODUCTION = """\
@@ -68,7 +67,7 @@ def _exports(module_name: str) -> dict[str, object]:
     """Return a module's `__all__`, or else the documented public names that it defines."""
     module = import_module(module_name)
     defined = (name for name, text in _definitions(module).items() if text and name[0] != "_")
-    names = sorted(exported_names(module) or defined, key=str.lower)
+    names = sorted(vars(module).get("__all__") or defined, key=str.lower)
     __import__(module_name, fromlist=names)  # also imports the names that are submodules
     return {name: getattr(module, name) for name in names}
 

@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Env, Message, Node, NodeId
 
 
@@ -41,8 +40,6 @@ class NodeView:
         node, reads = self._node, self._reads
         value = getattr(node, name)  # AttributeError first, so that hasattr() works
         if reads is None or name in reads or name in node._config:
-            return value
-        if aliases_of(type(node)).get(name) in node._config | reads:
             return value
         raise ScenarioError(
             f"{self._reader} reads {node.id}.{name}, but its `reads` lists only: "

@@ -30,7 +30,6 @@ from typing import Any, Literal, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
 from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
-from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
@@ -294,10 +293,7 @@ def _name_tuple(name: str, argument: str, values: Iterable[str] | None) -> tuple
             f"Property {name!r} has {argument}={values!r}, but `{argument}` must be a collection "
             f"of names. Write {argument}=({values!r},)."
         )
-    if values is None:
-        return None
-    names = tuple(values)
-    return (*names, *(NEW_CLASS_NAMES[old] for old in names if old in NEW_CLASS_NAMES))
+    return None if values is None else tuple(values)
 
 
 def validate_properties(properties: Property | Iterable[Property]) -> tuple[Property, ...]:

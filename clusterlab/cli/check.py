@@ -19,10 +19,10 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, file_name
 
 if TYPE_CHECKING:
+    from clusterlab.check.model.model import Model
     from clusterlab.exercises.changed_methods import LabFinding
     from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.run import SeedRun
-    from clusterlab.fuzz.trial import ModelLike
 
 
 SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
@@ -240,14 +240,11 @@ def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:
     return f"{file_name(options.what.replace(':', '.').replace('/', '.'))}-{failure.seed}"
 
 
-def _shrink(
-    options: argparse.Namespace, model: ModelLike, failure: SeedRun, console: Console
-) -> None:
+def _shrink(options: argparse.Namespace, model: Model, failure: SeedRun, console: Console) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
     from clusterlab.check.invariants.clients import LINEARIZABLE
     from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk
     from clusterlab.fuzz.shrinker.pipeline import ShrunkSchedule, shrink_run
-    from clusterlab.fuzz.trial import as_model
 
     def show(text: str) -> None:
         console.print(text, soft_wrap=True, markup=False)
@@ -260,7 +257,7 @@ def _shrink(
         show(str(error))
         return
     command = command_for(target_arguments(options), failure.seed)
-    show(f"\n{diagnose_shrunk(as_model(model), failure, counterexample, command)}")
+    show(f"\n{diagnose_shrunk(model, failure, counterexample, command)}")
     if options.save is not None:
         name = f"{_file_name(options, failure)}-shortest"
         path, trace = counterexample.save(options.save, name)

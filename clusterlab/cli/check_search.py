@@ -7,13 +7,13 @@ from dataclasses import replace
 from math import inf
 from typing import NamedTuple
 
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import ProgressReporter
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.report import FuzzReport, with_variants
-from clusterlab.fuzz.trial import ModelLike
 
 VARIANTS_SHARE, LABS_SHARE = 0.55, 0.15
 """The shares of a time limit for a target's variants and for the checks of the labs."""
@@ -90,7 +90,7 @@ def is_deep(options: argparse.Namespace) -> bool:
 
 def _search(
     options: argparse.Namespace,
-    models: tuple[ModelLike, ...],
+    models: tuple[Model, ...],
     share: float,
     seeds_min: int,
     show: Callable[[str], None],

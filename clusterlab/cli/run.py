@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Console
 from rich.markup import escape
 
-from clusterlab._compat.content_names import experiment_name
 from clusterlab.cli.exit_codes import FAILED
 from clusterlab.cli.validation import require_positive
 from clusterlab.core.errors import ScenarioError
@@ -65,7 +64,6 @@ def _run_one(options: argparse.Namespace) -> int:
     from clusterlab.experiments import printing
     from clusterlab.experiments.catalogue import find_experiment
 
-    options.name = experiment_name(options.name)
     cls = find_experiment(options.name)
     for path in (options.trace, options.html):
         if path is not None and not path.resolve().parent.is_dir():

@@ -15,8 +15,7 @@ from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Literal, ParamSpec, TypeVar, Union, get_args, get_origin, get_type_hints
 
 from clusterlab.core.delays import Distribution
-from clusterlab.core.errors import BadValue
-from clusterlab.core.naming.own_names import is_built_in
+from clusterlab.core.errors import BadValue, is_built_in
 from clusterlab.core.node_support.hooks import NodeHooks
 from clusterlab.core.values import copy_value
 

@@ -43,6 +43,11 @@ _NOT_FILES = ("<frozen", "<string>")  # dataclasses generate "<string>"
 _IN_PACKAGE, _IN_STDLIB = (f"{folder}/".replace("\\", "/") for folder in (PACKAGE_DIR, STDLIB_DIR))
 
 
+def is_built_in(definition: object) -> bool:
+    """Whether a class or function is part of the package."""
+    return str(getattr(definition, "__module__", "")).startswith("clusterlab.")
+
+
 def is_user_code(file: str) -> bool:
     """Whether a source file is the user's code, rather than clusterlab, Python or a library."""
     path = "/" + file.replace("\\", "/")

@@ -28,7 +28,6 @@ from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault
 from clusterlab.core.message import LOCAL_CLIENT, Message
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.node import Node, NodeId
 
 Range: TypeAlias = tuple[float, float]
@@ -55,7 +54,7 @@ class FaultData(TypedDict):
 
 
 @dataclass(frozen=True)
-class Fault(KeepsOwnNames):
+class Fault:
     """The base class of all faults. A fault that affects one node has a field called `node`.
 
     A subclass of a built-in fault such as `Kill` is recorded as that fault, without its own fields,

@@ -301,6 +301,12 @@ class _FieldsOfInstances:
 Timer.__dataclass_fields__ = _FieldsOfInstances()  # type: ignore[assignment]
 
 
+def class_names(cls: type) -> tuple[str, ...]:
+    """The name of a message class, followed by that of the base class whose handlers it uses."""
+    base = vars(cls).get("handled_as_class")
+    return (cls.__name__,) if base is None else (cls.__name__, base.__name__)
+
+
 def message_classes() -> Sequence[type[Message]]:
     """Return all message classes defined in this process, oldest first.
 

@@ -64,11 +64,18 @@ from clusterlab.core.errors import (
     UndeclaredField,
     UnhandledMessage,
     UnsupportedProgram,
+    is_built_in,
     is_user_code,
 )
-from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
-from clusterlab.core.naming.aliases import aliases_of, class_names, with_old_keys
-from clusterlab.core.naming.own_names import is_built_in
+from clusterlab.core.message import (
+    WORLD,
+    Message,
+    NodeId,
+    Timer,
+    class_names,
+    message_classes,
+    snake_case,
+)
 from clusterlab.core.node_support import components
 from clusterlab.core.node_support.components import (
     component,
@@ -407,8 +414,7 @@ class Node(NodeBase, NodeHooks):
     def state(self) -> dict[str, Any]:
         """Return a copy of all durable and volatile fields, keyed by name."""
         fields = self.copy().__dict__
-        state = {name: fields[name] for name in self._durable + self._volatile}
-        return with_old_keys(state, type(self))
+        return {name: fields[name] for name in self._durable + self._volatile}
 
     # Reading all durable fields in one call is slower for nodes with fewer than four of them.
     def saved(self) -> dict[str, Any]:
@@ -437,7 +443,7 @@ class Node(NodeBase, NodeHooks):
 
     def configuration(self) -> dict[str, Any]:
         """Return the node's constructor arguments, keyed by name."""
-        return with_old_keys({name: self.__dict__[name] for name in self._config}, type(self))
+        return {name: self.__dict__[name] for name in self._config}
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name in self._assignable:
@@ -457,8 +463,6 @@ class Node(NodeBase, NodeHooks):
                 f"{self} assigns {name}, which is a component and can't be replaced. Assign its "
                 "fields or call its methods instead."
             )
-        elif new_name := aliases_of(type(self)).get(name):
-            setattr(self, new_name, value)
         elif has_setter(type(self), name):
             object.__setattr__(self, name, value)
         elif isinstance(getattr(type(self), name, None), property):

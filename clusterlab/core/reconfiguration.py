@@ -7,8 +7,7 @@ A class whose members can change implements `Reconfigurable`. A class whose memb
 from collections.abc import Sequence
 from typing import Any, Protocol, runtime_checkable
 
-from clusterlab.core.errors import OperationFailed, ScenarioError
-from clusterlab.core.naming.own_names import is_built_in
+from clusterlab.core.errors import OperationFailed, ScenarioError, is_built_in
 from clusterlab.core.node import Message, Node, NodeId
 
 RETRIES, RETRY_MS = 5, 200

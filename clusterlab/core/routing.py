@@ -6,11 +6,10 @@ Nodes declare this with the hooks in `node_support/hooks.py`. In `invokable_oper
 
 from collections.abc import Hashable, Sequence
 
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import ScenarioError, is_built_in
 from clusterlab.core.history import AdminOperation, Invoke
 from clusterlab.core.message import Message, message_classes
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.naming.own_names import is_built_in
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import (
     components_accepting,

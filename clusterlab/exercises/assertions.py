@@ -7,8 +7,7 @@ from typing import Any, TypeAlias, TypeVar
 from clusterlab.core.delays import Delay
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import CancelTimer, Effect, Send, SetTimer
-from clusterlab.core.message import Message
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import Message, class_names
 from clusterlab.core.node import Node, NodeId
 from clusterlab.replay.changes import abbreviate
 

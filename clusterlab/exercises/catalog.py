@@ -27,10 +27,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from clusterlab._compat.content_names import NEW_QUESTION_NAMES, question_name
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import content_error, load, require_one_of
-from clusterlab.core.naming.aliases import DictWithAliases
 from clusterlab.core.naming.lookup import by_name
 from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
@@ -89,15 +87,14 @@ def _labs(courses: tuple[Course, ...]) -> dict[str, Lab]:
 
 def questions(lab: str = "") -> dict[str, Question]:
     """Return the questions by name, for one lab (such as `14`) or, by default, for all labs."""
-    found = {name: question for each in labs(lab) for name, question in _questions(each).items()}
-    return DictWithAliases(found, NEW_QUESTION_NAMES)
+    return {name: question for each in labs(lab) for name, question in _questions(each).items()}
 
 
 @cache
 def _questions(lab: Lab) -> dict[str, Question]:
     # An instructor's copy of a lab may still use the old name of a question.
     return {
-        question_name(name): question._replace(seen=_seen(module, name, question))
+        name: question._replace(seen=_seen(module, name, question))
         for module in lab.modules("questions")
         for name, question in read(Path(module.__file__).with_suffix(".toml")).items()
     }

@@ -12,7 +12,6 @@ from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.debugging import unobserved
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.fields import NEVER_RUNS_ERROR, is_async_or_generator
 from clusterlab.core.trace import Trace
@@ -198,8 +197,7 @@ def unwritten(exercise: Exercise, answer: Answer) -> str:
 
 def first_unwritten(exercise: Exercise, answer: Answer) -> UnwrittenMethod | None:
     """Return the first missing, empty or wrongly declared method, or None if there is none."""
-    for method in exercise.methods:
-        name = override_name(answer, method)
+    for name in exercise.methods:
         params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
         owner = next(cls for cls in answer.__mro__ if name in vars(cls))
         if owner in exercise.base.__mro__:
@@ -208,7 +206,7 @@ def first_unwritten(exercise: Exercise, answer: Answer) -> UnwrittenMethod | Non
             )
         if is_empty(vars(owner)[name]):
             return UnwrittenMethod(f"{name} is still empty. Write its code in the cell.")
-        returns = exercise.return_type(method)
+        returns = exercise.return_type(name)
         # A generator can replace a list.
         if is_async_or_generator(vars(owner)[name]) and "[" not in returns:
             problem = NEVER_RUNS_ERROR if returns == "None" else RETURNS_LATE

@@ -8,7 +8,6 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from clusterlab.core.errors import NodeError, error_location, is_user_code
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import declaration_of
 from clusterlab.replay.changes import abbreviate
@@ -59,14 +58,13 @@ def explain_errors(answer: type[Any], returns: Mapping[str, str]) -> Callable[[]
     returned: dict[str, Any] = {}
     last_node: list[Any] = []
     for name, expected in returns.items():
-        key = override_name(answer, name)
-        method = getattr(answer, key)
+        method = getattr(answer, name)
         if isinstance(method, types.FunctionType):
-            static = isinstance(inspect.getattr_static(answer, key), staticmethod)
+            static = isinstance(inspect.getattr_static(answer, name), staticmethod)
             wrapped = _wrap_method(
                 name, method, "None" in expected, returned, [] if static else last_node
             )
-            setattr(answer, key, staticmethod(wrapped) if static else wrapped)
+            setattr(answer, name, staticmethod(wrapped) if static else wrapped)
     for name in ("on_message", "on_timer"):
         setattr(answer, name, _wrap_handler(getattr(answer, name), returns, returned))
     return lambda: describe_wrong_type(last_node[0]) if last_node else ""

@@ -21,8 +21,6 @@ from contextlib import suppress
 from dataclasses import MISSING
 from typing import Any
 
-from clusterlab.core.naming.aliases import aliases_of
-from clusterlab.core.naming.own_names import override_name, own_names
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value, equal
 from clusterlab.exercises.exercise import Answer, Exercise, ExerciseTest
@@ -44,31 +42,15 @@ def taken_name(exercise: Exercise, answer: Answer) -> str:
     A method that calls `super()` counts as an intentional override.
     """
     base = exercise.base
-    free = (
-        *exercise.methods,
-        *exercise.hidden,
-        *FOR_PICTURES,
-        *aliases_of(base),
-        *own_names(answer),
-        *private_names(base),
-    )
-    for name in own_names(answer):
-        is_new = name in exercise.methods and name not in own_names(base)
-        if is_new and override_name(answer, name) == name:
-            parameters = ", ".join(inspect.signature(getattr(base, name)).parameters)
-            return f"Your `{name}` has the wrong parameters. Write `def {name}({parameters}):`."
+    free = (*exercise.methods, *exercise.hidden, *FOR_PICTURES, *private_names(base))
     for name, kind in _own_names(base, answer):
         owner = next((cls for cls in reversed(base.__mro__) if name in vars(cls)), None)
         is_everywhere = owner is not None and issubclass(Node, owner)
         is_field = name in base.__dataclass_fields__
         if name in free or (owner is None and not is_field) or (is_field and kind == "field"):
             continue
-        # A method that is defined under an old name is bound to the new name afterward.
-        members = vars(answer)
-        written = next((key for key in members if members[key] is members.get(name)), name)
-        shown = written if aliases_of(base).get(written) == name else name
         return (
-            f"`{shown}` is a {'field' if is_field else 'method'} that every "
+            f"`{name}` is a {'field' if is_field else 'method'} that every "
             f"{'node' if is_everywhere else base.__name__} has and relies on, and your {kind} "
             "overrides it. Give yours a different name."
         )
@@ -296,8 +278,7 @@ def _steps(exercise: Exercise) -> Iterator[ExerciseTest]:
 
 def _methods(exercise: Exercise, answer: Answer) -> Iterator[tuple[str, Callable[..., Any]]]:
     """Yield the methods that can change a node: its handlers and the learner's methods."""
-    written = (override_name(answer, name) for name in exercise.methods)
-    for name in ("on_message", "on_timer", *written):
+    for name in ("on_message", "on_timer", *exercise.methods):
         if not isinstance(inspect.getattr_static(answer, name), staticmethod | classmethod):
             yield name, getattr(answer, name)
 

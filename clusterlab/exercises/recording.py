@@ -18,7 +18,6 @@ from typing import Any, NamedTuple, TypeVar
 
 from clusterlab.core.effects import CancelTimer, Effect, Note, Send, SetTimer
 from clusterlab.core.errors import NodeError
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, as_effects, restart
 from clusterlab.core.values import canonical_key, copy_value
 from clusterlab.runner.timeouts import HandlerTimeout, must_terminate
@@ -98,11 +97,10 @@ class Recorder:
         self._answer, self._questions = answer, questions
         self._inside = False
         for name in names:
-            key = override_name(answer, name)
-            written = getattr(answer, key)
-            static = isinstance(inspect.getattr_static(answer, key), staticmethod | classmethod)
+            written = getattr(answer, name)
+            static = isinstance(inspect.getattr_static(answer, name), staticmethod | classmethod)
             recorded = self._static(name, written) if static else self._method(name, written)
-            setattr(answer, key, staticmethod(recorded) if static else recorded)
+            setattr(answer, name, staticmethod(recorded) if static else recorded)
 
     def forget(self) -> None:
         """Delete all recorded calls."""
@@ -270,14 +268,12 @@ def _replay(other: type[Any], call: Call, ignored: Iterable[str] = ()) -> Any:
     """
     try:
         if call.node is None:
-            return _key(
-                getattr(other, override_name(other, call.name))(*map(copy_value, call.arguments))
-            )
+            return _key(getattr(other, call.name)(*map(copy_value, call.arguments)))
         node = call.node.copy()
         object.__setattr__(node, "__class__", other)
         env = Env(call.now_ms) if call.seed is None else Drawn(call.seed, call.now_ms)
         node.__dict__.update(_outbox=[], _env=env)
-        value = getattr(node, override_name(other, call.name))(*map(copy_value, call.arguments))
+        value = getattr(node, call.name)(*map(copy_value, call.arguments))
         node.__dict__.update(dict.fromkeys(ignored))
         return _outcome(node, value, 0)
     except (Exception, HandlerTimeout) as error:  # noqa: BLE001 - an exception is an outcome too

@@ -10,15 +10,13 @@ from clusterlab.check.search.moves import ImpossibleMoveError
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.message import Message
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import Message, class_names
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
-from clusterlab.fuzz.trial import ModelLike, as_model
 
 STATES_MAX = 300_000
 """The model checker gives up after this many states. Correct answers have far fewer."""
@@ -111,13 +109,13 @@ class FuzzCheck:
     """
 
     description: str
-    model_for: Callable[[Answer], ModelLike]
+    model_for: Callable[[Answer], Model]
     seeds: range
     search_s: float = 3.0
 
     def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Run the seeds, stopping at the first failure, and return the result."""
-        model = as_model(self.model_for(answer))
+        model = self.model_for(answer)
         with sparing_lone_servers():
             report = fuzz_model(
                 model,

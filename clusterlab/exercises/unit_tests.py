@@ -15,7 +15,6 @@ from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, N
 from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_location
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, run_in_place, step
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.shapes import constant_name
@@ -348,7 +347,7 @@ class MethodTest:
         return f"{self._describe_call(answer)} should {problem}" if problem else ""
 
     def _call(self, node: Any) -> Any:
-        method = getattr(node, override_name(type(node), self.method))
+        method = getattr(node, self.method)
         arguments = as_received(self.arguments)
         if arguments is self.arguments:
             arguments = deepcopy(arguments)  # the method may mutate them

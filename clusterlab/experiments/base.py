@@ -30,7 +30,6 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Schedule
-from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
@@ -201,7 +200,7 @@ def _eagerly(method: Callable[..., Iterable[Any]]) -> Callable[..., list[Any]]:
     return eager
 
 
-class Experiment(KeepsOwnNames, ABC):
+class Experiment(ABC):
     """A question, and a scripted run that answers it.
 
     Subclasses that have a `name` are discovered in the folders of `experiments/`. Each subclass's

@@ -9,13 +9,11 @@ any moment.
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
-from functools import cached_property
 from itertools import count
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.model.bounds import Bounds
-from clusterlab.check.model.keywords import keywords_of
 from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.node import Node
@@ -112,18 +110,6 @@ class BoundedModel:
         self, model: Model, *, progress: ProgressHook = None, check_determinism: bool = True
     ) -> Report:
         return explore(model, progress=progress, check_determinism=check_determinism)
-
-    # Programs for earlier releases read the model in these two parts.
-
-    @cached_property
-    def nodes(self) -> ClusterFactory:
-        """A function that builds the model's nodes from a node class."""
-        return lambda node: self.model_for(node).servers()
-
-    @cached_property
-    def bounds(self) -> Mapping[str, Any]:
-        """The rest of the model, as keyword arguments for `explore`."""
-        return keywords_of(self.model_for(self.node))
 
 
 def _raised(bounds: Bounds, increase: int) -> Bounds:

@@ -8,12 +8,10 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from clusterlab._compat.content_names import NEW_EXPERIMENT_NAMES, experiment_name
 from clusterlab._runtime.waiting import ElapsedTimePrinter
 from clusterlab.cluster import default_engine, on_engine
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import DictWithAliases, aliases_of
 from clusterlab.core.naming.lookup import by_name, check_name
 from clusterlab.experiments.base import Experiment, Outcome
 
@@ -47,17 +45,16 @@ def _import_all() -> tuple[dict[str, type[Experiment]], dict[str, type[Experimen
     found = by_name(((cls.name, cls) for cls in classes), "experiment")
     own = {name: cls for name, cls in found.items() if cls.engine != "real"}
     real = {name: cls for name, cls in found.items() if cls.engine == "real"}
-    return DictWithAliases(own, NEW_EXPERIMENT_NAMES), real
+    return own, real
 
 
 def known(engine: str | None = None) -> dict[str, type[Experiment]]:
     """Return the experiments that run on `engine`, or all experiments if it is None."""
     own, real = _import_all()
     if engine is None:
-        return DictWithAliases(own | real, NEW_EXPERIMENT_NAMES)
+        return own | real
     if engine == "live":
-        on_ray = {name: cls for name, cls in own.items() if cls.engine is None}
-        return DictWithAliases(on_ray, NEW_EXPERIMENT_NAMES)
+        return {name: cls for name, cls in own.items() if cls.engine is None}
     return real if engine == "real" else own
 
 
@@ -83,9 +80,8 @@ def _check_options(experiment: type[Experiment], options: Mapping[str, Any]) -> 
     parameters = inspect.signature(experiment).parameters
     if options and not parameters:
         raise ScenarioError(f"{experiment.name} has no options. Remove {', '.join(options)}.")
-    new_names = aliases_of(experiment) | aliases_of(experiment.__init__)
     for option, value in options.items():
-        check_name(new_names.get(option, option), parameters, "option")
+        check_name(option, parameters, "option")
         # A clock can be behind as well as ahead. No other option can be negative.
         if isinstance(value, int | float) and value < 0 and option != "ahead_ms":
             raise ScenarioError(f"{option} must be at least 0, but it is {value}.")
@@ -126,7 +122,6 @@ def run_experiment(
         >>> run_experiment("delivery-timeout", engine="sim", quiet=True).ok
         True
     """
-    name = experiment_name(name)
     cls = find_experiment(name)
     _check_options(cls, options)
     experiment = cls(**options)

@@ -17,12 +17,10 @@ if TYPE_CHECKING:
     from clusterlab.fuzz.run import SeedResult, SeedRun
     from clusterlab.fuzz.scenario import Scenario, play_scenario
     from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_run
-    from clusterlab.fuzz.trial import Trial
 else:
     __getattr__ = lazy_exports(
         __name__,
         "run",
-        "trial",
         "report",
         "fuzzer",
         "scenario",
@@ -38,7 +36,6 @@ __all__ = [
     "Scenario",
     "SeedResult",
     "SeedRun",
-    "Trial",
     "deep_search",
     "diagnose",
     "fuzz",

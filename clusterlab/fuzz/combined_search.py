@@ -5,7 +5,7 @@ from functools import partial
 from typing import TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.model.model import Model
+from clusterlab.check.model.model import Model, as_model_tuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import (
@@ -23,7 +23,6 @@ from clusterlab.fuzz.parallel import TASKS_PER_WORKER
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
 from clusterlab.fuzz.run import SeedResult
-from clusterlab.fuzz.trial import ModelLike, as_model, as_model_tuple
 
 DEFAULT_RUNS = 200
 STATES_PER_RUN = 300
@@ -43,7 +42,7 @@ _SeedChooser: TypeAlias = Callable[[Sequence[Model], int | None, float, int], It
 @skipping_breakpoints()
 @following_own_lines()
 def deep_search(
-    models: ModelLike | Sequence[ModelLike],
+    models: Model | Sequence[Model],
     runs: int | None = None,
     *,
     seconds: float | None = None,
@@ -97,25 +96,24 @@ def deep_search(
         True
     """
     given = as_model_tuple(models)
-    converted = tuple(map(as_model, given))
     _check_limits(runs, seconds)
-    model_check = model_check and not any(map(runs_programs, converted))
+    model_check = model_check and not any(map(runs_programs, given))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
-    broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, converted)) else 0.0
-    restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, converted)) else 0.0
+    broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, given)) else 0.0
+    restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, given)) else 0.0
     fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
     fuzzing_share -= broadcasts_share + restarts_share
-    if all(model.faults.reliable for model in converted):
+    if all(model.faults.reliable for model in given):
         fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
     fuzzing_s = (seconds or 0.0) * fuzzing_share
-    seeds, rare = GuidedSeeds(converted, runs, fuzzing_s, first_seed), RareStates()
+    seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
     builder = ReportBuilder(runs, fuzzing_s, given, progress)
 
     def record_result(result: SeedResult) -> None:
         seeds.record_result(result)
         rare.record(result)
 
-    run = partial(run_seeds, converted, until_violation=True, workers=min(workers, WORKERS_MAX))
+    run = partial(run_seeds, given, until_violation=True, workers=min(workers, WORKERS_MAX))
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
     passed: list[SeedResult] = []
 
@@ -125,7 +123,7 @@ def deep_search(
         results: list[SeedResult] = []
         count, limit_s = runs and runs // 2, (seconds or 0.0) * share
         more = run(
-            choose_seeds(converted, count, limit_s, first_seed),
+            choose_seeds(given, count, limit_s, first_seed),
             ReportBuilder(count, limit_s, given, progress),
             record_result=results.append,
             check_determinism=False,
@@ -151,7 +149,7 @@ def deep_search(
             rare.record(result)
     if model_check and not is_over():
         try:
-            _check_models(report, converted, rare)
+            _check_models(report, given, rare)
         except KeyboardInterrupt:
             report.interrupted = True
     if broadcasts_share and not is_over():

@@ -11,7 +11,7 @@ from math import inf
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.invariants.clients import LINEARIZABLE
-from clusterlab.check.model.model import Model
+from clusterlab.check.model.model import Model, require_model
 from clusterlab.core.display.shell import command_line
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import is_user_code
@@ -27,7 +27,6 @@ from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import ProgressCallback
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, ShrunkSchedule, shrink_run
 from clusterlab.fuzz.shrinker.step_replay import trace_of_steps
-from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import Verdict
 from clusterlab.replay.changes import abbreviate, fields_of
@@ -52,7 +51,7 @@ MESSAGE_FAULTS_MAX = 10
 
 @skipping_breakpoints()
 def diagnose(
-    model: ModelLike,
+    model: Model,
     run: SeedRun,
     *,
     steps_max: float = STEPS_MAX,
@@ -79,7 +78,7 @@ def diagnose(
     Raises:
         ScenarioError: If the run didn't fail.
     """
-    model = as_model(model)
+    require_model(model)
     if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
         nodes, (name, explanation, _) = runner_for(model).nodes(run.seed), run.violations[0]
         return diagnose_trace(trace_of_steps(nodes, []), nodes, summary_of(name, explanation))
@@ -254,18 +253,18 @@ def _affects_one_message(fault: object) -> bool:
     return isinstance(fault, MessageFault)
 
 
-def with_every_step(model: ModelLike, seed: int, diagnosis: Diagnosis) -> Diagnosis:
+def with_every_step(model: Model, seed: int, diagnosis: Diagnosis) -> Diagnosis:
     """Add the steps that a report skips, such as the end of a long stall."""
-    model = as_model(model)
+    require_model(model)
     if runs_programs(model):
         return diagnosis
     steps = recorded_steps(diagnosis.trace, runner_for(model).nodes(seed))
     return replace(diagnosis, steps=tuple(step for step in steps if step.number))
 
 
-def full_report(model: ModelLike, seed: int, diagnosis: Diagnosis) -> Iterator[str]:
+def full_report(model: Model, seed: int, diagnosis: Diagnosis) -> Iterator[str]:
     """Yield the lines that describe every step of a diagnosed run, and then its report."""
-    model = as_model(model)
+    require_model(model)
     yield "Every step of the run:"
     if runs_programs(model):  # a program has no handlers to rerun, so only its inputs are known
         kinds = {"deliver", "fire", *FAULT_KINDS}
@@ -278,7 +277,7 @@ def full_report(model: ModelLike, seed: int, diagnosis: Diagnosis) -> Iterator[s
     yield f"\n{replace(diagnosis, body=diagnosis.full_body or diagnosis.body)}"
 
 
-def debug_command(models: Sequence[ModelLike], seed: int, steps_max: float = STEPS_MAX) -> str:
+def debug_command(models: Sequence[Model], seed: int, steps_max: float = STEPS_MAX) -> str:
     """Return the `clusterlab debug` command for a seed, or "" if no module names these models."""
     for name, module in sorted(sys.modules.copy().items()):
         file = getattr(module, "__dict__", {}).get("__file__")

@@ -24,13 +24,12 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
-from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.determinism import check_determinism
-from clusterlab.check.model.faults import FAULT_PHASE_MS
-from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import Property, validate_properties
+from clusterlab.check.model.faults import FAULT_PHASE_MS, Faults
+from clusterlab.check.model.model import Clients, Model, as_model_tuple, require_model
+from clusterlab.check.properties import Property
 from clusterlab.check.vacuity import require_any_applicable
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Schedule
@@ -42,7 +41,6 @@ from clusterlab.fuzz.parallel import model_for_seed, run_in_process, run_in_work
 from clusterlab.fuzz.programs import repeatability_problems, runs_programs
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
-from clusterlab.fuzz.trial import ModelLike, Trial, as_model, as_model_tuple
 
 DETERMINISM_STEPS = 100
 CANDIDATES_PER_RUN = 4
@@ -89,18 +87,17 @@ def fuzz(
         ScenarioError: If the cluster is invalid, a property raises an exception, or a property
             looks for fields or notes that no node has.
     """
-    trial = Trial(
+    model = Model(
         nodes,
-        clients,
-        tuple(invoke),
-        validate_properties(properties),
-        spec,
-        fault_phase_ms,
-        spare,
-        network,
+        clients=clients,
+        invoke=invoke,
+        properties=properties,
+        spec=spec,
+        faults=Faults(fault_phase_ms=fault_phase_ms, tolerated_failures=spare),
+        network=network,
     )
     return fuzz_model(
-        trial,
+        model,
         seeds,
         until_violation=until_violation,
         workers=workers,
@@ -109,37 +106,19 @@ def fuzz(
     )
 
 
-def run_seed(
-    nodes: ModelLike | Callable[[], Sequence[Node]],
-    *,
-    seed: int,
-    schedule: Schedule | None = None,
-    **arguments: Any,
-) -> SeedRun:
+def run_seed(model: Model, *, seed: int, schedule: Schedule | None = None) -> SeedRun:
     """Run a single seed of a model, and return its result with the trace.
 
     Args:
-        nodes: The model, or a function that creates the servers.
+        model: The system to run.
         seed: The seed. A negative seed gives a run whose faults are triggered by protocol events.
         schedule: The faults to inject instead of the seed's random faults.
-        **arguments: If `nodes` is a function, the other arguments of `Trial`.
-
-    Raises:
-        ScenarioError: If there are further arguments next to a model.
     """
-    if not isinstance(nodes, Model | Trial):
-        arguments["invoke"] = tuple(arguments.get("invoke", ()))
-        arguments["properties"] = validate_properties(arguments.get("properties", ()))
-        nodes = Trial(nodes, **arguments)
-    elif arguments:
-        raise ScenarioError(
-            f"You can't pass `{next(iter(arguments))}` next to a Model. Set it in the model."
-        )
-    return runner_for(as_model(nodes)).run(seed, schedule)
+    return runner_for(require_model(model)).run(seed, schedule)
 
 
 def fuzz_model(
-    models: ModelLike | Sequence[ModelLike],
+    models: Model | Sequence[Model],
     seeds: Iterable[int] | None = None,
     *,
     seconds: float = 60.0,
@@ -192,7 +171,7 @@ def fuzz_model(
         len(chosen_seeds) if isinstance(chosen_seeds, list) else None, seconds, given, progress
     )
     return run_seeds(
-        tuple(map(as_model, given)),
+        given,
         chosen_seeds,
         builder,
         record_result=coverage_seeds.record_result
@@ -275,9 +254,9 @@ class CoverageSeeds:
     """
 
     def __init__(
-        self, models: Sequence[ModelLike], first: int, seconds: float, seeds_min: int = 0
+        self, models: Sequence[Model], first: int, seconds: float, seeds_min: int = 0
     ) -> None:
-        self._runners = [runner_for(as_model(model)) for model in models]
+        self._runners = [runner_for(model) for model in models]
         self._first_seed = first
         self._deadline_s = time.monotonic() + seconds
         self._seeds_min = seeds_min

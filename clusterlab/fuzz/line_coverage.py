@@ -15,7 +15,6 @@ from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
 from clusterlab.core.errors import is_user_code
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.protocols.calls import Caller
@@ -101,7 +100,6 @@ def during_steps(coverage: LineCoverage) -> Iterator[None]:
 
 def _handler_code(cls: type[Node]) -> Iterable[CodeType]:
     left_out = DISPLAY_METHODS | _GENERATED_METHODS
-    left_out |= {old for old, new in aliases_of(cls).items() if new in left_out}
     for name, value in vars(cls).items():
         function = (
             value.__func__ if isinstance(value, staticmethod) else getattr(value, "fget", value)

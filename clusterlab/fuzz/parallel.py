@@ -30,9 +30,8 @@ from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage, during_ste
 from clusterlab.fuzz.own_lines import needs_tracing
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedResult, runner_for
-from clusterlab.fuzz.trial import ModelLike, as_model
 
-M = TypeVar("M", bound=ModelLike)
+M = TypeVar("M", bound=Model)
 TASKS_PER_WORKER = 2
 """The number of tasks to queue per worker, so that workers are never idle."""
 WINDOWS_WORKERS_MAX = 61
@@ -61,7 +60,7 @@ def run_and_measure(
     Line coverage is measured for every tenth seed, unless a debugger is already tracing. With
     `traces_own`, the other seeds measure it too, but only for the user's own classes.
     """
-    model, start_s = as_model(model_for_seed(models, seed)), time.process_time()
+    model, start_s = model_for_seed(models, seed), time.process_time()
     is_sampled = (abs(seed) // len(models) + 1) % SAMPLE_EVERY == 0
     if not (is_sampled or traces_own) or sys.gettrace() is not None or runs_programs(model):
         result = runner_for(model).run(seed).without_trace()

@@ -28,7 +28,6 @@ from clusterlab.fuzz.own_lines import record_own_lines, untested_own_lines
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.totals import SeedTotals
-from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.diagnosing.diagnosis import Diagnosis
 
 ITEMS_SHOWN, EXPLANATION_CHARS_MAX = 8, 300
@@ -115,7 +114,7 @@ class FuzzReport(Result):
 
     They also make the check vacuous.
     """
-    fuzzed: tuple[ModelLike, ...] = field(default=(), repr=False, compare=False)
+    fuzzed: tuple[Model, ...] = field(default=(), repr=False, compare=False)
     """The models that were fuzzed."""
 
     totals: SeedTotals = field(default_factory=SeedTotals, kw_only=True)
@@ -514,13 +513,13 @@ class ReportBuilder:
         self,
         seeds_max: int | None,
         seconds: float,
-        models: Sequence[ModelLike],
+        models: Sequence[Model],
         progress: ProgressHook,
     ) -> None:
         self._seeds_max = seeds_max
         self._seconds_max = seconds
         self._models_as_given = tuple(models)
-        self._models = tuple(map(as_model, models))
+        self._models = tuple(models)
         self._features = {name for m in self._models for name in runner_for(m).feature_names}
         self._progress = ProgressReporter(progress or False)
         self._results: list[SeedResult] = []

@@ -38,7 +38,6 @@ from clusterlab.check.search.moves import Move
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.files.text import read_text
-from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.naming.lookup import LISTED_NAMES_MAX, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.result import Result, Violation
@@ -48,6 +47,7 @@ from clusterlab.fuzz.shrinker.step_replay import (
     ReplayStep,
     StepReplayer,
     run_monitored,
+    scenario_names,
     trace_of_steps,
 )
 
@@ -286,7 +286,7 @@ class _ScenarioPlayer:
         pending = self.sim.timers_of(node)
         prefix = (text if "(" in text else f"{text}(").lower()
         for timer in pending:
-            for name in class_names(type(timer)):
+            for name in scenario_names(timer):
                 if repr(timer).replace(type(timer).__name__, name, 1).lower().startswith(prefix):
                     return timer
         names = ", ".join(map(repr, pending)) or "none"

@@ -17,7 +17,6 @@ from clusterlab.fuzz.builtin_models import TARGETS, FuzzTarget
 from clusterlab.fuzz.builtin_models.roles import SUPPORTING_ROLES, in_role, role_of
 from clusterlab.fuzz.builtin_models.rules import with_all_rules
 from clusterlab.fuzz.builtin_models.variants import variants_of
-from clusterlab.fuzz.trial import ModelLike, Trial
 from clusterlab.protocols.caching.hot_keys import LocalCache
 from clusterlab.protocols.caching.write_policies import TtlOnly, WriteThrough
 from clusterlab.protocols.failover import FailoverManager
@@ -53,7 +52,7 @@ def format_targets(header: str = "") -> str:
 
 def find_models(
     target_name: str, like: str | None = None, size: int | None = None, *, variants: bool = False
-) -> tuple[ModelLike, ...]:
+) -> tuple[Model, ...]:
     """Return the models for a fuzz target.
 
     Args:
@@ -73,14 +72,14 @@ def find_models(
     return models
 
 
-def find_variants(target_name: str, like: str | None, size: int | None) -> tuple[ModelLike, ...]:
+def find_variants(target_name: str, like: str | None, size: int | None) -> tuple[Model, ...]:
     """Return the variants of a fuzz target, if it has any. See `find_models`."""
     return _find(target_name, like, size, variants=True)
 
 
 def _find(
     target_name: str, like: str | None, size: int | None, *, variants: bool
-) -> tuple[ModelLike, ...]:
+) -> tuple[Model, ...]:
     loaded = _load(target_name) if ":" in target_name else None
     if isinstance(loaded, tuple):
         if like is not None or size is not None:
@@ -160,7 +159,7 @@ def user_class(target_name: str) -> type[Node] | None:
     return loaded if isinstance(loaded, type) else None
 
 
-def _load(name: str) -> type[Node] | tuple[ModelLike, ...]:
+def _load(name: str) -> type[Node] | tuple[Model, ...]:
     """Import a node class or models from `module:NAME`, searching the working directory too."""
     module_name, _, class_name = name.partition(":")
     here = str(Path.cwd())
@@ -180,7 +179,7 @@ def _load(name: str) -> type[Node] | tuple[ModelLike, ...]:
         ) from error
     named = getattr(module, class_name, None)
     models = named if isinstance(named, tuple) else (named,)
-    if models and all(isinstance(model, Model | Trial) for model in models):
+    if models and all(isinstance(model, Model) for model in models):
         return models
     classes = {
         key: value

@@ -30,7 +30,6 @@ from clusterlab.core.faults import (
     Restart,
 )
 from clusterlab.core.history import Returned
-from clusterlab.core.naming.aliases import with_old_keys
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, restart
@@ -426,7 +425,7 @@ class LiveCluster(BaseCluster):
         """
         check_name(node, self._supervisor.health)
         if (memory := self._read_memory(node)) is not None:
-            return with_old_keys(dict(memory[0]), type(self._supervisor.initial_nodes[node]))
+            return dict(memory[0])
         # The disk holds only the fields that changed. The others keep their initial values.
         return {**self._supervisor.initial_nodes[node].saved(), **self._read_disk(node)}
 

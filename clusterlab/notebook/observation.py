@@ -9,7 +9,6 @@ from typing import Any
 
 import traitlets
 
-from clusterlab._compat.content_names import question_name
 from clusterlab.experiments.question import NoResult, Waiting
 from clusterlab.notebook.questions import (
     QuestionWidget,
@@ -99,4 +98,4 @@ def observe(name: str, run: Any) -> ObservationWidget:
         name: The question that `predict` asked.
         run: The cluster, report or experiment outcome that determines the correct answer.
     """
-    return ObservationWidget(question_name(name), run)
+    return ObservationWidget(name, run)

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from html import escape
 from typing import Any
 
-from clusterlab._compat.content_names import question_name
 from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import for_traffic
@@ -154,7 +153,7 @@ def predict(name: str, run: Any = None) -> PredictionWidget:
     Raises:
         ScenarioError: There is no question with that name.
     """
-    card = _asking[question_name(name)] = PredictionWidget(question_name(name))
+    card = _asking[name] = PredictionWidget(name)
     if run is not None:
         card._watch(ExperimentWatcher(_question_for(card.name, run), run))
     elif _never_checks_predictions():
@@ -180,7 +179,6 @@ def check_prediction(name: str, run: Any = OWN_EXPERIMENT, *, slider: float | No
     Raises:
         ScenarioError: There is no question with that name, or the question needs a run.
     """
-    name = question_name(name)
     question = _question_for(name, run)
     if run is OWN_EXPERIMENT:
         if question.seen is not None:

@@ -11,7 +11,6 @@ from typing import Any, Literal
 
 import traitlets
 
-from clusterlab._compat.content_names import question_name
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import find, lab_of, labs, questions
@@ -44,7 +43,6 @@ def find_question(name: str) -> Question:
 
     An experiment's question has the same name as the experiment.
     """
-    name = question_name(name)
     of_lab = questions(str(name).partition("/")[0])
     if name in of_lab:
         return of_lab[name]

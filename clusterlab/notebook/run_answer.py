@@ -18,7 +18,6 @@ from clusterlab.exercises.demo import Demo, User
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.fuzz.run import runner_for
-from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
 from clusterlab.views.page import run_id
@@ -146,7 +145,7 @@ def demo_of(exercise: Exercise, answer: Answer) -> Demo:
         return exercise.demo(answer)
     for check in exercise.checks:
         if isinstance(check, FuzzCheck):
-            return _from_fuzz_model(as_model(check.model_for(answer)))
+            return _from_fuzz_model(check.model_for(answer))
     from clusterlab.fuzz.targets import TARGETS  # noqa: PLC0415 - it imports every protocol
 
     for target in TARGETS.values():

@@ -52,7 +52,7 @@ class HaproxyCluster(ServerCluster):
 
     system: ClassVar[str] = "haproxy"
     # A proxy would accept connections for a crashed server, which would fool the health checks.
-    uncut: ClassVar[str] = (
+    network_faults_error: ClassVar[str] = (
         "Network faults aren't supported between HAProxy and its servers. Instead, kill a server "
         "(connections are refused) or pause it (connections hang)."
     )

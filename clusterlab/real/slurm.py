@@ -156,7 +156,7 @@ class SlurmCluster(ServerCluster):
     """
 
     system: ClassVar[str] = "slurm"
-    uncut: ClassVar[str] = (
+    network_faults_error: ClassVar[str] = (
         "Network faults aren't supported for Slurm. Instead, kill or pause a machine or the "
         "controller."
     )

@@ -8,7 +8,6 @@ from typing import Any, Final, cast
 from clusterlab.core.delays import bounds_ms
 from clusterlab.core.faults import Kill
 from clusterlab.core.history import Invoked, Returned, event_data
-from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -107,8 +106,6 @@ def _normalize(data: Any, shared: dict[int, Any]) -> Any:
             shared[data["$id"]] = plain
         if plain.get("$") in ("dict", "list", "set"):
             plain.pop("frozen", None)
-        if plain.get("$") in NEW_CLASS_NAMES:  # the trace may be older than a rename
-            plain["$"] = NEW_CLASS_NAMES[plain["$"]]
         if plain.get("$") == "dict":
             plain["items"] = sorted(
                 plain["items"], key=lambda item: json.dumps(item, sort_keys=True)

@@ -6,7 +6,6 @@ from typing import Any
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Heal, LinkFault, Skew
-from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import Trace
@@ -102,7 +101,7 @@ class _TraceReader:
                 event.at_ms + event.data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
             )
             self.timer_delays_ms[event.seq] = event.data["after_ms"]
-            timer = as_current(event.data["timer"])
+            timer = event.data["timer"]
             self.timers[node, timer] = PendingTimer(node, timer, due_ms, event.seq)
         elif event.kind == "state":
             self.statuses[node] = dict(event.data)

@@ -10,8 +10,7 @@ from typing import Any
 from clusterlab.core.display.draw import Figure
 from clusterlab.core.effects import Env
 from clusterlab.core.faults import Heal
-from clusterlab.core.message import snake_case
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import class_names, snake_case
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Node, NodeId, SetTimer, Start, Timer, restart, step
 from clusterlab.core.trace_events import AnyEvent

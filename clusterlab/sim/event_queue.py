@@ -10,7 +10,7 @@ from heapq import heappush
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import class_names
 from clusterlab.core.node import WORLD, Message, NodeId
 from clusterlab.core.snapshot import InFlight
 from clusterlab.sim.host import Channel, Entry, Host

@@ -13,9 +13,8 @@ from clusterlab._runtime.debugging import unobserved
 from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.errors import ClusterlabError, is_built_in
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause, Restart
-from clusterlab.core.naming.own_names import is_built_in
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation

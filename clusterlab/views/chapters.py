@@ -20,7 +20,7 @@ from typing import NamedTuple, TypeAlias
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import ActiveFaults, Fault, Heal, MessageFault, Partition
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import class_names
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, StateEvent, endpoints
@@ -184,7 +184,7 @@ def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
 
 
 def _names_of(message: object) -> tuple[str, ...]:
-    """The name of a message's class, followed by its other name if it was renamed."""
+    """The name of a message's class, followed by that of the class that it is handled as."""
     return (type_of(message), *class_names(type(message))[1:])
 
 

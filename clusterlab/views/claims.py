@@ -12,7 +12,6 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from clusterlab._compat.content_names import figure_names
 from clusterlab.core.display.reprs import format_call
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import Link
@@ -169,7 +168,7 @@ def _figure_facts(figure: FigureJson) -> Iterator[str]:
         case "value":
             yield f"{name} = {'nothing' if figure['text'] is None else figure['text']}"
         case "quorum":
-            yield from (f"{known} {figure['count']}" for known in figure_names(name))
+            yield f"{name} {figure['count']}"
         case "queue":
             yield from (f"{figure['busy']} busy", f"{figure['waiting']} waiting")
         case "lease":

@@ -7,7 +7,6 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import aliases_of
 
 VALUES_MAX = 1_000
 
@@ -60,17 +59,15 @@ def defaults_of(
     if not callable(function):
         raise ScenarioError(f"Pass the function itself without calling it, as in {example}.")
     signature = inspect.signature(function)
-    arguments = {name: aliases_of(function).get(name, name) for name in sliders}
     try:
-        signature.bind(**dict.fromkeys(arguments.values()))
+        signature.bind(**dict.fromkeys(sliders))
     except TypeError as error:
         raise ScenarioError(
             f"The sliders don't match the function: {error}. Name each slider after one of its "
             f"arguments ({', '.join(signature.parameters) or 'it has none'}), and give the other "
             "arguments default values."
         ) from None
-    parameters = {name: signature.parameters.get(new) for name, new in arguments.items()}
-    return {name: getattr(parameter, "default", None) for name, parameter in parameters.items()}
+    return {name: getattr(signature.parameters.get(name), "default", None) for name in sliders}
 
 
 def start_position(values: list[Any], default: object) -> int:

@@ -9,7 +9,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from clusterlab._compat.content_names import figure_names
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import snake_case
 from clusterlab.replay.figures import TERM_FIELDS, FigureJson
@@ -92,7 +91,7 @@ class Hidden:
             self._figure(figure)
             for figure in figures
             if figure["kind"] in ("error", "arrow")
-            or not self.hides(" ".join([figure["kind"], *figure_names(figure["name"])]))
+            or not self.hides(f"{figure['kind']} {figure['name']}")
         ]
 
     def _figure(self, figure: FigureJson) -> FigureJson:

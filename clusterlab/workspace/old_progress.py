@@ -1,6 +1,6 @@
-"""Read progress records from releases that stored an option's position instead of its name.
+"""Read progress records with an option's position instead of its name, or a renamed question.
 
-`old_progress.toml` records the order that the options had in those releases. Records are converted
+`old_progress.toml` has the order that the options had in the first releases. Records are converted
 as they are read. Progress files are never rewritten, so nothing in them can be lost.
 """
 
@@ -19,6 +19,63 @@ B263D25_RELEASED = "2026-12-24T17:58:17"
 
 Records have no time zone, so a comparison with this time can be off by several hours.
 """
+
+NEW_QUESTION_NAMES = {
+    # The questions of experiments.
+    "patience-curve": "timeout-tradeoff",
+    "learnt-patience": "adaptive-timeout",
+    "slow-accuser": "slow-detector",
+    "raft-disruptive-server-cured": "raft-disruptive-server-fixed",
+    "half-gangs": "gang-scheduling",
+    "delivery-sleeper": "delivery-key-eviction",
+    "delivery-ways": "delivery-strategies",
+    "large-piece": "data-skew",
+    "old-mover": "stale-mover",
+    "poisonous-request": "poison-request",
+    "systems-dial": "systems-comparison",
+    "cap-dial": "cap-comparison",
+    "kubernetes-liveness-of-itself": "kubernetes-liveness-shallow",
+    "mongodb-smaller-half": "mongodb-minority",
+    "equal-shares": "round-robin-slow-server",
+    "elected-and-split": "failover-split-brain",
+    "what-is-sent": "crdt-bandwidth",
+    "deleted-comes-back": "tombstone-expiry",
+    "hash-trees": "merkle-trees",
+    "good-enough": "partial-results",
+    "popular-key": "bounded-loads",
+    "half-upgraded": "version-skew",
+    "kubernetes-dead-machine": "kubernetes-node-crash",
+    "kubernetes-silent-node": "kubernetes-unreachable-node",
+    "kubernetes-forced": "kubernetes-force-delete",
+    # The questions of labs.
+    "01/good-enough": "01/partial-results",
+    "02/led-to": "02/causality",
+    "03/ask-again": "03/retries",
+    "05/hasty": "05/short-timeout",
+    "06/a-death": "06/server-crash",
+    "09/the-cable": "09/partition",
+    "09/the-witness": "09/with-witness",
+    "10/copy-dies": "10/replica-crash",
+    "11/a-death": "11/coordinator-crash",
+    "12/smaller-side": "12/minority-side",
+    "12/after-the-cut": "12/after-healing",
+    "12/the-dial": "12/comparison",
+    "12/without-a-cut": "12/no-partition",
+    "13/mended": "13/after-healing",
+    "14/second-wish": "14/second-proposal",
+    "16/cut-off": "16/minority-leader",
+    "16/long-away": "16/catch-up",
+    "16/quiet-leader": "16/without-no-op",
+    "17/away": "17/lagging-follower",
+    "17/hand-over": "17/leadership-transfer",
+    "18/a-death": "18/server-crash",
+    "20/the-map": "20/comparison",
+    "23/mended": "23/after-restart",
+    "23/too-many": "23/overload",
+    "24/forced": "24/force-delete",
+    "25/half-gangs": "25/partial-gangs",
+}
+"""Maps the name that a question has in old records to its current name."""
 
 NEW_EXERCISE_NAMES = {"01/deadline": "07/deadline", "01/hedge": "07/hedge"}
 """Maps the name that an exercise has in old records, assignments and notebooks to its own."""

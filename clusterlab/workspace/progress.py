@@ -24,11 +24,16 @@ from operator import itemgetter
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
-from clusterlab._compat.content_names import question_name
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.files.text import read_text
 from clusterlab.workspace.my_labs import WORKSPACE_NAME, existing_workspace
-from clusterlab.workspace.old_progress import CHOICES, exercise_name, option_name, with_options
+from clusterlab.workspace.old_progress import (
+    CHOICES,
+    NEW_QUESTION_NAMES,
+    exercise_name,
+    option_name,
+    with_options,
+)
 
 VARIABLE = "CLUSTERLAB_PROGRESS"
 FILE = "progress.jsonl"
@@ -145,7 +150,7 @@ def add_record(kind: Kind, name: str, value: Any = None) -> None:
             broke it, and whether it was `fixed`. For `labeled`, the history's name.
     """
     if kind in CHOICES:
-        value = option_name(question_name(name), value) or value
+        value = option_name(name, value) or value
     now = time.strftime("%Y-%m-%dT%H:%M:%S")
     _unsaved.append({"at": now, "did": kind, "name": name, "value": value})
     if warning := save_pending():
@@ -301,4 +306,5 @@ def _current_name(kind: object, name: str) -> str:
     """Translate the name of a renamed question or exercise. Other kinds have their own names."""
     if kind == "passed":
         return exercise_name(name)
-    return question_name(name) if kind in (*CHOICES, "awaited", "reported") else name
+    is_question = kind in (*CHOICES, "awaited", "reported")
+    return NEW_QUESTION_NAMES.get(name, name) if is_question else name

@@ -291,7 +291,7 @@ def test_invalid_symmetry_groups_are_rejected() -> None:
     refuses("no node 'z'", nodes, symmetry=("a", "z"))
     refuses("lists a twice", nodes, symmetry=[("a", "b"), ("a",)])
     refuses("Pass a tuple of node names", nodes, symmetry="ab")
-    refuses("includes only some of a, b", nodes, crashes=1, crashing=["a"])
+    refuses("includes only some of a, b", nodes, crashes=1, crashable=["a"])
     other = [OrderDependent("a", everyone=()), ComparesNames("b", everyone=())]
     refuses("different classes", other)
     many = [OrderDependent(f"n{i}", everyone=()) for i in range(7)]

@@ -1,25 +1,20 @@
-"""`Model`, `Faults` and `Bounds`: both searches obey them, and the older descriptions agree."""
+"""`Model`, `Faults` and `Bounds`: both searches obey them, and the shortcuts agree."""
 
 import pickle
-from dataclasses import dataclass, replace
-from importlib import import_module
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from clusterlab import Bounds, Faults, Model, Trial, deep_search, explore, fuzz_model
-from clusterlab.check import always, eventually, sometimes
+from clusterlab import Bounds, Faults, Model, deep_search, explore, fuzz_model
+from clusterlab.check import always, eventually
 from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Kill, Partition, Pause, Restart
+from clusterlab.core.faults import Kill, Partition, Pause
 from clusterlab.core.node import Message, Node, Timer, durable
 from clusterlab.core.spec import Get, KeyValue, Put
-from clusterlab.exercises import Exercise, FuzzCheck, ModelCheck, UnitTest, has
-from clusterlab.experiments import CATALOGUE
-from clusterlab.experiments.bounded_model import BoundedModel
+from clusterlab.exercises import ModelCheck
 from clusterlab.fuzz import fuzz, run_seed
-from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import plain_model
 from clusterlab.protocols.client import Client, Reply, Request
 
 
@@ -74,11 +69,6 @@ def faults_in(model, seeds=SEEDS):
     """The crashes and restarts in some fuzz runs, with random and with guided faults."""
     runs = (run_seed(model, seed=sign * (seed + 1)) for seed in seeds for sign in (1, -1))
     return [event for run in runs for event in run.trace.of("kill", "restart")]
-
-
-def old(module, name):
-    """Import a name that only earlier releases had."""
-    return getattr(import_module(f"clusterlab.{module}"), name)
 
 
 # --- one model, three searches ---
@@ -216,7 +206,7 @@ def test_a_model_can_be_pickled():
         (lambda: Bounds(after="a crashes"), "Put a single move in a list"),
         (lambda: explore(Model(pair()), crashes=1), r"Bounds\(crashes=\.\.\.\)"),
         (lambda: explore(Model(pair()), restarts="lose"), r"Faults\(restarts=\.\.\.\)"),
-        (lambda: run_seed(Model(pair()), seed=0, spare=1), "Set it in the model"),
+        (lambda: run_seed(pair, seed=0), "is not a Model"),
         (lambda: fuzz_model(pair(), range(1)), "is not a Model"),
         (lambda: deep_search(()), "no models to check"),
         (lambda: ModelCheck("two nodes", pair)(Pinger, print), "must return a Model"),
@@ -269,9 +259,9 @@ KEYWORDS: dict[str, Any] = {
     "timers": 2,
     "duplicates": 1,
     "crashes": 1,
-    "crashing": ["b"],
+    "crashable": ["b"],
     "restarts": "never",
-    "bound": _few_pings,
+    "constraint": _few_pings,
 }
 
 
@@ -290,132 +280,8 @@ def test_the_keywords_of_explore_agree_with_the_model():
     assert (short.transitions, short.not_covered) == (long.transitions, long.not_covered)
 
 
-def test_every_schedule_agrees_with_model_check():
-    every_schedule = old("exercises", "every_schedule")
-    results = [
-        check(Pinger, print)
-        for check in (
-            every_schedule("pings", pair, **KEYWORDS),
-            ModelCheck("pings", same_as_keywords),
-        )
-    ]
-    assert results[0] == results[1]
-    assert results[0].ok
-
-
-def test_every_schedule_still_passes_on_the_options_of_explore():
-    every_schedule = old("exercises", "every_schedule")
-    with pytest.raises(ScenarioError, match="ElectionSafety"):
-        every_schedule("pings", pair, properties="ElectionSafety", timers=0)(Pinger, print)
-    check = every_schedule("pings", pair, properties="ElectionSafety", timers=0, allow_vacuous=True)
-    assert check(Pinger, print).ok
-
-
-def test_a_small_world_agrees_with_a_bounded_model():
-    world = old("experiments.small_world", "SmallWorld")("pings", Pinger, pair, **KEYWORDS)
-    states = BoundedModel("pings", Pinger, same_as_keywords).explore().states
-    assert world.explore().states == states
-    assert (world.about, world.nodes, world.bounds) == ("pings", pair, KEYWORDS)
-    smaller = replace(world, about="fewer", bounds={**KEYWORDS, "crashes": 0})
-    assert (smaller.about, type(smaller)) == ("fewer", type(world))
-    assert smaller.explore().states < states
-
-
-def test_the_nodes_and_keywords_of_a_bounded_model_can_be_replaced():
-    model = BoundedModel("pings", Pinger, same_as_keywords)
-    states = explore(pair(), **{**KEYWORDS, "crashes": 0}).states
-    assert replace(model, bounds={**model.bounds, "crashes": 0}).explore().states == states
-    larger = replace(model, nodes=lambda node: [*pair(node), node("c", peer="a")])
-    assert larger.explore().states > model.explore().states > states
-
-
-def test_every_built_in_bounded_model_can_be_read_as_nodes_and_keywords():
-    small_world = old("experiments.small_world", "SmallWorld")
-    models = [model for experiment in CATALOGUE.values() for model in experiment.models]
-    assert len(models) > 50
-    for model in models:
-        now = model.model_for(model.node)
-        again = small_world("", model.node, model.nodes, model.bounds).model_for(model.node)
-        assert [node.state() for node in again.servers()] == [n.state() for n in now.servers()]
-        assert (again.faults, again.invoke) == (now.faults, now.invoke)
-        assert list(map(str, again.properties)) == list(map(str, now.properties))
-        functions = {"constraint": None, "prune": None, "network": now.bounds.network}
-        assert replace(again.bounds, **functions) == replace(now.bounds, **functions)
-        assert again.bounds.network == (now.bounds.network or "set")
-
-
-@pytest.mark.parametrize("seed", [0, 1, 2, -2])
-def test_a_trial_gives_the_same_run_as_its_model(seed):
-    trial = Trial(pair, fault_phase_ms=1_000, spare=1, crashable=1, lost=1, clock_ratio=2.0)
-    faults = replace(
-        SHORT, tolerated_failures=1, crashable=1, restarts="either", lost_disks=1, clock_ratio=2.0
-    )
-    expected = run_seed(Model(pair(), faults=faults), seed=seed).trace.digest()
-    assert trial.run(seed).trace.digest() == expected
-    assert replace(trial, lost=0, clock_ratio=None).run(seed).trace.digest() != expected
-
-
 def test_fuzz_agrees_with_fuzz_model():
     short = fuzz(pair, seeds=range(4), properties=KEEPS_COUNT, fault_phase_ms=1_000, spare=1)
     faults = replace(SHORT, tolerated_failures=1)
     long = fuzz_model(Model(pair(), properties=KEEPS_COUNT, faults=faults), range(4))
     assert (short.events, short.fault_counts) == (long.events, long.fault_counts)
-
-
-def test_every_built_in_target_has_trials_that_equal_its_models():
-    for target in TARGETS.values():
-        for model, trial in zip(target.models(), target.trials(), strict=True):
-            again = plain_model(trial)
-            assert (again.faults, again.features) == (model.faults, model.features)
-            assert (again.invoke, again.network) == (model.invoke, model.network)
-
-
-def test_the_old_functions_for_built_in_protocols_take_and_return_trials():
-    from clusterlab import Raft
-
-    trial = old("fuzz.trials.raft", "raft")(Raft, 5)[0]
-    assert (type(trial), trial.spare) == (Trial, 2)
-    assert old("fuzz.trials.raft", "with_changes")(trial).spare == 0
-
-
-def test_the_searches_call_the_methods_that_a_subclass_of_trial_overrides():
-    @dataclass(frozen=True)
-    class OneCrash(Trial):
-        model: str = "names that the fuzzer uses"
-        faults: str = "belong to the subclass"
-
-        def storm(self, seed, servers, clients):
-            swarm, _ = super().storm(seed, servers, clients)
-            quiet = replace(swarm, late_every_ms=0.0)
-            return quiet, [(400.0, Kill("a")), (450.0, Restart("a", "lose"))]
-
-    trial = OneCrash(pair, properties=(KEEPS_COUNT,), fault_phase_ms=500)
-    report = fuzz_model(trial, range(1))
-    assert report.property == "KeepsCount"
-    assert report.trials == (trial,)
-    assert fuzz_model(plain_model(trial), range(1)).ok
-
-
-def test_the_old_fuzz_check_takes_a_trial_under_its_old_keywords():
-    arrives = sometimes("a ping arrives", lambda state: state["b"].received > 0)
-    check = old("exercises", "Storms")(
-        says="pings",
-        trial=lambda node: Trial(lambda: pair(node), properties=(arrives,), fault_phase_ms=1_000),
-        seeds=range(3),
-    )
-    new = FuzzCheck(
-        "pings", lambda node: Model(pair(node), properties=arrives, faults=SHORT), range(3)
-    )
-    assert check(Pinger, print) == new(Pinger, print)
-    assert replace(check, says="other").description == "other"
-
-
-def test_an_exercise_can_be_written_with_the_old_keywords():
-    assertions = (has(sent=0),)
-    test = old("exercises", "Try")(
-        says="idle", node=Pinger, events=(), wants=assertions, because="b"
-    )
-    assert test == UnitTest("idle", Pinger, (), assertions, "b")
-    keywords: dict[str, Any] = {"writes": ("on_ping",), "tries": (test,), "looks": ()}
-    exercise = Exercise(name="50/ping", base=Pinger, source="", **keywords)
-    assert exercise == Exercise("50/ping", Pinger, ("on_ping",), (test,), (), "")

@@ -87,7 +87,7 @@ class Run:
         )
         if with_crash is not None:
             reached = sometimes("agrees", lambda state: result(state) == with_crash)
-            search(reached, crashes=1, crashing=[self.crash[1]])
+            search(reached, crashes=1, crashable=[self.crash[1]])
 
 
 def compare(names, seed, *, live=False, checks_crashes=True):

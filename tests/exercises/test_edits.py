@@ -4,13 +4,11 @@ import ast
 
 import pytest
 
-from clusterlab._compat.changes import changed
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
 from clusterlab.core.files.edits import apply_edits
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.exercises.edits import (
-    Change,
     correct_variants_of,
     load_answers,
     mistakes_of,
@@ -88,12 +86,6 @@ def test_a_bad_edit_is_reported_with_its_file_and_entry(tmp_path, edits, message
 def test_an_unknown_class_or_exercise_is_rejected(tmp_path, text):
     with pytest.raises(ContentError, match="'Typo' does not exist"):
         loaded(tmp_path, text)
-
-
-def test_the_notation_of_earlier_releases_still_applies_a_change():
-    source = "class Mine:\n    def a(self):\n        return 1\n    def b(self):\n        pass\n"
-    edits = [{"field": "x: int = 0"}, {"old": "1", "new": "2"}, {"method": "b", "body": "return 3"}]
-    assert changed(source, Change.of(edits)) == apply_edits(source, edits)
 
 
 def test_the_course_has_no_text_files_because_they_would_be_ignored():

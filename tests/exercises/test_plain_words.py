@@ -15,7 +15,6 @@ from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.hints import hints
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests
-from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.raft import VoteReply
 from clusterlab.runner.timeouts import stop_watchdog
 from clusterlab.workspace.lab_tasks import text_of
@@ -62,7 +61,7 @@ def test_every_property_that_an_answer_can_violate_is_stated_in_words():
     for name, exercise in exercises().items():
         checks = exercise.checks if isinstance(exercise, Exercise) else ()
         for check in (check for check in checks if isinstance(check, ModelCheck | FuzzCheck)):
-            properties = as_model(check.model_for(exercise.base)).properties
+            properties = check.model_for(exercise.base).properties
             names = {one.name for one in properties if one.kind != "sometimes"}
             assert {one for one in names if " " not in one} <= rules(name).keys(), name
 

@@ -65,7 +65,10 @@ def test_an_excluded_kind_of_fault_is_never_injected(kind):
     features, limits = (("replication", "AppendEntries"),), Faults(fault_phase_ms=1_500)
     free = Model(three_servers, features=features, faults=limits)
     model = replace(free, faults=replace(limits, without=(getattr(faults, kind),)))
-    for seed in (*seeds_with(free, "isolates_leaders", 2), *seeds_with(free, "late_every_ms", 2)):
+    for seed in (
+        *seeds_with(free, "isolates_leaders", 2),
+        *seeds_with(free, "delay_interval_ms", 2),
+    ):
         assert not any(
             isinstance(fault, model.faults.without)
             for _, fault in runner_for(model).run(seed).schedule

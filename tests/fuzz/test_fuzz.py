@@ -12,6 +12,7 @@ import pytest
 
 from clusterlab import KeyValue, Raft
 from clusterlab.check.invariants import raft as raft_invariants
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, always, always_step, eventually, sometimes
 from clusterlab.core.errors import ScenarioError, UnknownName
@@ -57,6 +58,11 @@ class Heartbeater(Node):
 
 def heartbeaters() -> list[Node]:
     return [Heartbeater("a", friend="b"), Heartbeater("b", friend="a")]
+
+
+def run_heartbeaters(properties=(), schedule=None, **faults):
+    model = Model(heartbeaters, properties=properties, faults=Faults(**faults))
+    return run_seed(model, seed=1, schedule=schedule)
 
 
 @pytest.mark.extra(except_for=["paxos-60"])
@@ -196,9 +202,7 @@ def test_a_property_sees_only_the_durable_state_of_a_crashed_node():
         return True
 
     schedule = [(90, Kill("a")), (200, Restart("a"))]
-    run_seed(
-        heartbeaters,
-        seed=1,
+    run_heartbeaters(
         properties=always("Looks", look),
         schedule=schedule,
         fault_phase_ms=300,
@@ -215,9 +219,7 @@ def test_a_property_is_reevaluated_when_its_fields_change():
         evaluations["beats"] += 1
         return all(node.beats >= 0 for node in state.nodes)
 
-    run = run_seed(
-        heartbeaters, seed=1, properties=always("Counts", count, reads=("beats",)), schedule=[]
-    )
+    run = run_heartbeaters(properties=always("Counts", count, reads=("beats",)), schedule=[])
     beats = len(run.trace.notes("beat"))
     assert evaluations["beats"] == beats + 1  # one more for the call at the beginning
 
@@ -225,7 +227,7 @@ def test_a_property_is_reevaluated_when_its_fields_change():
 def test_reading_an_undeclared_field_is_an_error():
     peeking = always("Peeks", lambda state: state["a"].heard >= 0, reads=("beats",))
     with pytest.raises(ScenarioError, match=r"reads a\.heard.*Add 'heard' to `reads`"):
-        run_seed(heartbeaters, seed=1, properties=peeking)
+        run_heartbeaters(properties=peeking)
 
 
 HIGHEST_BEAT = Ghost(
@@ -255,21 +257,21 @@ HIGHEST_BEAT = Ghost(
     ids=str,
 )
 def test_properties_can_inspect_notes_steps_and_messages(broken, explanation, at_ms):
-    (violation,) = run_seed(heartbeaters, seed=1, properties=broken, schedule=[]).violations
+    (violation,) = run_heartbeaters(properties=broken, schedule=[]).violations
     assert violation == (broken.name, explanation, at_ms)
 
 
 @pytest.mark.parametrize("across", [True, False])
 def test_a_crash_counts_as_a_step_with_across_crashes(across):
     kept = always_step("Kept", lambda old, new: new.heard >= old.heard, across_crashes=across)
-    run = run_seed(heartbeaters, seed=1, properties=kept, schedule=[(100, Kill("a"))])
+    run = run_heartbeaters(properties=kept, schedule=[(100, Kill("a"))])
     assert run.ok is not across
 
 
 def test_a_mid_step_crash_keeps_the_saved_state():
     def beats_noted(effects):
         schedule = [(50, Kill("a", effects)), (90, Restart("a"))]
-        run = run_seed(heartbeaters, seed=1, schedule=schedule)
+        run = run_heartbeaters(schedule=schedule)
         return [note.data["data"] for note in run.trace.notes("beat") if note.node == "a"][:4]
 
     # It crashes in the step of its third beat, which is saved and noted but not sent.
@@ -280,7 +282,7 @@ def test_a_mid_step_crash_keeps_the_saved_state():
 
 def test_an_unmet_liveness_property_is_a_violation_after_the_faults_stop():
     liveness = eventually("Rich", lambda state: state["a"].beats > 10_000, within_ms=700)
-    run = run_seed(heartbeaters, seed=1, properties=liveness, fault_phase_ms=500)
+    run = run_heartbeaters(properties=liveness, fault_phase_ms=500)
     (violation,) = run.violations
     assert violation.property == "Rich"
     assert violation.at_ms >= 1_200
@@ -292,7 +294,7 @@ def test_recovery_heals_partitions_and_restarts_or_resumes_nodes():
         "AllHear", lambda state: len(state.up) == 2 and all(n.heard > 20 for n in state.nodes)
     )
     schedule = [(10, Partition((("a",), ("b",)))), (100, Kill("a")), (200, Kill("b", 0))]
-    run = run_seed(heartbeaters, seed=1, properties=liveness, schedule=schedule, fault_phase_ms=300)
+    run = run_heartbeaters(properties=liveness, schedule=schedule, fault_phase_ms=300)
     assert run.ok, run.violations
     assert 300 < run.reached["AllHear"] < 2_000
 
@@ -362,7 +364,7 @@ def test_an_invalid_setup_gets_a_clear_error(options, sentence):
 
 def test_a_schedule_with_an_unknown_node_is_rejected():
     with pytest.raises(UnknownName, match="no node 'x'"):
-        run_seed(heartbeaters, seed=1, schedule=[(1, Kill("x"))])
+        run_heartbeaters(schedule=[(1, Kill("x"))])
 
 
 def test_a_swarm_generates_valid_faults_and_omits_some_types():

@@ -27,7 +27,7 @@ from clusterlab import (
 )
 from clusterlab.core.faults import Fault, Kill, Link, Partition, Pause, Restart, Skew
 from clusterlab.exercises import FuzzCheck
-from clusterlab.fuzz import Trial, fuzz, gaps, run_seed
+from clusterlab.fuzz import fuzz, gaps, run_seed
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
 from clusterlab.fuzz.nemesis import SwarmConfig
 from clusterlab.fuzz.run import CustomRunModel, SeedRunner, runner_for
@@ -112,10 +112,9 @@ def test_a_lone_server_that_forgets_its_data_fails(crashable):
     assert not not_covered(report)
 
 
-def test_the_older_entry_points_crash_a_lone_server_too():
+def test_the_shortcut_crashes_a_lone_server_too():
     arguments = {"clients": CLIENTS, "spec": KeyValue(), "fault_phase_ms": 1_000}
     assert fuzz(lambda: [InMemory("n1")], seeds=range(3), **arguments).violation
-    assert any(Trial(lambda: [InMemory("n1")], **arguments).run(s).violation for s in range(3))
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,6 @@ from clusterlab.fuzz.shrinker.pipeline import (
     Counterexample,
     ShrunkSchedule,
     shrink_run,
-    shrink_schedule,
     shrink_to_counterexample,
     shrink_trace,
 )
@@ -255,9 +254,6 @@ def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
     faults: Schedule = [(20.0, Kill("a")), (50.0, Kill("b")), (80.0, Heal()), (90.0, Restart("b"))]
     run = runner_for(model).run(1, faults)
     assert [violation.property for violation in run.violations] == ["Heals"]
-    small = shrink_schedule(model, run)
-    assert small.schedule == [(50.0, Kill("b"))]
-    assert small.violations
     found = shrink_run(model, run)
     assert isinstance(found, ShrunkSchedule)
     title, fault, explanation = found.story().splitlines()

@@ -41,7 +41,7 @@ def test_two_competing_candidates_are_safe_in_every_interleaving() -> None:
 @pytest.mark.long
 def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
     """n1 has proposed a command, and takes a snapshot after each slot."""
-    world: dict[str, Any] = {"network": "fifo", "crashes": 1, "crashing": ("n1",)}
+    world: dict[str, Any] = {"network": "fifo", "crashes": 1, "crashable": ("n1",)}
     report = explore(
         [*MultiPaxos.group(3, snapshot_every=1), Client("c1", servers=("n1",))],
         properties=(*SAFETY, LEADER_ELECTED, SLOT_EXECUTED),

@@ -7,7 +7,6 @@ from importlib import import_module
 import pytest
 
 from clusterlab import Node, Raft
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.protocols.raft.production import CompleteRaft
 
 
@@ -32,7 +31,6 @@ def test_complete_raft_documents_the_call_order_of_every_overridden_method():
         name
         for name in vars(Raft)
         if not name.startswith("_")
-        and name not in aliases_of(Raft)
         and inspect.getattr_static(CompleteRaft, name) is not vars(Raft)[name]
     ]
     documented = dict(re.findall(r"\| `(\w+)` \| (.+) \|", CompleteRaft.__doc__))

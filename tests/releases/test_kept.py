@@ -3,6 +3,7 @@
 The files in the release directories must never be updated to match today's package.
 """
 
+import re
 import runpy
 import shutil
 from pathlib import Path
@@ -12,6 +13,7 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab.check.invariants import raft
 from clusterlab.core.trace import Trace
+from clusterlab.core.values.former_names import FORMER_NAMES
 from clusterlab.experiments import CATALOGUE
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.notebook.overview import progress as course_map
@@ -29,12 +31,19 @@ def kept(pattern):
     return pytest.mark.parametrize("path", found, ids=lambda path: str(path.relative_to(HERE)))
 
 
+def without_renamed_classes(text):
+    """Blank out the names of renamed classes, which a trace is saved with under today's names."""
+    names = [*FORMER_NAMES.values(), *(origin.partition(":")[2] for origin in FORMER_NAMES)]
+    return re.sub(rf'"\$": "({"|".join(names)})"', "", text)
+
+
 @kept("*-*.jsonl")
 def test_a_trace_round_trips_and_replays(path, tmp_path):
     # The grader makes such a class for each one that a student's process describes.
     placeholder(ClassInfo("clusterlab.core.spec", "Put", "message", ("key", "value")))
     trace = Trace.load(path)
-    assert trace.save(tmp_path / "again.jsonl").read_text() == path.read_text()
+    saved = trace.save(tmp_path / "again.jsonl").read_text()
+    assert without_renamed_classes(saved) == without_renamed_classes(path.read_text())
     assert replay(trace, CATALOGUE[path.stem]().nodes()).ok
 
 

@@ -1,19 +1,22 @@
 """Traces and progress files that contain names which have since changed."""
 
 import json
+import pkgutil
 
 import pytest
 
 from clusterlab import predict
-from clusterlab._compat.content_names import NEW_QUESTION_NAMES
-from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.trace import Trace
+from clusterlab.core.values.former_names import FORMER_NAMES, former_names
 from clusterlab.exercises.catalog import questions
+from clusterlab.experiments import known
+from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from clusterlab.workspace import progress
+from clusterlab.workspace.old_progress import NEW_QUESTION_NAMES
 
 
 @pytest.mark.parametrize(
@@ -28,12 +31,26 @@ def test_a_trace_with_old_message_names_replays(make, renamed):
     sim.run(300)
     sim.kill(sim.servers[0])
     sim.run(1500)
+    sim.trace.has_origins = False
     text = "\n".join(sim.trace.lines())
     for old, new in renamed.items():
-        assert NEW_CLASS_NAMES[old] == new
         assert f'"{new}"' in text
         text = text.replace(f'"{new}"', f'"{old}"')
-    assert replay(Trace.parse(text.split("\n")), make()).ok
+    loaded = Trace.parse(text.split("\n"))
+    assert loaded.digest() == sim.trace.digest()
+    assert replay(loaded, make()).ok
+
+
+def test_every_former_name_belongs_to_a_class():
+    assert all(former_names(pkgutil.resolve_name(origin)) for origin in FORMER_NAMES)
+
+
+def test_a_scenario_with_old_message_names_plays():
+    def steps(timer, message):
+        scenario = f"nodes n1 n2\nfire n1 {timer}\ndeliver n1 n2 {message}\n"
+        return play_scenario(scenario, PrimaryBackup.pair(), []).trace.digest()
+
+    assert steps("CopyDue", "Copy") == steps("ReplicateDue", "Replicate")
 
 
 def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatch):
@@ -41,13 +58,12 @@ def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatc
     (path := tmp_path / "progress.jsonl").write_text(json.dumps(record) + "\n")
     monkeypatch.setenv(progress.VARIABLE, str(path))
     assert progress.chosen_options("guessed") == {"slow-detector": "one-or-two"}
-    assert predict("slow-accuser").chosen == predict("slow-detector").chosen >= 0
+    assert predict("slow-detector").chosen >= 0
 
 
 def test_no_old_question_name_is_in_use():
-    listed = list(questions())
+    listed = [*questions(), *known()]
     assert not NEW_QUESTION_NAMES.keys() & set(listed)
-    assert questions("14")["14/second-wish"] is questions("14")["14/second-proposal"]
 
 
 def test_progress_on_a_renamed_question_still_counts(tmp_path, monkeypatch):
@@ -61,7 +77,7 @@ def test_progress_on_a_renamed_question_still_counts(tmp_path, monkeypatch):
     monkeypatch.setenv(progress.VARIABLE, str(path))
     assert progress.chosen_options("guessed") == {"14/second-proposal": options[1]}
     assert list(progress.chosen_options("saw")) == ["12/after-healing"]
-    assert predict("14/second-wish").chosen == predict("14/second-proposal").chosen >= 0
+    assert predict("14/second-proposal").chosen >= 0
     # This interview question has the old name of an experiment, and Anki knows it by that name.
     assert progress.latest_values("answered") == {"poisonous-request": [2, 3]}
     assert progress.latest_value("answered", "poisonous-request") == [2, 3]

@@ -11,7 +11,6 @@ import pytest
 from clusterlab._api import PUBLIC_MODULES
 from clusterlab._authoring.release import as_text, release
 from clusterlab._entrances import LEARN, TEACH
-from clusterlab.core.naming.old_imports import exported_names
 from tests.website import old_links
 from website import kernel, lab_pages, manual, redirects, reference, sidebar
 from website.docstrings import to_rst
@@ -162,7 +161,7 @@ def test_links_between_files_become_links_between_pages(on_github, on_site):
 @pytest.mark.parametrize("module", PUBLIC_MODULES)
 def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
     page = sources[f"api/{module}.rst"]
-    for name in exported_names(import_module(module)):
+    for name in vars(import_module(module)).get("__all__", ()):
         has_entry = re.search(rf"^\.\. (auto\w+|py:data):: {name}$", page, re.MULTILINE)
         assert has_entry or f"api/{module}.{name}.rst" in sources, name
         assert f"{module}.{name}" in reference.public_names()  # which the build checks

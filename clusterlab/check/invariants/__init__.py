@@ -11,7 +11,6 @@ from importlib import import_module
 from pkgutil import iter_modules
 from types import ModuleType
 
-from clusterlab._compat.content_names import OLD_PROPERTY_NAMES
 from clusterlab.check.properties import Property
 from clusterlab.core.naming.lookup import by_name, check_name
 
@@ -46,7 +45,6 @@ def _built_in_properties() -> dict[str, Property]:
 
 def named(name: str) -> Property:
     """Return the built-in property with this name, or raise UnknownName with a suggestion."""
-    name = OLD_PROPERTY_NAMES.get(name, name)
     check_name(name, _built_in_properties(), "built-in property")
     return _built_in_properties()[name]
 

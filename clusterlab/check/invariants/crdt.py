@@ -8,7 +8,7 @@ The properties read these attributes of a replica:
 
 - `payload`: the replica's state.
 - `merge`: a method that returns the join of two states. If the replica lists its payload fields
-  in `shares`, `merge` instead takes another replica's fields and merges them in place.
+  in `replicated_fields`, `merge` instead takes another replica's fields and merges them in place.
 - `seen`: how many updates the replica has received from each replica. Not used with `send_deltas`.
 """
 
@@ -20,7 +20,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.preconditions import NodePrecondition
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 
-PAYLOAD_FIELDS = ("payload", "merge", "shares", "copy")
+PAYLOAD_FIELDS = ("payload", "merge", "replicated_fields", "copy")
 
 HAS_MERGE = NodePrecondition(
     "a node with a `payload` and a `merge` method",
@@ -35,14 +35,14 @@ SENDS_FULL_STATES = NodePrecondition(
 
 
 def _merge_function(replica: NodeView) -> Callable[[Any, Any], Any]:
-    shares = getattr(replica, "shares", None)
-    if shares is None:
+    replicated_fields = getattr(replica, "replicated_fields", None)
+    if replicated_fields is None:
         return replica.merge  # type: ignore[no-any-return]
 
     def join(first: Any, second: Any) -> Any:
         node = replica.copy()
-        kinds = [type(getattr(node, name)) for name in shares]
-        for name, kind, value in zip(shares, kinds, first, strict=True):
+        kinds = [type(getattr(node, name)) for name in replicated_fields]
+        for name, kind, value in zip(replicated_fields, kinds, first, strict=True):
             setattr(node, name, kind(value))
         node.merge(*(kind(value) for kind, value in zip(kinds, second, strict=True)))
         return node.payload
@@ -77,7 +77,7 @@ def MERGE_IDEMPOTENT(state: GlobalState) -> PredicateResult:
 
 def _losses(state: GlobalState, before: Any, after: Any) -> str:
     """Name what a merge drops from each field, if the payload consists of named collections."""
-    names = getattr(_state_based_replicas(state)[0], "shares", None)
+    names = getattr(_state_based_replicas(state)[0], "replicated_fields", None)
     lost = [
         f"{gone[0]!r} from `{name}`"
         for name, old, new in (zip(names, before, after, strict=True) if names else ())

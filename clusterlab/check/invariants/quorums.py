@@ -9,7 +9,7 @@ The properties read these attributes and notes:
 | name | meaning |
 |---|---|
 | field `versions` | maps each key on a replica to its versions, each with a `value` |
-| method `survivors(versions)` | the versions that aren't superseded; a read returns these |
+| method `drop_superseded(versions)` | the versions that aren't superseded; a read returns these |
 | fields `n`, `r`, `w` | a coordinator's replication factor and read and write quorum sizes |
 | method `preference_list(key)` | the replicas responsible for the key |
 | notes `invoke`, `return` | client requests and responses; each value is written only once |
@@ -19,7 +19,7 @@ from collections.abc import Iterable
 from itertools import combinations, pairwise
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState, NodeView, read_field
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import (
     HISTORY,
     describe_lost_write,
@@ -33,7 +33,7 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
-STORE_FIELDS = ("versions", "preference_list", "homes", "survivors")
+STORE_FIELDS = ("versions", "preference_list", "drop_superseded")
 
 
 @always("Regularity", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
@@ -52,12 +52,7 @@ returns.
 
 
 def _servers(state: GlobalState) -> tuple[NodeView, ...]:
-    # `homes` is the old name of `preference_list`. No alias covers a class that isn't ours.
-    return state.having("versions", "preference_list") or state.having("versions", "homes")
-
-
-def _preference_list(server: NodeView, key: Any) -> Any:
-    return (read_field(server, "preference_list", None) or server.homes)(key)
+    return state.having("versions", "preference_list")
 
 
 # --- replicas ----------------------------------------------------------------------------------
@@ -79,7 +74,7 @@ def values_of(server: NodeView, replica_versions: Iterable[tuple[Any, ...]]) -> 
     """The values that this server would return from a read that found these versions."""
     return [
         version.value
-        for version in server.survivors(
+        for version in server.drop_superseded(
             version for versions in replica_versions for version in versions
         )
     ]
@@ -95,7 +90,7 @@ def read_quorum_values(state: GlobalState) -> list[dict[str, list[Any]]]:
     return [
         {key: values_of(reader, (servers[name].versions.get(key, ()) for name in replicas))}
         for key in keys
-        for replicas in combinations(_preference_list(reader, key), reader.r)
+        for replicas in combinations(reader.preference_list(key), reader.r)
     ]
 
 
@@ -153,7 +148,7 @@ def REPLICAS_CONVERGE(state: GlobalState) -> PredicateResult:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
     servers = _servers(state)
     for key in sorted({key for server in servers for key in server.versions}):
-        replicas = [server for server in servers if server.id in _preference_list(server, key)]
+        replicas = [server for server in servers if server.id in server.preference_list(key)]
         for a, b in pairwise(replicas):
             if a.versions.get(key) != b.versions.get(key):
                 return (

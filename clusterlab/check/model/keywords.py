@@ -1,10 +1,10 @@
-"""Converts between a `Model` and the keyword arguments of `explore`, which abbreviate one."""
+"""Builds a `Model` from the keyword arguments of `explore`, which abbreviate one."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import fields, replace
+from dataclasses import replace
 from typing import Any
 
-from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
+from clusterlab.check.model.bounds import Bounds, NetworkName
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Invocation, Model, PropertyLike
 from clusterlab.check.search.moves import Move
@@ -40,24 +40,3 @@ def model_from_keywords(
                 "`always`."
             )
     return model
-
-
-def keywords_of(model: Model) -> dict[str, Any]:
-    """Return the keywords that differ from their defaults, as earlier releases spelled them."""
-    old_names = {"constraint": "bound", "crashable": "crashing"}
-    settings = {field.name: getattr(model.bounds, field.name) for field in fields(Bounds)}
-    defaults = vars(Bounds()) | {
-        "properties": (),
-        "invoke": (),
-        "crashable": None,
-        "restarts": "keep",
-    }
-    if network_model(model.bounds, model.faults) != "set":  # the default of `explore`
-        settings["network"] = network_model(model.bounds, model.faults)
-    settings |= {"properties": model.properties, "invoke": model.invoke}
-    settings |= {"crashable": model.faults.crashable, "restarts": model.faults.restarts}
-    return {
-        old_names.get(name, name): value
-        for name, value in settings.items()
-        if value != defaults[name]
-    }

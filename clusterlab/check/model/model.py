@@ -207,3 +207,20 @@ def _spec(spec: Any) -> Any:
             f"spec={spec!r} is not a sequential specification. Use one such as KeyValue()."
         )
     return spec
+
+
+def require_model(given: object) -> Model:
+    """Return an argument that must be a model, or raise ScenarioError."""
+    if not isinstance(given, Model):
+        raise ScenarioError(
+            f"{given!r} is not a Model. Describe the system as Model(nodes, properties=...)."
+        )
+    return given
+
+
+def as_model_tuple(given: Model | Iterable[Model]) -> tuple[Model, ...]:
+    """Return an argument that is either one model or several as a tuple."""
+    models = tuple(given) if isinstance(given, Iterable) else (given,)
+    if not models:
+        raise ScenarioError("There are no models to check. Pass a Model or a tuple of models.")
+    return tuple(map(require_model, models))

@@ -10,8 +10,7 @@ from math import prod
 from typing import TypeAlias
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.message import Timer, message_classes
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import Timer, class_names, message_classes
 
 Timers: TypeAlias = "int | Mapping[str, int] | None"
 """One limit for all timers, a limit per timer class, or None for no limit."""

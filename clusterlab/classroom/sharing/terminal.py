@@ -8,7 +8,6 @@ from math import ceil
 import segno
 from rich.console import Console
 
-from clusterlab._compat.content_names import experiment_name
 from clusterlab.classroom.sharing import Address, open_room
 from clusterlab.classroom.sharing.codes import Access, short_code
 from clusterlab.classroom.sharing.polls import LETTERS
@@ -44,7 +43,6 @@ def run(
     Raises:
         ScenarioError: The experiment needs real servers, or has no cluster.
     """
-    name = experiment_name(name)
     check_name(name, known(), "experiment")
     selected = known()[name]()
     _check_can_be_shared(selected)

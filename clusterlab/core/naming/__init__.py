@@ -1,1 +1,1 @@
-"""Old names, lookups by name with suggestions, and lazy exports."""
+"""Lookups by name with suggestions, and lazy exports."""

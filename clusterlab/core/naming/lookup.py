@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from typing import TypeVar
 
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.pasted import pasted_hint
 
 T = TypeVar("T")
@@ -15,7 +14,6 @@ LISTED_NAMES_MAX = 20
 """The maximum number of names that an error message lists in full."""
 
 
-@aliases(what="description")
 def check_name(name: str, known: Iterable[str], description: str = "node") -> None:
     """Raise UnknownName unless `name` is one of `known`."""
     known = list(known)
@@ -51,7 +49,6 @@ def _not_a_node(value: object, known: list[str]) -> str:
     )
 
 
-@aliases(what="description")
 def by_name(named: Iterable[tuple[str, T]], description: str) -> dict[str, T]:
     """Build a dict from (name, item) pairs. Raise ScenarioError if two items share a name."""
     items: dict[str, T] = {}

@@ -18,8 +18,7 @@ from typing import Any, Literal, ParamSpec, TypeVar, cast
 
 from clusterlab.core.effects import CancelTimer, RawEffect, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
-from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
-from clusterlab.core.naming.aliases import aliases_of, class_names
+from clusterlab.core.message import WORLD, Message, NodeId, Timer, class_names, snake_case
 from clusterlab.core.node_support.declarations import has_setter
 from clusterlab.core.values.frozen import value_to_assign
 
@@ -185,13 +184,12 @@ class Proxy:
     _node_class: Any
 
     def __setattr__(self, name: str, value: Any) -> None:
-        if name not in self._node_class._assignable:
-            if name not in aliases_of(self._node_class) and has_setter(self._node_class, name):
-                object.__setattr__(self, name, value)
-                return
-            setattr(self._detached(), name, value)  # raises an error, unless the name is an alias
-            name = aliases_of(self._node_class)[name]
-        self._fields[self._prefix + name] = value_to_assign(self, name, value)
+        if name in self._node_class._assignable:
+            self._fields[self._prefix + name] = value_to_assign(self, name, value)
+        elif has_setter(self._node_class, name):
+            object.__setattr__(self, name, value)
+        else:
+            setattr(self._detached(), name, value)  # raises the same error as for a node
 
     def _append_effect(self, effect: RawEffect) -> None:
         kind, container, name = effect[0], self._container, self._name
@@ -406,5 +404,4 @@ def _delegate_view_methods(cls: Any) -> None:
             _overrides(component_class, method) for component_class in classes
         )
         if is_wanted and not _overrides(cls, method):
-            for name in (method, *(old for old, new in aliases_of(cls).items() if new == method)):
-                setattr(cls, name, default)
+            setattr(cls, method, default)

@@ -6,10 +6,17 @@ that, and `dataclasses` never looks at a base class that isn't a dataclass.
 
 import copy
 import inspect
+import sys
 from dataclasses import Field
 from typing import Any
 
-from clusterlab.core.naming.own_names import SharedName, annotations_of, is_built_in
+from clusterlab.core.errors import is_built_in
+
+
+def annotations_of(cls: type) -> dict[str, Any]:
+    """A copy of the annotations in a class's own body, even if their types are undefined."""
+    as_written: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}  # FORWARDREF
+    return inspect.get_annotations(cls, **as_written)
 
 
 def declared_fields(cls: type) -> dict[str, Field[Any]]:
@@ -59,8 +66,6 @@ def adopt_mixin_fields(cls: type) -> None:
 def has_setter(cls: type, name: str) -> bool:
     """Whether a class handles assignments to a name, with a property or another descriptor."""
     member = inspect.getattr_static(cls, name, None)
-    if isinstance(member, SharedName):
-        member = member.definition
     if isinstance(member, property):
         return member.fset is not None
     return hasattr(type(member), "__set__")  # including `__class__`, which %autoreload assigns

@@ -13,12 +13,6 @@ from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 from clusterlab.core.arguments import with_checked_settings
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.message import Message, Timer, messages_by_handler_name, snake_case
-from clusterlab.core.naming.own_names import (
-    install_own_names,
-    own_names,
-    redirect_assignments,
-    separate_own_names,
-)
 from clusterlab.core.node_support.autoreload import support_autoreload
 from clusterlab.core.node_support.components import Component, Proxy, component, declare_components
 from clusterlab.core.node_support.declarations import (
@@ -84,7 +78,7 @@ def _field(initial: T, kind: str) -> T:
 _RESERVED_NAMES = (
     *("send", "broadcast", "set_timer", "cancel_timer", "note", "choose", "now_ms", "status"),
     *("state", "saved", "copy", "configuration", "frozen_key", "gauges", "marks"),
-    *("describe_change", "in_words"),
+    "describe_change",
 )
 
 
@@ -133,7 +127,6 @@ class NodeBase:
             )
         drop_declarations(cls)
         adopt_mixin_fields(cls)
-        separate_own_names(cls)
         declared = declared_fields(cls)
         has_own_constructor = "__init__" in vars(cls)
         try:
@@ -153,7 +146,7 @@ class NodeBase:
             for f in dataclasses.fields(cls)  # type: ignore[arg-type]
         }
         for name in kinds:
-            if name in _RESERVED_NAMES and name not in own_names(cls):
+            if name in _RESERVED_NAMES:
                 raise DeclarationError(
                     f"{cls.__name__} has a field named {name}, which would hide the method "
                     f"Node.{name}. Rename the field."
@@ -168,8 +161,6 @@ class NodeBase:
         cls._handlers = {}
         declare_components(cls)
         _check_handlers(cls)
-        install_own_names(cls)
-        redirect_assignments(cls)
         keep_declarations(cls, declared)
 
     def _reject_return_value(self, result: Any, handled: type, dst: str) -> None:

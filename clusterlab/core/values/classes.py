@@ -17,9 +17,9 @@ from typing import Any
 
 from clusterlab.core.errors import is_user_code
 from clusterlab.core.message import Message, Packed, message_classes
-from clusterlab.core.naming.aliases import OLD_CLASSES
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
+from clusterlab.core.values.former_names import former_names
 from clusterlab.core.values.objects import from_contents
 from clusterlab.core.values.saving import Edit, Patch, Splice
 from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named_tuple_or_enum
@@ -43,7 +43,7 @@ def known_classes() -> dict[str, list[type]]:
     """Map names to all message classes, and to the NamedTuples and enums in the same modules.
 
     For each name the newest class comes first, because a notebook cell may have redefined the
-    class. Placeholders for the classes of other processes come last.
+    class. Placeholders for the classes of other processes follow, and then renamed classes.
     """
     classes: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
     modules: dict[str, None] = {}
@@ -54,8 +54,9 @@ def known_classes() -> dict[str, list[type]]:
         for value in list(vars(sys.modules.get(name, object)).values()):
             if is_named_tuple_or_enum(value):
                 classes.setdefault(value.__name__, []).append(value)
-    for old in filter(is_named_tuple_or_enum, OLD_CLASSES.values()):
-        classes.setdefault(old.__name__, []).append(old)
+    for cls in [cls for namesakes in classes.values() for cls in namesakes]:
+        for name in former_names(cls):
+            classes.setdefault(name, []).append(cls)
     return classes
 
 

@@ -34,7 +34,7 @@ def log_hot_threads(scene: Scene) -> None:
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 5, "service_ms": (20, 40)}
-    plan = [(1_000, log_hot_threads), (3_000, change("users", popular=0.3))]
+    plan = [(1_000, log_hot_threads), (3_000, change("users", hot_key_fraction=0.3))]
     return web(seed, plan, {"requests_per_s": 110, "keys": 60}, servers, ConsistentHashing)
 
 

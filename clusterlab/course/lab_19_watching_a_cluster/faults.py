@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 
-from clusterlab._compat.content_names import OLD_FAULT_NAMES
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.logs import Log
 from clusterlab.core.network import Network
@@ -163,6 +162,11 @@ def _check_label(log: Log, label: str) -> tuple[str, None] | None:
     return f"does not show that {label}. According to the logs, {evidence(log, node)}.", None
 
 
+OLD_FAULT_NAMES = {
+    "is not heard": "loses outgoing messages",
+    "hears nothing": "loses incoming messages",
+    "answers errors": "returns errors",
+}
 OLD_LABELS = {
     f"{node} {old}": f"{node} {new}" for node in MACHINES for old, new in OLD_FAULT_NAMES.items()
 }

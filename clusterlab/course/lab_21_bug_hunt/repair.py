@@ -6,7 +6,6 @@ from typing import Any
 
 from clusterlab.check.invariants.raft import ELECTION_SAFETY, LEADER_COMPLETENESS
 from clusterlab.core.errors import NodeError, ScenarioError
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Deliver, Send, restart, step
 from clusterlab.core.quorum import majority
 from clusterlab.course.lab_21_bug_hunt import bugs
@@ -60,8 +59,7 @@ def check_repair(answer: Any) -> Feedback:
 
 
 def _defines(answer: type[Raft], method: str) -> bool:
-    name = override_name(answer, method)
-    return any(name in vars(cls) for cls in answer.__mro__ if cls not in Raft.__mro__)
+    return any(method in vars(cls) for cls in answer.__mro__ if cls not in Raft.__mro__)
 
 
 def _wrong_majorities(answer: type[Raft]) -> Iterator[Feedback]:

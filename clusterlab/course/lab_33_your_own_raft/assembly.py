@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.files.text import read_text
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import check, unwritten
 from clusterlab.exercises.exercise import Exercise
@@ -214,7 +213,7 @@ def _load(source: Source, cells: dict[str, str]) -> type[Raft] | None:
 def _additions(answer: type[Raft]) -> dict[str, Any]:
     """Describe the fields, constants and helper methods that an answer defines or replaces."""
     asked = _asked_methods()
-    automatic = {*vars(type("Empty", (Raft,), {})), *aliases_of(Raft)}  # `Node` sets these itself
+    automatic = set(vars(type("Empty", (Raft,), {})))  # `Node` sets these itself
     members = {
         name: member
         for cls in reversed(answer.__mro__)

@@ -28,7 +28,6 @@ from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner, runner_for
 from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
-from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
@@ -225,7 +224,7 @@ class _ScriptRunner(SeedRunner):
 
 
 def by_seeds(
-    make: Callable[[type[Any]], ModelLike], seeds: range, shrink_tries: int = SHRINK_TRIES
+    make: Callable[[type[Any]], Model], seeds: range, shrink_tries: int = SHRINK_TRIES
 ) -> BugSearch:
     """Build a search that fuzzes until a run fails, and then shrinks that run's fault schedule.
 
@@ -237,7 +236,7 @@ def by_seeds(
 
     def search(server: type[Node], progress: Progress | None = None) -> SearchResult:
         started_s = time.process_time()
-        model = as_model(make(server))
+        model = make(server)
 
         def forward(now: SeedProgress) -> None:
             if progress is not None:

@@ -12,7 +12,6 @@ from types import FrameType, FunctionType
 from typing import Any
 
 from clusterlab.core.errors import is_user_code
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.exercises.exercise import Answer
 from clusterlab.runner.timeouts import HandlerTimeout, describe_line
 
@@ -49,9 +48,6 @@ def own_functions(answer: Answer, base: type) -> dict[str, FunctionType]:
     """Return the methods that an answer adds to its base class, or replaces."""
     own = (cls for cls in reversed(answer.__mro__) if cls not in base.__mro__)
     members = {name: member for cls in own for name, member in vars(cls).items()}
-    for old, new in aliases_of(base).items():
-        if new in members:  # a method is there under both names
-            members.pop(old, None)
     functions = {name: getattr(member, "__func__", member) for name, member in members.items()}
     return {name: f for name, f in functions.items() if inspect.isfunction(f) and name[:2] != "__"}
 

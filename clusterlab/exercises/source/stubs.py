@@ -9,7 +9,6 @@ from collections.abc import Callable
 from typing import Any
 
 from clusterlab.core.errors import NodeError
-from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 
@@ -72,9 +71,6 @@ def replace_with_stubs(
     for part in parts:
         if isinstance(part, str):
             setattr(base, part, stub_for(getattr(base, part), base.__name__))
-            for old, new in aliases_of(base).items():
-                if new == part:
-                    setattr(base, old, getattr(base, part))
             continue
         replacement = stub_for(part, part.__module__)
         for module in modules_with(part):

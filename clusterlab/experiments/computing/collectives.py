@@ -95,7 +95,7 @@ class AllReduce(Comparison):
         amounts, each_ms = ((1_600,), 0.1) if self.live else ((1_600, 16), 0.01)
         return [
             AllReduceRun(
-                f"{name}, {numbers:,} values", kind, size, numbers=numbers, ms_per_value=each_ms
+                f"{name}, {numbers:,} values", kind, size, vector_size=numbers, ms_per_value=each_ms
             )
             for numbers in amounts
             for name, kind in algorithms.items()
@@ -154,7 +154,7 @@ class CoupledJobRun(CollectiveRun):
 
     def __init__(self, name: str, size: int, sums: int) -> None:
         each_ms = WORK_MS / size / sums
-        super().__init__(name, Tree, size, numbers=1, rounds=sums, compute_ms=each_ms)
+        super().__init__(name, Tree, size, vector_size=1, rounds=sums, compute_ms=each_ms)
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         self.times = WORK_MS / self.took_ms
@@ -172,7 +172,7 @@ class SlowSteps(Comparison):
     def parts(self) -> Sequence[CollectiveRun]:
         step = Sometimes(50, 500, 0.05) if self.live else Sometimes(10, 110, 0.002)
         options = {
-            "numbers": 1,
+            "vector_size": 1,
             "fan_out": 32,
             "rounds": 20 if self.live else 10,
             "compute_ms": step,

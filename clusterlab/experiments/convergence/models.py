@@ -10,7 +10,9 @@ from clusterlab.core.cluster import BaseCluster
 def _has_converged(state: GlobalState) -> PredicateResult:
     for one, other in combinations(state.nodes, 2):
         if one.seen == other.seen and one.payload != other.payload:
-            for name, mine, theirs in zip(one.shares, one.payload, other.payload, strict=True):
+            for name, mine, theirs in zip(
+                one.replicated_fields, one.payload, other.payload, strict=True
+            ):
                 if mine != theirs:
                     return (
                         f"{one.id} and {other.id} have received the same updates, but {name} is "
@@ -20,7 +22,7 @@ def _has_converged(state: GlobalState) -> PredicateResult:
 
 
 STRONG_CONVERGENCE = always(
-    "StrongConvergence", _has_converged, reads=("seen", "payload", "shares")
+    "StrongConvergence", _has_converged, reads=("seen", "payload", "replicated_fields")
 )
 """Replicas that have received the same updates, in any order, have the same state.
 

@@ -18,7 +18,9 @@ def discovery_setup(name: str, client: type[Client], *guides: Node) -> FailoverS
 
     def nodes() -> list[Node]:
         return [
-            *discovery.Reachable.group(2, by=discovery.Announcer, manager_options=manager_options),
+            *discovery.Reachable.group(
+                2, manager_class=discovery.Announcer, manager_options=manager_options
+            ),
             *guides,
         ]
 

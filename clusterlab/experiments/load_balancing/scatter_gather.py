@@ -132,7 +132,7 @@ class LeaderBottleneck(Comparison):
     compared = tuple(
         ServiceRun(
             f"{n} workers",
-            scatter_gather(n, 100, service_ms=25, part=1 / n),
+            scatter_gather(n, 100, service_ms=25, work_per_part=1 / n),
             users(70, timeout_ms=None),
             5_000,
         )

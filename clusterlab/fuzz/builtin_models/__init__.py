@@ -13,13 +13,12 @@ registers the function under a name. The first line of the function's docstring 
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
-from clusterlab.fuzz.trial import Trial, as_model, as_trial
 
 Models: TypeAlias = tuple[Model, ...]
 ModelBuilder = TypeVar("ModelBuilder", bound="Callable[[type[Any], Any], Model | Models]")
@@ -42,14 +41,6 @@ class FuzzTarget:
     make: Callable[[type[Any], Any], Model | Models]
     """A function that builds the models for a node class and a cluster size."""
 
-    _maker: str = field(default="", kw_only=True, repr=False, compare=False)
-
-    @property
-    def maker(self) -> str:
-        """The class method that creates the servers. This was a field in earlier releases."""
-        usual = (name for name in ("group", "trio", "with_disk") if hasattr(self.base, name))
-        return self._maker or next(usual, "group")
-
     @property
     def about(self) -> str:
         """A one-line summary of the protocol's guarantees and assumptions."""
@@ -57,13 +48,6 @@ class FuzzTarget:
 
     def models(self, node: type[Node] | None = None, size: int | None = None) -> Models:
         """Return the models for a node class and cluster size, or for the target's defaults."""
-        return tuple(map(as_model, self._make_all(node, size)))
-
-    def trials(self, node: type[Node] | None = None, size: int | None = None) -> tuple[Trial, ...]:
-        """Return the same as `models`, in the form that earlier releases had."""
-        return tuple(map(as_trial, self._make_all(node, size)))
-
-    def _make_all(self, node: type[Node] | None, size: int | None) -> Models:
         if size is not None and not self.sizes:
             raise ScenarioError(f"{self.name} has a fixed number of servers. Remove --nodes.")
         if size is not None and size < 1:

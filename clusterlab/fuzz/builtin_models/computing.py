@@ -25,7 +25,7 @@ ROUNDS = 20
 
 @always("RightSums", reads=("sums", "round"))
 def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
-    members = state.having("sums", "numbers")
+    members = state.having("sums", "vector_size")
     for member in members:
         completed_rounds = member.round - 1  # each round adds every member's numbers once more
         sums = tuple(
@@ -42,7 +42,7 @@ def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGENCE_MS)
 def ALL_ROUNDS_FINISH(state: GlobalState) -> PredicateResult:
-    rounds = {member.id: member.round for member in state.having("sums", "numbers")}
+    rounds = {member.id: member.round for member in state.having("sums", "vector_size")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
         (

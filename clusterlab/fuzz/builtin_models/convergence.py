@@ -209,7 +209,7 @@ NEVER_BELOW_ZERO = always(
 def stock_model(node: type[Any], size: int) -> Model:
     """The stock never goes below zero, even during a partition."""
     return Model(
-        partial(node.holding, 20, size),
+        partial(node.with_stock, 20, size),
         clients=partial(_pinned_clients, make_operation=_decrement),
         properties=(NEVER_BELOW_ZERO, crdt.EVENTUAL_CONVERGENCE, ANSWERED),
     )

@@ -33,7 +33,7 @@ from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
-from clusterlab.check.model.model import Model, NodeFactory
+from clusterlab.check.model.model import Model, NodeFactory, require_model
 from clusterlab.check.properties import Property, TimedInvariant
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import SET_ORDER_HINT, ScenarioError
@@ -50,7 +50,6 @@ from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
 from clusterlab.fuzz.shrinker.passes import ProgressCallback, Shrinker
 from clusterlab.fuzz.shrinker.program_faults import ProgramShrinker
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
-from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, explain_run
 
@@ -188,7 +187,7 @@ SEARCH_MOVES_MAX = 16
 
 @skipping_breakpoints()
 def shrink_to_counterexample(
-    model: ModelLike,
+    model: Model,
     run: SeedRun,
     *,
     name: str | None = None,
@@ -218,14 +217,14 @@ def shrink_to_counterexample(
 
     Raises:
         ScenarioError: If the run didn't fail, or if it violated a liveness property (`eventually`).
-            Use `shrink_schedule` or `shrink_run` for liveness violations.
+            Use `shrink_run` for liveness violations.
     """
-    model = as_model(model)
+    require_model(model)
     property_name = _violated_property(run, name)
     if _is_liveness(model, property_name):
         raise ScenarioError(
             f"{property_name} is a liveness property, so no single event violates it. Use "
-            "shrink_schedule(model, run) to shrink the fault schedule instead."
+            "shrink_run(model, run) to shrink the fault schedule instead."
         )
     start_s = time.process_time()
     rerun, message = _shrink_faults(
@@ -256,7 +255,7 @@ def shrink_to_counterexample(
 
 @skipping_breakpoints()
 def shrink_run(
-    model: ModelLike,
+    model: Model,
     run: SeedRun,
     on_progress: ProgressCallback = lambda _: None,
     *,
@@ -283,7 +282,7 @@ def shrink_run(
         A short counterexample for a safety property, or a shrunk fault schedule for a liveness
             property or a `Program`. Both have `story` and `save` methods.
     """
-    model = as_model(model)
+    require_model(model)
     property_name = _violated_property(run, None)
     if runs_programs(model):
         rerun = ProgramShrinker(model, run, property_name, on_progress).shrink(steps_max, shrink_s)
@@ -321,12 +320,6 @@ def _is_timed(model: Model, name: str) -> bool:
 
 def _is_liveness(model: Model, name: str) -> bool:
     return any(prop.kind == "eventually" for prop in model.properties if prop.name == name)
-
-
-@skipping_breakpoints()
-def shrink_schedule(model: ModelLike, run: SeedRun, *, name: str | None = None) -> SeedRun:
-    """Remove faults from a run for as long as it still violates its liveness property."""
-    return _shrink_faults(as_model(model), run, _violated_property(run, name))[0]
 
 
 def _violated_property(run: SeedRun, name: str | None) -> str:

@@ -28,12 +28,13 @@ from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
-from clusterlab.core.naming.aliases import as_current, class_names
+from clusterlab.core.message import class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SendEvent, fault_of
+from clusterlab.core.values.former_names import former_names
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
@@ -189,7 +190,7 @@ class _StepExtractor:
 
     def _add_message(self, event: SendEvent) -> None:
         source = self.source[event.cause or 0]
-        key = (source, event.data["dst"], type(as_current(event.data["msg"])).__name__)
+        key = (source, event.data["dst"], type(event.data["msg"]).__name__)
         self.message_ids[event.seq] = MessageId(*key, self.sent[key])
         self.sent[key] += 1
 
@@ -301,7 +302,7 @@ class StepReplayer(MonitoredSimulation):
         message_id, move = step.message_id, step.move
         if message_id in self.undelivered:
             return message_id
-        kind = type(as_current(move.msg)).__name__ if message_id is None else message_id.kind
+        kind = type(move.msg).__name__ if message_id is None else message_id.kind
         return next(reversed(self.undelivered_by_link[move.src or "", move.node, kind]), None)
 
     def discard(self, message_id: MessageId) -> None:
@@ -320,7 +321,7 @@ class StepReplayer(MonitoredSimulation):
         return [
             message_id
             for message_id, (sender, msg) in self.undelivered.items()
-            if (sender, message_id.dst) == (src, dst) and kind in (None, *class_names(type(msg)))
+            if (sender, message_id.dst) == (src, dst) and kind in (None, *scenario_names(msg))
         ]
 
     # --- hooks called by the simulator ---
@@ -360,9 +361,13 @@ class StepReplayer(MonitoredSimulation):
         return self._next_number()
 
 
+def scenario_names(message: Message) -> tuple[str, ...]:
+    """The names by which a scenario may refer to a message or timer, even an old scenario."""
+    return (*class_names(type(message)), *former_names(type(message)))
+
+
 def _pending_timer(host: Host, requested: Message | None) -> Timer | None:
     """Return the requested timer. If it isn't pending, return a pending timer of the same class."""
-    requested = as_current(requested)
     if requested in host.timers:
         assert isinstance(requested, Timer)
         return requested

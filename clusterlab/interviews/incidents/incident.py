@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.history import Operation
-from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.interviews.incidents.content import ActionStage, answer_first, load_incident
 from clusterlab.interviews.incidents.scene import Action, Plan, Scene
 
@@ -61,7 +60,7 @@ def _no_incorrect_results(_: Scene) -> Collection[Operation]:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Incident(KeepsOwnNames):
+class Incident:
     """An incident from `course/incidents/`. In each list of choices, the correct one comes first.
 
     Args:

@@ -34,7 +34,6 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.running.loop_limit import own_functions, with_loop_limit
 from clusterlab.exercises.searches import FuzzCheck
 from clusterlab.exercises.source.stubs import is_empty
-from clusterlab.fuzz.trial import as_model
 from clusterlab.notebook.playing.rehearsal import ALARM, Rehearsal, Scene, Step, steps_of
 from clusterlab.replay.replay import replay
 
@@ -212,7 +211,7 @@ def _scenes(
     exercise: Exercise, model_for: Callable[[Answer], Any], answer: Answer, trace: Trace
 ) -> Iterator[tuple[Scene, list[Step]]]:
     """Yield the steps of a trace with each of a model's goals, if the model has its nodes."""
-    model, seed = as_model(model_for(answer)), trace.meta.get("seed") or 0
+    model, seed = model_for(answer), trace.meta.get("seed") or 0
     names = (*trace.meta["servers"], *trace.meta["clients"])
     servers, clients = model.cluster(seed)
     nodes = [node for node in (*servers, *clients) if node.id in names]
@@ -227,7 +226,7 @@ def _scenes(
     keys = (key.partition(", ") for key in damage(exercise.name))
     alarms = [words for name, _, words in keys if name == ALARM]
     for goal in _goals(exercise, model):
-        yield Scene(lambda cls: as_model(model_for(cls)), goal, names, seed, choices, alarms), steps
+        yield Scene(model_for, goal, names, seed, choices, alarms), steps
 
 
 def _goals(exercise: Exercise, model: Model) -> list[Property]:

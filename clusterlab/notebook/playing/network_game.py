@@ -17,7 +17,7 @@ from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import truncate
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.history import Invoke
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.message import class_names
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.core.spec import KeyValue, Put

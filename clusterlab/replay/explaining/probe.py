@@ -28,12 +28,7 @@ VALUES_MAX = 50_000
 """The most expressions that one rerun evaluates. A forced branch may start an endless loop."""
 
 _CORE = str(Path(PACKAGE_DIR, "core"))
-_DISPATCHERS = (
-    str(Path(_CORE, "node_support", "components.py")),
-    str(Path(_CORE, "naming")),
-    str(Path(PACKAGE_DIR, "_compat")),
-    CALLS_FILE,
-)
+_DISPATCHERS = (str(Path(_CORE, "node_support", "components.py")), CALLS_FILE)
 """The code through which handlers are called. Its lines are not part of a protocol."""
 _MUTATORS = frozenset(("add", "append", "appendleft", "extend", "insert", "update"))
 

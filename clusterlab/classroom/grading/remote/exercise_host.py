@@ -19,7 +19,6 @@ from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading.remote.nodes import RemoteEnv, list_effects
-from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Message, Node
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.comparing import is_unchanged
@@ -90,7 +89,7 @@ class AnswerHost(Host):
         node = _new_node(self._answer, config)
         values, outbox = vars(node), list[Any]()
         values.update(copy_value(fields), _outbox=outbox, _env=RemoteEnv(self._server.ask))
-        result = getattr(node, override_name(self._answer, name))
+        result = getattr(node, name)
         result = _plain(result if arguments is None else result(*arguments))
         changed = {k: values[k] for k, old in fields.items() if not is_unchanged(values[k], old)}
         return [result, changed, list_effects(outbox)]
@@ -98,7 +97,7 @@ class AnswerHost(Host):
     @must_terminate
     def call_static(self, name: str, arguments: list[Any]) -> Any:
         """Return the result of a static method or a class method."""
-        return _plain(getattr(self._answer, override_name(self._answer, name))(*arguments))
+        return _plain(getattr(self._answer, name)(*arguments))
 
     @must_terminate
     def call_predicate(self, _name: str, snapshots: list[Any]) -> Any:

@@ -1,1 +1,0 @@
-"""Private: keeps programs that were written for earlier releases running."""
