@@ -303,7 +303,7 @@ Timer.__dataclass_fields__ = _FieldsOfInstances()  # type: ignore[assignment]
 
 def class_names(cls: type) -> tuple[str, ...]:
     """The name of a message class, followed by that of the base class whose handlers it uses."""
-    base = vars(cls).get("handled_as_class")
+    base = cls.handled_as_class if issubclass(cls, Message) else None
     return (cls.__name__,) if base is None else (cls.__name__, base.__name__)
 
 
