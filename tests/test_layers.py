@@ -107,6 +107,14 @@ def imports(path: Path) -> list[tuple[int, str]]:
     return sorted(found)
 
 
+def lazy_imports(module: str, path: Path) -> list[str]:
+    """The full name of everything that a package's stub exports."""
+    stub = path.with_suffix(".pyi")
+    body = ast.parse(stub.read_text(encoding="utf-8")).body if stub.exists() else []
+    statements = [node for node in body if isinstance(node, ast.ImportFrom)]
+    return [f"{module}.{node.module}.{alias.name}" for node in statements for alias in node.names]
+
+
 def part_of(name: str, package: Path) -> str:
     """The part of clusterlab to which a module belongs; "" for the package itself."""
     first = [*name.split("."), ""][1]
@@ -125,7 +133,7 @@ def problem(part: str, name: str, package: Path) -> str | None:
             return f"{part or root} may not import {target or root}"
     elif part in PURE_PARTS and root in IMPURE:
         return f"{part} must stay pure and may not import {root}"
-    elif part in PURE_PARTS and root not in sys.stdlib_module_names | {DETECTOR}:
+    elif part in PURE_PARTS and root not in sys.stdlib_module_names | {DETECTOR, "lazy_loader"}:
         return f"{part} may import the standard library, not {root}"
     return None
 
@@ -148,7 +156,7 @@ def cycles(package: Path) -> list[list[str]]:
     known = modules(package)
     graph = nx.DiGraph()
     for module, path in known.items():
-        for _, name in imports(path):
+        for name in [name for _, name in imports(path)] + lazy_imports(module, path):
             target = name if name in known else name.rpartition(".")[0]
             if target in known and target != module:
                 graph.add_edge(module, target)

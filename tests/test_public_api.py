@@ -66,8 +66,11 @@ for module in sys.argv[1:]:
     subprocess.run([sys.executable, "-c", program, *protocols], check=True)
 
 
-def test_the_top_level_table_matches_its_all():
-    assert set(clusterlab.__all__) == set(clusterlab._HOME_OF)
+def test_each_top_level_module_can_be_imported_first():
+    modules = [name for name in clusterlab.__all__ if inspect.ismodule(getattr(clusterlab, name))]
+    assert modules == sorted(clusterlab._PACKAGE_OF_MODULE)
+    program = f"from clusterlab import {', '.join(modules)}"
+    subprocess.run([sys.executable, "-c", program], check=True)
 
 
 @pytest.mark.parametrize("module", ["clusterlab", "clusterlab.check", "clusterlab.protocols.raft"])

@@ -12,7 +12,7 @@ from clusterlab.problems.board.reading import POSITIONS, Analysis, read_position
 from clusterlab.problems.board.rows import PAGE
 from clusterlab.replay.explaining.disclosure import TABLE
 from clusterlab.views.page import STYLES, script
-from website.packages import precompile
+from website.packages import add_lazy_loader, precompile, with_stubs
 from website.paths import HERE, PLAY, ROOT
 
 DESCRIPTION = (
@@ -63,9 +63,10 @@ def build_python(target: Path, work: Path, pyodide: Path) -> None:
     command = [sys.executable, "-c", LIST_MODULES]
     listing = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True)
     with zipfile.ZipFile(scratch / "board.whl", "w") as archive:
-        for file in sorted({TABLE, *map(Path, listing.stdout.splitlines())}):
+        for file in sorted({TABLE, *with_stubs(map(Path, listing.stdout.splitlines()))}):
             archive.write(file, file.relative_to(ROOT))
         for module in (HERE / "board_worker.py", HERE / "stand_ins" / "psutil.py"):
             archive.write(module, module.name)
     precompile(scratch, pyodide)
     shutil.copyfile(scratch / "board.whl", target / "board.zip")
+    add_lazy_loader(target / "board.zip", work, pyodide)

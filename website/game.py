@@ -27,7 +27,14 @@ from clusterlab.game.precompute import (
 from clusterlab.game.site_page import site_page
 from website import board, practice, topics
 from website.front_page import write_front_page
-from website.packages import compress, copy_runtime, install_pyodide, precompile
+from website.packages import (
+    add_lazy_loader,
+    compress,
+    copy_runtime,
+    install_pyodide,
+    precompile,
+    with_stubs,
+)
 from website.paths import COURSE, EMBEDDED, HERE, ROOT
 from website.paths import PLAY as FOLDER
 
@@ -119,6 +126,7 @@ def build_python(site: Path, work: Path) -> None:
             archive.write(file, file.relative_to(ROOT))
     precompile(scratch, pyodide)
     shutil.copyfile(scratch / "game.whl", target / "game.zip")
+    add_lazy_loader(target / "game.zip", work, pyodide)
     practice.build_python(target, work, pyodide)
     board.build_python(target, work, pyodide)
     sizes = {archive.stem: archive.stat().st_size for archive in target.glob("*.zip")}
@@ -132,4 +140,4 @@ def imported_files() -> list[Path]:
     """The modules of clusterlab that a new Python has imported after playing every level."""
     command = [sys.executable, "-c", LIST_MODULES]
     listing = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True)
-    return sorted({Path(line) for line in listing.stdout.splitlines()})
+    return sorted(with_stubs(map(Path, listing.stdout.splitlines())))

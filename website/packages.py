@@ -154,6 +154,20 @@ def _own(folder: Path, kernel: Path, pyodide: Path) -> list[Path]:
     return sorted(folder.glob("*.whl"))
 
 
+def with_stubs(modules: Iterable[Path]) -> set[Path]:
+    """Return these modules, and the stubs in which lazy_loader finds their names."""
+    found = set(modules)
+    return found | {stub for file in found if (stub := file.with_suffix(".pyi")).exists()}
+
+
+def add_lazy_loader(target: Path, work: Path, pyodide: Path) -> None:
+    """Add the one library that `import clusterlab` needs to a zip archive."""
+    (wheel,) = pinned_wheels(work / "lazy-loader", pyodide, ["lazy-loader"])
+    with zipfile.ZipFile(target, "a", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in _files_in([wheel]).items():
+            archive.writestr(name, content)
+
+
 def precompile(folder: Path, pyodide: Path) -> None:
     """Add bytecode for Pyodide's version of Python to all wheels in a folder."""
     _node(HERE / "python" / "precompile.mjs", pyodide, HERE / "python" / "precompile.py", folder)

@@ -6,50 +6,6 @@ its `Faults` and `Bounds`. `clusterlab.explore` tries every interleaving within 
 returns a `Report`.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from clusterlab.check.determinism import check_determinism
-    from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-    from clusterlab.check.model.bounds import Bounds
-    from clusterlab.check.model.faults import Faults
-    from clusterlab.check.model.model import Model
-    from clusterlab.check.properties import (
-        Ghost,
-        Property,
-        always,
-        always_step,
-        eventually,
-        sometimes,
-    )
-    from clusterlab.check.search.report import Report
-else:
-    __getattr__ = lazy_exports(
-        __name__,
-        "properties",
-        "model.faults",
-        "model.bounds",
-        "model.model",
-        "global_state",
-        "search.report",
-        "determinism",
-    )
-
-__all__ = [
-    "Bounds",
-    "Envelope",
-    "Faults",
-    "Ghost",
-    "GlobalState",
-    "Model",
-    "NodeView",
-    "Property",
-    "Report",
-    "always",
-    "always_step",
-    "check_determinism",
-    "eventually",
-    "sometimes",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

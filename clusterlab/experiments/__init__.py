@@ -15,47 +15,9 @@ subclass is discovered automatically.
 | Finding and running an experiment by name | `catalogue` |
 | Shared code for experiments on real servers | `real.base` |
 
-Running an experiment imports only its module. `known` and `CATALOGUE` import all of them.
+Running an experiment imports only its module. `known` imports all of them.
 """
 
-from __future__ import annotations
+import lazy_loader
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from clusterlab.experiments.base import Check, Experiment, Outcome, Prediction, RunContext
-    from clusterlab.experiments.catalogue import compare, known, run_experiment
-
-__all__ = [
-    "CATALOGUE",
-    "ON_REAL_SERVERS",
-    "Check",
-    "Experiment",
-    "Outcome",
-    "Prediction",
-    "RunContext",
-    "compare",
-    "known",
-    "run_experiment",
-]
-
-CATALOGUE: dict[str, type[Experiment]]
-"""The experiments that run clusterlab's own protocol implementations, by name."""
-ON_REAL_SERVERS: dict[str, type[Experiment]]
-"""The experiments that run only on real servers, by name."""
-
-
-def __getattr__(name: str) -> Any:
-    """Import an exported name, or an experiment's class, when it is first used."""
-    if name in __all__ or name[:1].isupper():
-        catalogue = import_module(f"{__name__}.catalogue")
-        found = vars(import_module(f"{__name__}.base")) | vars(catalogue)
-        if name not in found:  # the remaining names need every experiment
-            globals().update(
-                CATALOGUE=catalogue.known("sim"), ON_REAL_SERVERS=catalogue.known("real")
-            )
-            found = {cls.__name__: cls for cls in catalogue.known().values()} | globals()
-        if name in found:
-            return found[name]
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -61,7 +61,7 @@ def known(engine: str | None = None) -> dict[str, type[Experiment]]:
 def find_experiment(name: str) -> type[Experiment]:
     """Return an experiment, importing only the module whose source says `name = "its-name"`.
 
-    Once all experiments are imported, `CATALOGUE` decides instead, since a program may change it.
+    Once all experiments are imported, it looks the name up in `known()` instead.
 
     Raises:
         UnknownName: There is no such experiment.

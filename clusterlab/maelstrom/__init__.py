@@ -25,25 +25,6 @@ differs from Maelstrom in these ways:
 - results.edn has only the common keys. There are no charts, and no `demo` or `doc` commands.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from clusterlab.maelstrom.cluster import ProgramCluster
-    from clusterlab.maelstrom.options import Options
-    from clusterlab.maelstrom.process import Limits, ProgramError
-    from clusterlab.maelstrom.report import Report, check_history
-    from clusterlab.maelstrom.runner import run_test
-else:
-    __getattr__ = lazy_exports(__name__, "options", "process", "report", "cluster", "runner")
-
-__all__ = [
-    "Limits",
-    "Options",
-    "ProgramCluster",
-    "ProgramError",
-    "Report",
-    "check_history",
-    "run_test",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

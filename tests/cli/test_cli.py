@@ -9,7 +9,7 @@ import clusterlab
 from clusterlab import Trace, cli
 from clusterlab.cli import system_checks as doctor
 from clusterlab.core.errors import EngineUnavailable
-from clusterlab.experiments import CATALOGUE
+from clusterlab.experiments import known
 from clusterlab.experiments.base import Check
 from clusterlab.experiments.raft.failover import RaftFailover
 
@@ -63,7 +63,7 @@ def test_a_failed_check_exits_1_and_prints_how_to_reproduce_it(monkeypatch, comm
         def checks(self, cluster):
             return [Check("water is wet", False, "it was dry")]
 
-    monkeypatch.setitem(CATALOGUE, "raft-failover", Broken)
+    monkeypatch.setitem(known("sim"), "raft-failover", Broken)
     output = command("run", "raft-failover", "--seed", "9", code=cli.FAILED)
     for words in ("FAILED", "it was dry", "--seed 9 --trace"):
         assert words in output
@@ -105,7 +105,7 @@ def test_an_experiment_for_the_simulator_runs_on_ray_with_a_warning(monkeypatch,
     def run(self, engine, **options):
         raise EngineUnavailable(f"asked for {engine}")
 
-    monkeypatch.setattr(CATALOGUE["ecs-rolling-update"], "run", run)
+    monkeypatch.setattr(known("sim")["ecs-rolling-update"], "run", run)
     output = command("run", "ecs-rolling-update", "--engine", "live", code=cli.USAGE)
     assert "made for the simulator" in output
     assert "asked for live" in output
@@ -113,7 +113,7 @@ def test_an_experiment_for_the_simulator_runs_on_ray_with_a_warning(monkeypatch,
 
 def test_experiments_are_listed_with_their_questions(command):
     output = command("experiments")
-    assert not [name for name in CATALOGUE if name not in output]
+    assert not [name for name in known("sim") if name not in output]
     assert "Does Raft lose acknowledged writes" in output
 
 
@@ -126,10 +126,10 @@ def test_doctor_prints_a_report(capsys, monkeypatch):
 
 
 def test_run_all_continues_after_an_experiment_that_times_out(monkeypatch, command):
-    for name in list(CATALOGUE):
+    for name in list(known("sim")):
         if name != "split-brain-witness":
-            monkeypatch.delitem(CATALOGUE, name)
-    experiment = CATALOGUE["split-brain-witness"]
+            monkeypatch.delitem(known("sim"), name)
+    experiment = known("sim")["split-brain-witness"]
     script, runs = experiment.script, []
 
     def times_out_at_first(self, cluster, context):

@@ -11,7 +11,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
-from clusterlab.experiments import CATALOGUE
+from clusterlab.experiments import known
 from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.paxos.models import two_distinguished_proposers
 from clusterlab.experiments.raft.failover import RaftFailover
@@ -22,9 +22,9 @@ from tests.effort import sample
 
 
 @pytest.mark.extra(except_for=["split-brain", "paxos-duel", "commit-in-doubt", "failover-failback"])
-@pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.models))
+@pytest.mark.parametrize("name", sample(name for name, one in known("sim").items() if one.models))
 def test_model_checking_gives_the_expected_result(name):
-    experiment = CATALOGUE[name]()
+    experiment = known("sim")[name]()
     output = []
     outcome = experiment.run(engine="check", say=output.append)
     assert outcome.ok, outcome.failures()
@@ -64,7 +64,7 @@ def test_an_unfinished_search_does_not_pass():
 
 def test_a_timing_experiment_suggests_another_engine():
     with pytest.raises(ScenarioError, match="--engine sim or --engine live"):
-        CATALOGUE["raft-lease-skew"]().run(engine="check")
+        known("sim")["raft-lease-skew"]().run(engine="check")
 
 
 def test_the_command_prints_the_shortest_counterexample(command, tmp_path):
@@ -86,7 +86,7 @@ def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
 def test_a_passing_model_is_enlarged_until_time_runs_out(monkeypatch):
     clock = SimpleNamespace(monotonic=count(step=1000).__next__)  # each round takes 1,000 s
     monkeypatch.setattr("clusterlab.experiments.bounded_model.time", clock)
-    model = next(w for w in CATALOGUE["split-brain-stonith"].models if w.breaks is None)
+    model = next(w for w in known("sim")["split-brain-stonith"].models if w.breaks is None)
     further = model.explore_further(2500)
     assert (further.increase, further.is_finished) == (2, True)
     assert further.report.verdict != "violated"

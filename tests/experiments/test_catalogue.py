@@ -8,7 +8,7 @@ import pytest
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
-from clusterlab.experiments import CATALOGUE, known, run_experiment
+from clusterlab.experiments import known, run_experiment
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.cap.comparison import CapComparison
 from tests.effort import THOROUGH, sample
@@ -37,7 +37,7 @@ def test_every_experiment_can_be_found_without_importing_the_others() -> None:
 
 
 def test_runs_do_not_share_nodes() -> None:
-    for name, experiment in CATALOGUE.items():
+    for name, experiment in known("sim").items():
         if experiment.group:
             first, second = experiment().nodes(), experiment().nodes()
             assert not {*map(id, first)} & {*map(id, second)}, name
@@ -52,13 +52,13 @@ def duration_on_ray_ms(experiment: Experiment) -> float:
 
 
 @pytest.mark.extra
-@pytest.mark.parametrize("name", sample(name for name in CATALOGUE if name not in IN_LABS))
+@pytest.mark.parametrize("name", sample(name for name in known("sim") if name not in IN_LABS))
 def test_every_experiment_passes_its_checks(name: str) -> None:
-    outcome = CATALOGUE[name]().run(seed=SEED)
+    outcome = known("sim")[name]().run(seed=SEED)
     assert outcome.checks
     assert outcome.ok, outcome.failures()
     if name in known("live") and outcome.duration_ms > LONGEST_ON_RAY_MS:
-        assert duration_on_ray_ms(CATALOGUE[name]()) <= LONGEST_ON_RAY_MS, (
+        assert duration_on_ray_ms(known("sim")[name]()) <= LONGEST_ON_RAY_MS, (
             'Cluster time is real time on Ray. Shorten the live run, or set engine = "sim".'
         )
 
@@ -100,7 +100,7 @@ def test_a_quiet_run_shows_the_elapsed_time(
 
 @pytest.mark.long
 def test_a_subclass_can_extend_an_experiments_results() -> None:
-    class CountedTwice(CATALOGUE["commit-in-doubt"]):  # type: ignore[misc]  # a script that yields
+    class CountedTwice(known("sim")["commit-in-doubt"]):  # type: ignore[misc]  # a script that yields
         def script(self, cluster: BaseCluster, context: RunContext) -> None:
             super().script(cluster, context)
             self.calls = len(cluster.history)
@@ -108,7 +108,7 @@ def test_a_subclass_can_extend_an_experiments_results() -> None:
         def checks(self, cluster: BaseCluster) -> list[Check]:
             return [Check("there were calls", self.calls > 0, f"{self.calls} calls")]
 
-    class Widened(CATALOGUE["hot-key"]):  # type: ignore[misc]  # a comparison that yields
+    class Widened(known("sim")["hot-key"]):  # type: ignore[misc]  # a comparison that yields
         def compare(self) -> list[Check]:
             return super().compare() + [Check("all ran", len(self.runs) == 3, "")]  # noqa: RUF005 - a list
 

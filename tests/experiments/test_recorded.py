@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab.cluster import ENGINE_VARIABLE, Cluster
 from clusterlab.core.errors import EngineUnavailable
-from clusterlab.experiments import ON_REAL_SERVERS, run_experiment
+from clusterlab.experiments import known, run_experiment
 from clusterlab.experiments.real import recorded
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.systems.hosts import Host
@@ -19,7 +19,7 @@ def progress_of(name: str) -> tuple[list[str], recorded.Outcome]:
     return messages, run_experiment(name, on_progress=messages.append)
 
 
-@pytest.mark.parametrize("name", [name for name in NAMES if name in ON_REAL_SERVERS])
+@pytest.mark.parametrize("name", [name for name in NAMES if name in known("real")])
 def test_a_recorded_run_shows_what_its_experiment_expects(name, monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
     messages, outcome = progress_of(name)

@@ -14,7 +14,7 @@ import pytest
 from clusterlab import interview
 from clusterlab._authoring.interview_answers import write_out
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.experiments import CATALOGUE, known
+from clusterlab.experiments import known
 from clusterlab.experiments.real.recorded import RUNS
 from clusterlab.interviews import deck, mock
 from clusterlab.interviews.deck import write_deck
@@ -47,7 +47,7 @@ def test_every_question_has_a_lab_and_answer_points_and_any_experiment_can_be_sh
         assert used[best] - used[question.lab] < 5, f"lab {best} seems to teach {question.name}"
         if name := question.experiment:
             assert name in known(), question.name
-            assert name in CATALOGUE or (RUNS / f"{name}.json.gz").exists(), question.name
+            assert name in known("sim") or (RUNS / f"{name}.json.gz").exists(), question.name
         assert question.level in LEVELS, question.name
         assert 3 <= len(question.points) <= 5, question.name
         assert 1 <= len(question.follow_ups) <= 3, question.name

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from clusterlab import Client, Put, run_experiment
-from clusterlab.experiments import ON_REAL_SERVERS
+from clusterlab.experiments import known
 from clusterlab.experiments.base import RunContext
 from clusterlab.experiments.real.cassandra import REJECTED, TIMED_OUT, CassandraHandoff, attempt
 from clusterlab.experiments.systems.cassandra import value_at
@@ -37,7 +37,7 @@ class Model(Simulation):
 def test_the_model_gives_the_same_results_as_the_real_server(name, seed):
     real = run_experiment(name, engine="sim", quiet=True).figures[name]  # a recorded run
     with Model(seed, hint_window_ms=1000 * CassandraHandoff.window_s) as cluster:
-        checks, model = ON_REAL_SERVERS[name]().results(cluster, RunContext(Random(0)))
+        checks, model = known("real")[name]().results(cluster, RunContext(Random(0)))
     assert all(check.ok for check in checks)
     # The model has no Unavailable error, so its clients time out.
     assert model == {key: TIMED_OUT if value == REJECTED else value for key, value in real.items()}

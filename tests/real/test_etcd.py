@@ -7,7 +7,7 @@ import pytest
 
 from clusterlab import Client, Put, Raft, watch
 from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError, UnknownName
-from clusterlab.experiments import ON_REAL_SERVERS
+from clusterlab.experiments import known
 from clusterlab.real import EtcdClient, EtcdCluster, ports
 from clusterlab.real.etcd import Gateway, encode_base64
 from tests.real.own_client import run_client
@@ -168,5 +168,5 @@ def test_an_unknown_path_raises_an_error(etcd: EtcdCluster) -> None:
 
 @pytest.mark.long
 def test_histories_match_etcds_consistency_guarantees() -> None:
-    outcome = ON_REAL_SERVERS["etcd-partition"]().run()
+    outcome = known("real")["etcd-partition"]().run()
     assert outcome.ok, outcome.failures()

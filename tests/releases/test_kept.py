@@ -14,7 +14,7 @@ from IPython.core.interactiveshell import InteractiveShell
 from clusterlab.check.invariants import raft
 from clusterlab.core.trace import Trace
 from clusterlab.core.values.former_names import FORMER_NAMES
-from clusterlab.experiments import CATALOGUE
+from clusterlab.experiments import known
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.notebook.overview import progress as course_map
 from clusterlab.replay.replay import replay
@@ -44,7 +44,7 @@ def test_a_trace_round_trips_and_replays(path, tmp_path):
     trace = Trace.load(path)
     saved = trace.save(tmp_path / "again.jsonl").read_text()
     assert without_renamed_classes(saved) == without_renamed_classes(path.read_text())
-    assert replay(trace, CATALOGUE[path.stem]().nodes()).ok
+    assert replay(trace, known("sim")[path.stem]().nodes()).ok
 
 
 @kept("*.txt")
@@ -60,7 +60,7 @@ def test_a_tampered_trace_of_an_older_protocol_version_is_still_rejected(tmp_pat
     recorded = (HERE / "213a389" / "split-brain-naive.jsonl").read_text("utf-8")
     tampered = tmp_path / "tampered.jsonl"
     tampered.write_text(recorded.replace('"after_ms": 150', '"after_ms": 151', 1), "utf-8")
-    assert replay(Trace.load(tampered), CATALOGUE["split-brain-naive"]().nodes()).violation
+    assert replay(Trace.load(tampered), known("sim")["split-brain-naive"]().nodes()).violation
 
 
 @kept("progress.jsonl")

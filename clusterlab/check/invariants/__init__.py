@@ -9,7 +9,8 @@ work on your own implementation, as long as it uses the same names.
 from functools import cache
 from importlib import import_module
 from pkgutil import iter_modules
-from types import ModuleType
+
+import lazy_loader
 
 from clusterlab.check.properties import Property
 from clusterlab.core.naming.lookup import by_name, check_name
@@ -49,8 +50,5 @@ def named(name: str) -> Property:
     return _built_in_properties()[name]
 
 
-def __getattr__(name: str) -> ModuleType:
-    """Import a module on first use, so that `invariants.crdt` works whatever else is imported."""
-    if name in __all__:
-        return import_module(f"{__name__}.{name}")
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+# Import a module on first use, so that `invariants.crdt` works whatever else is imported.
+__getattr__, _, _ = lazy_loader.attach(__name__, {*__all__} - {"named"})

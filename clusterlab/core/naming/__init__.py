@@ -1,1 +1,1 @@
-"""Lookups by name with suggestions, and lazy exports."""
+"""Lookups by name, with suggestions."""

@@ -11,7 +11,7 @@ from statistics import median_low
 from typing import Any
 
 from clusterlab.core.display.tables import Metric
-from clusterlab.experiments import ON_REAL_SERVERS
+from clusterlab.experiments import known
 from clusterlab.experiments.base import Experiment, Outcome
 from clusterlab.experiments.real.fifty_faults import FiftyFaults
 from clusterlab.experiments.real.recorded import PROGRAMS, save_recording
@@ -28,7 +28,7 @@ RUNS_PER_ROW = 3
 
 
 def _experiments() -> Iterable[tuple[str, Experiment]]:
-    for name, experiment in ON_REAL_SERVERS.items():
+    for name, experiment in known("real").items():
         if name.partition("-")[0] in PROGRAMS and not issubclass(experiment, FiftyFaults):
             yield name, experiment(**OPTIONS.get(name, {}))
     for system in SYSTEMS.values():

@@ -14,15 +14,6 @@ simulation then runs with that fix to test whether it prevents a recurrence.
 | `terminal`, `widgets`, `page` | The interfaces for a terminal, a notebook and the site |
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
-    from clusterlab.interviews.incidents.incident import Incident
-    from clusterlab.interviews.incidents.scene import Scene
-else:
-    __getattr__ = lazy_exports(__name__, "scene", "incident", "building_blocks")
-
-__all__ = ["Incident", "Scene", "both", "change", "restart", "web"]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -17,49 +17,6 @@ Commutative Replicated Data Types" and "Conflict-free Replicated Data Types", 20
 Registers that keep concurrent writes are in `clusterlab.protocols.convergent`.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from clusterlab.protocols.crdt.counters import Add, Counter, GrowOnlyCounter, PlainNumber
-    from clusterlab.protocols.crdt.inventory import DividedStock, Stock
-    from clusterlab.protocols.crdt.operations import (
-        NumberedOperationCounter,
-        OperationCounter,
-        Operations,
-        OperationsAck,
-    )
-    from clusterlab.protocols.crdt.replica import GossipDue, Merge, Replica
-    from clusterlab.protocols.crdt.sets import (
-        LastWriterSet,
-        ObservedRemoveSet,
-        RemoveItem,
-        SharedSet,
-        TwoPhaseSet,
-        VectorSet,
-    )
-else:
-    __getattr__ = lazy_exports(__name__, "counters", "operations", "replica", "sets", "inventory")
-
-__all__ = [
-    "Add",
-    "Counter",
-    "DividedStock",
-    "GossipDue",
-    "GrowOnlyCounter",
-    "LastWriterSet",
-    "Merge",
-    "NumberedOperationCounter",
-    "ObservedRemoveSet",
-    "OperationCounter",
-    "Operations",
-    "OperationsAck",
-    "PlainNumber",
-    "RemoveItem",
-    "Replica",
-    "SharedSet",
-    "Stock",
-    "TwoPhaseSet",
-    "VectorSet",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

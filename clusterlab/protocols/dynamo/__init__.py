@@ -20,63 +20,6 @@ Available Key-value Store", 2007, section 4.
 | `merkle` | Anti-entropy with Merkle trees |
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.protocols.dynamo.store import AtomicStore, QuorumStore
-from clusterlab.protocols.dynamo.versions import Siblings, Version, descends
-
-if TYPE_CHECKING:
-    from clusterlab.protocols.dynamo.contexts import ContextStore, Found, PutAfter, Shopper
-    from clusterlab.protocols.dynamo.coordinator import Coordinator, ReadRepair
-    from clusterlab.protocols.dynamo.merkle import CompareHashes, ExchangeLeaves, TreeStore
-    from clusterlab.protocols.dynamo.messages import (
-        Abandon,
-        FallBack,
-        Fetch,
-        Fetched,
-        HandedOff,
-        HandOff,
-        HintsDue,
-        ReplicaWrite,
-        ReplicaWriteAck,
-        Synchronize,
-        SynchronizeDue,
-    )
-    from clusterlab.protocols.dynamo.replica import Replica
-    from clusterlab.protocols.dynamo.tombstones import DeletingStore, PurgeDue
-else:
-    __getattr__ = lazy_exports(
-        __name__, "contexts", "coordinator", "messages", "replica", "tombstones", "merkle"
-    )
-
-__all__ = [
-    "Abandon",
-    "AtomicStore",
-    "CompareHashes",
-    "ContextStore",
-    "Coordinator",
-    "DeletingStore",
-    "ExchangeLeaves",
-    "FallBack",
-    "Fetch",
-    "Fetched",
-    "Found",
-    "HandOff",
-    "HandedOff",
-    "HintsDue",
-    "PurgeDue",
-    "PutAfter",
-    "QuorumStore",
-    "ReadRepair",
-    "Replica",
-    "ReplicaWrite",
-    "ReplicaWriteAck",
-    "Shopper",
-    "Siblings",
-    "Synchronize",
-    "SynchronizeDue",
-    "TreeStore",
-    "Version",
-    "descends",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -6,20 +6,6 @@
 | `alerts` | Decides from per-minute metrics when to page someone |
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from clusterlab.protocols.monitoring.alerts import (
-        Alarm,
-        HighCpu,
-        OneBadMinute,
-        Sample,
-        WholeHour,
-    )
-    from clusterlab.protocols.monitoring.collector import Collector
-else:
-    __getattr__ = lazy_exports(__name__, "alerts", "collector")
-
-__all__ = ["Alarm", "Collector", "HighCpu", "OneBadMinute", "Sample", "WholeHour"]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -28,49 +28,6 @@ Membership changes aren't supported. A replica that has lost its disk must not r
 ID, because it has forgotten its promises.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.protocols.multi_paxos.server import MultiPaxos
-
-if TYPE_CHECKING:
-    from clusterlab.protocols.multi_paxos.acceptor import Acceptor
-    from clusterlab.protocols.multi_paxos.leader import Leadership
-    from clusterlab.protocols.multi_paxos.messages import (
-        Accept,
-        Accepted,
-        CatchUp,
-        ElectionTimeout,
-        Heartbeat,
-        HeartbeatDue,
-        Learn,
-        LeaseGranted,
-        Nack,
-        Prepare,
-        Promise,
-        ProposeDue,
-        TakeSnapshot,
-    )
-    from clusterlab.protocols.multi_paxos.replica import Replica
-else:
-    __getattr__ = lazy_exports(__name__, "acceptor", "leader", "messages", "replica")
-
-__all__ = [
-    "Accept",
-    "Accepted",
-    "Acceptor",
-    "CatchUp",
-    "ElectionTimeout",
-    "Heartbeat",
-    "HeartbeatDue",
-    "Leadership",
-    "Learn",
-    "LeaseGranted",
-    "MultiPaxos",
-    "Nack",
-    "Prepare",
-    "Promise",
-    "ProposeDue",
-    "Replica",
-    "TakeSnapshot",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -11,6 +11,7 @@ from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, NodeId, Timer
+from clusterlab.core.values.appending import allocated_together
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
 
@@ -31,6 +32,9 @@ class Entry(NamedTuple):
 
     term: int
     command: Command | None = None
+
+
+allocated_together(Entry)  # only for speed, and no part of the algorithm
 
 
 class GivenEntry(Entry):

@@ -17,45 +17,6 @@ specification. In the MIT lab, a controller freezes a shard on its old servers a
 the new servers. A configuration number fences off outdated controllers.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.protocols.sharding.client import SlotClient
-from clusterlab.protocols.sharding.mover import Copied, Mover, StepOverdue
-from clusterlab.protocols.sharding.server import SlotServer
-from clusterlab.protocols.sharding.slots import Planner, moves_between, slot_of
-
-if TYPE_CHECKING:
-    from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
-    from clusterlab.protocols.sharding.hot_keys import SplitKeys
-    from clusterlab.protocols.sharding.messages import (
-        Freeze,
-        Frozen,
-        Install,
-        Installed,
-        Moved,
-        Outdated,
-    )
-else:
-    __getattr__ = lazy_exports(__name__, "buggy_servers", "hot_keys", "messages")
-
-__all__ = [
-    "Copied",
-    "CopiesFirst",
-    "ForgetsRequests",
-    "Freeze",
-    "Frozen",
-    "Install",
-    "Installed",
-    "Moved",
-    "Mover",
-    "Outdated",
-    "Planner",
-    "SlotClient",
-    "SlotServer",
-    "SplitKeys",
-    "StepOverdue",
-    "Unfenced",
-    "moves_between",
-    "slot_of",
-]
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -19,7 +19,8 @@ limits on eviction.
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
-from clusterlab.core.history import Apply, ForceDelete
+from clusterlab.core.history import Apply as Apply  # noqa: PLC0414 - exported
+from clusterlab.core.history import ForceDelete as ForceDelete  # noqa: PLC0414 - exported
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, as_item
 

@@ -1,0 +1,14 @@
+from .determinism import check_determinism as check_determinism
+from .global_state import Envelope as Envelope
+from .global_state import GlobalState as GlobalState
+from .global_state import NodeView as NodeView
+from .model.bounds import Bounds as Bounds
+from .model.faults import Faults as Faults
+from .model.model import Model as Model
+from .properties import Ghost as Ghost
+from .properties import Property as Property
+from .properties import always as always
+from .properties import always_step as always_step
+from .properties import eventually as eventually
+from .properties import sometimes as sometimes
+from .search.report import Report as Report

@@ -1,0 +1,13 @@
+from .combined_search import deep_search as deep_search
+from .diagnosis import Diagnosis as Diagnosis
+from .diagnosis import diagnose as diagnose
+from .fuzzer import fuzz as fuzz
+from .fuzzer import fuzz_model as fuzz_model
+from .fuzzer import run_seed as run_seed
+from .report import FuzzReport as FuzzReport
+from .run import SeedResult as SeedResult
+from .run import SeedRun as SeedRun
+from .scenario import Scenario as Scenario
+from .scenario import play_scenario as play_scenario
+from .shrinker.pipeline import Counterexample as Counterexample
+from .shrinker.pipeline import shrink_run as shrink_run

@@ -1,0 +1,13 @@
+from .checks import check_file as check_file
+from .convergence import check_final_reads as check_final_reads
+from .durability import lost_writes as lost_writes
+from .isolation.checker import IsolationVerdict as IsolationVerdict
+from .isolation.checker import check_isolation as check_isolation
+from .linearizability import check_linearizability as check_linearizability
+from .sequential import check_sequential as check_sequential
+from .sessions import check_sessions as check_sessions
+from .sets_and_counters import check_counter as check_counter
+from .sets_and_counters import check_ids as check_ids
+from .sets_and_counters import check_set as check_set
+from .staleness import check_staleness as check_staleness
+from .verdict import Verdict as Verdict

@@ -1,0 +1,15 @@
+from .client import ProjectClient as ProjectClient
+from .live import project_cluster as project_cluster
+from .operations import SHARDS as SHARDS
+from .operations import AddServer as AddServer
+from .operations import Append as Append
+from .operations import MoveShard as MoveShard
+from .operations import RemoveServer as RemoveServer
+from .operations import Submit as Submit
+from .operations import Transaction as Transaction
+from .operations import first_owner as first_owner
+from .operations import shard_of as shard_of
+from .reports import require_pass as require_pass
+from .results import ProjectResult as ProjectResult
+from .runner import score_project as score_project
+from .stages import project_tests as project_tests

@@ -1,0 +1,17 @@
+from .acceptor import Acceptor as Acceptor
+from .leader import Leadership as Leadership
+from .messages import Accept as Accept
+from .messages import Accepted as Accepted
+from .messages import CatchUp as CatchUp
+from .messages import ElectionTimeout as ElectionTimeout
+from .messages import Heartbeat as Heartbeat
+from .messages import HeartbeatDue as HeartbeatDue
+from .messages import Learn as Learn
+from .messages import LeaseGranted as LeaseGranted
+from .messages import Nack as Nack
+from .messages import Prepare as Prepare
+from .messages import Promise as Promise
+from .messages import ProposeDue as ProposeDue
+from .messages import TakeSnapshot as TakeSnapshot
+from .replica import Replica as Replica
+from .server import MultiPaxos as MultiPaxos
