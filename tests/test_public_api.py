@@ -13,7 +13,7 @@ import pytest
 
 import clusterlab
 from clusterlab import Cluster, Raft
-from clusterlab._api import PUBLIC_MODULES
+from clusterlab._api import LAB_SUPPORT, PROTOCOLS, PUBLIC_MODULES
 
 ROOT = Path(__file__).parent.parent
 IMPORT = re.compile(
@@ -62,8 +62,7 @@ for module in sys.argv[1:]:
         del sys.modules[loaded]
     importlib.import_module(module)
 """
-    protocols = [module for module in PUBLIC_MODULES if ".protocols." in module]
-    subprocess.run([sys.executable, "-c", program, *protocols], check=True)
+    subprocess.run([sys.executable, "-c", program, *PROTOCOLS], check=True)
 
 
 def test_each_top_level_module_can_be_imported_first():
@@ -84,6 +83,11 @@ def test_the_labs_and_the_manual_import_only_public_names(pattern):
     assert paths
     found = {path.name: private_imports(text_of(path)) for path in paths}
     assert {name: imports for name, imports in found.items() if imports} == {}
+
+
+def test_the_manual_imports_only_what_the_reference_lists():
+    manual = "\n".join(map(text_of, [ROOT / "README.md", *ROOT.glob("docs/*.md")]))
+    assert {*re.findall(r"from (clusterlab[\w.]*) import", manual)} & {*LAB_SUPPORT} == set()
 
 
 def test_private_imports_are_detected():

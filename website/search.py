@@ -90,8 +90,7 @@ def entries(sources: Mapping[str, bytes]) -> Iterator[Entry]:
         yield Entry(f"cli.html#clusterlab-{command}", "Command", title, "", summary)
     for name in reference.public_names():
         module, _, short = name.rpartition(".")
-        url = f"api/{name}.html" if f"api/{name}.rst" in sources else f"api/{module}.html#{name}"
-        yield Entry(url, "API", short, module, "")
+        yield Entry(reference.url_of(name), "API", short, module, "")
 
 
 def _page_entries(page: str, name: str, source: str) -> Iterator[Entry]:

@@ -14,7 +14,7 @@ Groups = dict[str, dict[str, str]]
 SUBJECTS = "In ten minutes"
 """The group of docs/README.md that lists the topics' pages."""
 GENERATED = """\
-| [API reference](api/index.rst) | every public class and function |
+| [API reference](api/index.rst) | the classes and functions for each task, and for each protocol |
 | [Command-line reference](cli.rst) | every command and its options |
 """
 """The rows for the pages that exist only on the site. They end the index's group "Reference"."""

@@ -23,6 +23,7 @@ from clusterlab.core.values import PLAIN_TYPES, canonical_key, equal_fields, rep
 from clusterlab.core.values.frozen import freeze_fields, sealed
 
 NodeId: TypeAlias = str
+"""The name of a node, which is a string such as `n1`."""
 
 WORLD: NodeId = "world"
 """The address of the cluster's users, who submit operations and receive the results."""

@@ -14,6 +14,7 @@ from website.paths import LECTURES
 RECORD = Path(__file__).with_suffix(".txt")
 """One `page` or `page#anchor` per line."""
 ENTRY = re.compile(r"^\.\. (?:auto\w+|py:data):: (\w+)$", re.MULTILINE)
+LABEL = re.compile(r"^\.\. _([\w-]+):$", re.MULTILINE)
 
 
 def places(sources: dict[str, str]) -> set[str]:
@@ -23,6 +24,7 @@ def places(sources: dict[str, str]) -> set[str]:
         page, _, kind = name.rpartition(".")
         if kind == "rst":
             targets = [f"{page.removeprefix('api/')}.{entry}" for entry in ENTRY.findall(text)]
+            targets += LABEL.findall(text)
         elif kind in ("md", "ipynb"):
             targets = [section.anchor for section in sections(name, text)]
         else:
@@ -47,7 +49,9 @@ def recorded_lecture_places() -> set[str]:
 
 
 def record(new: Iterable[str]) -> None:
-    RECORD.write_text("\n".join(sorted({*recorded(), *new})) + "\n", encoding="utf-8")
+    """Add these places, but not the API's entries: a link to one that is gone opens its page."""
+    links = {link.partition("#")[0] if link.startswith("api/") else link for link in new}
+    RECORD.write_text("\n".join(sorted({*recorded(), *links})) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

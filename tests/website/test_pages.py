@@ -8,7 +8,7 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from clusterlab._api import PUBLIC_MODULES
+from clusterlab._api import LAB_SUPPORT, PROTOCOLS, REFERENCE_MODULES
 from clusterlab._authoring.release import as_text, release
 from clusterlab._entrances import LEARN, TEACH
 from tests.website import old_links
@@ -158,7 +158,7 @@ def test_links_between_files_become_links_between_pages(on_github, on_site):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("module", PUBLIC_MODULES)
+@pytest.mark.parametrize("module", REFERENCE_MODULES)
 def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
     page = sources[f"api/{module}.rst"]
     for name in vars(import_module(module)).get("__all__", ()):
@@ -167,11 +167,34 @@ def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
         assert f"{module}.{name}" in reference.public_names()  # which the build checks
 
 
+def test_the_index_lists_every_top_level_name_once_and_every_protocol():
+    index = reference.pages()["api/index.rst"]
+    rows = re.findall(r"\* - :py:\w+:`([\w.]+) <([\w.]+)>`\n +- (.*)", index)
+    top_level = [name for name, _, _ in rows[: -len(PROTOCOLS)] if "." not in name]
+    assert sorted(top_level) == sorted(import_module("clusterlab").__all__)
+    assert tuple(target for _, target, _ in rows[-len(PROTOCOLS) :]) == PROTOCOLS
+    assert [name for name, _, summary in rows if not summary] == []
+
+
+def test_a_protocols_page_has_its_nodes_first_and_its_messages_below():
+    page = reference.pages()["api/clusterlab.protocols.raft.rst"]
+    classes = re.findall(r"autoclass:: (\w+)", page)
+    assert classes[0] == "Raft"
+    assert classes.index("PreVote") < classes.index("AppendEntries")
+    assert reference.url_of("clusterlab.Raft").startswith("api/clusterlab.protocols.raft.html#")
+
+
+def test_what_only_labs_import_is_neither_in_the_reference_nor_in_the_search():
+    assert not {f"api/{module}.rst" for module in LAB_SUPPORT} & {*reference.pages()}
+    assert not {name.rpartition(".")[0] for name in reference.public_names()} & {*LAB_SUPPORT}
+
+
 def test_methods_of_internal_base_classes_are_documented_only_once(sources):
     entry = r"autoclass:: {}\n.*\n   :inherited-members: (.*)"
     page = sources["api/clusterlab.rst"]
     assert re.findall(entry.format("Node"), page) == ["object"]
-    assert "Node" in re.findall(entry.format("Acceptor"), page)[0]
+    paxos = sources["api/clusterlab.protocols.paxos.rst"]
+    assert "Node" in re.findall(entry.format("Acceptor"), paxos)[0]
     assert "under :py:class:`~clusterlab.Cluster`" in sources["api/clusterlab.sim.rst"]
 
 
