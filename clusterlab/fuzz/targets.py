@@ -4,42 +4,54 @@ The built-in targets of `clusterlab check` are defined in the `builtin_models` p
 """
 
 import importlib
+import re
 import sys
+from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from pathlib import Path
-from pkgutil import iter_modules
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.fuzz import builtin_models
-from clusterlab.fuzz.builtin_models import TARGETS, FuzzTarget
-from clusterlab.fuzz.builtin_models.roles import SUPPORTING_ROLES, in_role, role_of
-from clusterlab.fuzz.builtin_models.rules import with_all_rules
-from clusterlab.fuzz.builtin_models.variants import variants_of
-from clusterlab.protocols.caching.hot_keys import LocalCache
-from clusterlab.protocols.caching.write_policies import TtlOnly, WriteThrough
-from clusterlab.protocols.failover import FailoverManager
-from clusterlab.protocols.lock_service import LockService
-from clusterlab.protocols.paxos import Acceptor, Learner
-from clusterlab.protocols.primary_backup import Witness
-from clusterlab.protocols.shared_storage import Storage
-
-for _module in iter_modules(builtin_models.__path__):
-    importlib.import_module(f"{builtin_models.__name__}.{_module.name}")  # registers its targets
+from clusterlab.fuzz.builtin_models import DECLARED, FuzzTarget, Rule, with_properties
+from clusterlab.fuzz.builtin_models.variations import variants_of
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, ANSWERED_UNLESS_SERVING
+from clusterlab.fuzz.supporting_roles import in_role, role_of
 
 __all__ = ["TARGETS", "FuzzTarget", "find_models", "format_targets"]
 
-ROLES: dict[type[Node], str] = {
-    Acceptor: "paxos",
-    Learner: "paxos",  # a proposer is a learner too
-    Witness: "primary-backup",
-    FailoverManager: "replication",
-    Storage: "shared-disk",
-    LockService: "lease",
-    **dict.fromkeys((LocalCache, TtlOnly, WriteThrough), "coalescing"),  # reads may be stale
-}
-"""The classes that play one role in a target's cluster, and that it builds its models for."""
+
+class _Targets(Mapping[str, FuzzTarget]):
+    """Looking up a name imports only the module that declares it. Iterating imports them all."""
+
+    def __getitem__(self, name: str) -> FuzzTarget:
+        if name not in DECLARED and name in _modules_by_target():
+            importlib.import_module(_modules_by_target()[name])
+        return DECLARED[name]
+
+    def __iter__(self) -> Iterator[str]:
+        for module in _modules_by_target().values():
+            importlib.import_module(module)
+        return iter({**_modules_by_target(), **DECLARED})  # the same order whatever was imported
+
+    def __len__(self) -> int:
+        return len([*iter(self)])
+
+
+@cache
+def _modules_by_target() -> dict[str, str]:
+    """Read the name in each `@target("NAME", ...)`, without importing the protocols."""
+    return {
+        name: f"{builtin_models.__name__}.{path.stem}"
+        for path in sorted(Path(builtin_models.__file__).parent.glob("*.py"))
+        for name in re.findall(r'(?m)^@target\(\s*"(.+?)"', path.read_text(encoding="utf-8"))
+    }
+
+
+TARGETS: Mapping[str, FuzzTarget] = _Targets()
+"""The targets of `clusterlab check`, by name."""
 
 
 def format_targets(header: str = "") -> str:
@@ -101,20 +113,29 @@ def _find(
             f"{name} is a file. In that file's folder, name the module and the class to check, as "
             f"in {Path(name).stem}:MyClass."
         )
-    check_name(name, TARGETS, "protocol to check")
-    return models_for(TARGETS[name], loaded, size, variants=variants)
+    return models_for(target_named(name), loaded, size, variants=variants)
+
+
+def target_named(name: str) -> FuzzTarget:
+    """Return a target, or raise UnknownName with a suggestion."""
+    if name not in TARGETS:  # listing the names imports every protocol
+        check_name(name, TARGETS, "protocol to check")
+    return TARGETS[name]
 
 
 def target_for(node: type[Node]) -> str | None:
     """Return the name of the target for a class's nearest built-in base class, if there is one."""
-    if name := SUPPORTING_ROLES.get(next(filter(_is_protocol, node.__mro__), Node)):
-        return name  # a built-in subclass of such a role may need another cluster
+    targets = list(TARGETS.values())
+    # Only the nearest class counts as a supporting role, since a built-in subclass of such a role
+    # may need another cluster.
+    nearest = next(filter(_is_protocol, node.__mro__), Node)
+    for target in targets:
+        if nearest in target.roles:
+            return target.name
     for base in node.__mro__:
-        for target in TARGETS.values():
-            if base in (target.base, *target.family):
+        for target in targets:
+            if base in (target.base, *target.family, *target.accepts):
                 return target.name
-        if base in ROLES:
-            return ROLES[base]
     return None
 
 
@@ -128,13 +149,32 @@ def models_for(
     """Return a target's models or its variants, with every invariant that applies to them."""
     role = None
     if node is not None and not issubclass(node, (target.base, *target.family)):
-        role = None if issubclass(node, tuple(ROLES)) else role_of(node, target.models(None, size))
+        role = _supporting_role(target, node, size)
         target = target if role else _fitting_target(target, node, size)
     main = None if role else node
     models = variants_of(target, main, size) if variants else target.models(main, size)
     if node and role:
         models = in_role(node, role, models)
-    return tuple(map(with_all_rules, models))
+    rules = target.rules
+    if main and (own := target_for(main)) and own != target.name:
+        rules += TARGETS[own].rules  # --like doesn't exempt a class from its own protocol's rules
+    return tuple(_with_rules(model, rules) for model in models)
+
+
+def _supporting_role(target: FuzzTarget, node: type[Node], size: int | None) -> type[Node] | None:
+    """Return the role that a class plays in a target's cluster. Any target may declare the role."""
+    if any(issubclass(node, other.accepts) for other in TARGETS.values()):
+        return None
+    roles = {role for other in TARGETS.values() for role in other.roles}
+    return role_of(node, roles, target.models(None, size))
+
+
+def _with_rules(model: Model, rules: Iterable[Rule]) -> Model:
+    for rule in rules:
+        model = rule(model)
+    if ANSWERED in model.properties:
+        return with_properties(model, [ANSWERED_UNLESS_SERVING])
+    return model
 
 
 def _fitting_target(target: FuzzTarget, node: type[Node], size: int | None) -> FuzzTarget:

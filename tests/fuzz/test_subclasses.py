@@ -31,7 +31,6 @@ from clusterlab.exercises.catalog import answers
 from clusterlab.exercises.changed_methods import NEED_THEIR_LAB, exercises_about, lab_finding
 from clusterlab.exercises.source.stubs import reference_class
 from clusterlab.fuzz import combined_search, diagnose, fuzz_model, run_seed, shrink_run
-from clusterlab.fuzz.builtin_models.roles import SUPPORTING_ROLES
 from clusterlab.fuzz.parallel import deserialize, model_for_seed, serialize
 from clusterlab.fuzz.targets import TARGETS, find_models, find_variants, models_for, target_for
 from clusterlab.protocols.crdt.sets import SharedSet
@@ -316,7 +315,9 @@ def test_an_unchanged_subclass_gets_through_every_stage(base, capsys, monkeypatc
 
 
 @pytest.mark.extra
-@pytest.mark.parametrize("role", [r for r in SUPPORTING_ROLES if r.__name__ != "Sink"])
+@pytest.mark.parametrize(
+    "role", [r for t in TARGETS.values() for r in t.roles if r.__name__ != "Sink"]
+)
 def test_an_unchanged_subclass_of_a_supporting_role_passes(role):
     assert run_seed(model_of(type("Mine", (role,), {}), False, -1), seed=-1).ok
 

@@ -9,7 +9,7 @@ import pytest
 from clusterlab.check.properties import Property
 from clusterlab.fuzz.line_coverage import LineCoverage, during_steps
 from clusterlab.fuzz.run import runner_for
-from clusterlab.fuzz.targets import ROLES, TARGETS, find_models, find_variants
+from clusterlab.fuzz.targets import TARGETS, find_models, find_variants
 
 SEEDS_MAX = 24
 
@@ -96,10 +96,9 @@ def models_of(name):
 def subjects(name):
     """The nodes of a target's models whose class the target is meant to check."""
     target = TARGETS[name]
-    roles = [role for role, home in ROLES.items() if home == name]
     for position, model in enumerate(models_of(name)):
         for node in chain(*model.cluster(0)):
-            if isinstance(node, (target.base, *target.family, *roles)):
+            if isinstance(node, (target.base, *target.family, *target.accepts)):
                 yield position, node
 
 

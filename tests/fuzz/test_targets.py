@@ -1,5 +1,7 @@
 """The built-in targets of `clusterlab check`, and the bugs that they must find."""
 
+import subprocess
+import sys
 from importlib import import_module
 from itertools import chain
 from pkgutil import walk_packages
@@ -15,7 +17,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
 from clusterlab.course.planted_bugs.registry import all_bugs
-from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz import builtin_models, targets
+from clusterlab.fuzz.builtin_models import DECLARED, target
 from clusterlab.fuzz.builtin_models.raft import lease_read_model
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.parallel import deserialize, serialize
@@ -59,8 +62,8 @@ def test_a_target_can_be_redefined_only_by_its_own_module(
         """My own."""
         return ()
 
-    monkeypatch.setitem(TARGETS, "mine", TARGETS["raft"])  # so that it is removed after the test
-    del TARGETS["mine"]
+    monkeypatch.setitem(DECLARED, "mine", TARGETS["raft"])  # so that it is removed after the test
+    del DECLARED["mine"]
     for size in (3, 5):
         target("mine", Node, sizes=(size,))(models)
     assert (TARGETS["mine"].about, TARGETS["mine"].sizes) == ("My own.", (5,))
@@ -68,8 +71,34 @@ def test_a_target_can_be_redefined_only_by_its_own_module(
         target("raft", Node)(models)
 
 
+def test_a_target_is_found_without_importing_the_other_protocols() -> None:
+    program = (
+        "import sys; from clusterlab.fuzz.targets import find_models, find_variants;"
+        "find_models('two-phase-commit'); find_variants('two-phase-commit', None, None);"
+        "print(*sys.modules)"
+    )
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    homes = {one.make.__module__ for one in TARGETS.values()}
+    assert homes & {*loaded} == {"clusterlab.fuzz.builtin_models.two_phase_commit"}
+
+
+def test_no_module_declares_a_target_that_cannot_be_found() -> None:
+    """A name that isn't a string literal would exist only once its module had been imported."""
+    for module in walk_packages(builtin_models.__path__, f"{builtin_models.__name__}."):
+        import_module(module.name)
+    homes = {name: one.make.__module__ for name, one in DECLARED.items()}
+    assert targets._modules_by_target() == homes
+
+
+def test_a_class_belongs_to_only_one_target() -> None:
+    """Otherwise, the order of the modules would decide which target checks its subclasses."""
+    subjects = [cls for one in TARGETS.values() for cls in {one.base, *one.family, *one.accepts}]
+    roles = [cls for one in TARGETS.values() for cls in one.roles]
+    assert (len(subjects), len(roles)) == (len({*subjects}), len({*roles}))
+
+
 def test_every_protocol_has_a_target() -> None:
-    """A new file in `protocols/` needs a line in `TARGETS`, or a reason here why it has none.
+    """A new file in `protocols/` needs a target, or a reason here why it has none.
 
     A target with deliberately buggy classes needs a fuzz run that finds the bug.
     """

@@ -255,7 +255,15 @@ CORE_MAY_LOAD = {
         *("base", "bounded_model", "catalogue", "client_requests", "question", "services"),
         *("cap", "failover", "load_balancing", "paxos", "raft", "split_brain"),
     ),
-    "fuzz.builtin_models": ("paxos", "raft", "workloads"),
+    "fuzz.builtin_models": (
+        "multi_paxos",
+        "paxos",
+        "raft",
+        "leaders",
+        "staging",
+        "variations",
+        "workloads",
+    ),
 }
 """For each package of content, the prefixes of the modules that the core course may import."""
 UNUSED_LEAVES = {

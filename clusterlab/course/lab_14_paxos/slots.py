@@ -22,7 +22,7 @@ from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.simulated_runs import Run, StepRule, in_simulated_runs
 from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, after_searches
-from clusterlab.fuzz.builtin_models.paxos import multi_paxos_models
+from clusterlab.fuzz.builtin_models.multi_paxos import multi_paxos_models
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (

@@ -26,7 +26,7 @@ from clusterlab.experiments.paxos.models import (
     two_slots,
 )
 from clusterlab.experiments.raft.models import read_starts_early
-from clusterlab.fuzz.builtin_models.paxos import CAUGHT_UP
+from clusterlab.fuzz.builtin_models.multi_paxos import CAUGHT_UP
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.multi_paxos import MultiPaxos

@@ -20,7 +20,6 @@ from clusterlab.check.search.report import Report
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
-from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
@@ -28,6 +27,7 @@ from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner, runner_for
 from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
+from clusterlab.fuzz.targets import target_named
 from clusterlab.replay.replay import replay
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
@@ -270,12 +270,8 @@ def by_fuzz_target(
     target: str, seeds: int, which: int = 0, shrink_tries: int = SHRINK_TRIES
 ) -> BugSearch:
     """Build a search from the model with index `which` of a `clusterlab check` target."""
-    from clusterlab.fuzz.targets import TARGETS  # noqa: PLC0415 - it imports every protocol
-
-    check_name(target, TARGETS, "protocol to check")
-    return by_seeds(
-        lambda server: TARGETS[target].models(server)[which], range(seeds), shrink_tries
-    )
+    models = target_named(target).models
+    return by_seeds(lambda server: models(server)[which], range(seeds), shrink_tries)
 
 
 def _with_fewer_faults(model: Model, run: SeedRun, tries_max: int) -> SeedRun:

@@ -42,16 +42,17 @@ from clusterlab.experiments.election.models import (
     two_candidates,
 )
 from clusterlab.experiments.transactions.in_doubt import GivesUp
-from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, SUMS_ARE_CORRECT
-from clusterlab.fuzz.builtin_models.convergence import READDED_ITEMS_ARE_KEPT
-from clusterlab.fuzz.builtin_models.detectors import AT_MOST_ONE_LEADER
-from clusterlab.fuzz.builtin_models.failovers import NEW_EPOCH_AFTER_RESTART
-from clusterlab.fuzz.builtin_models.quorums import non_retrying_clients, quorum_model
-from clusterlab.fuzz.builtin_models.services import (
+from clusterlab.fuzz.builtin_models.computing import (
+    ALL_JOBS_FINISH,
     COUNTS_ARE_CORRECT,
-    ONE_OWNER_PER_SLOT,
-    ONE_POD_PER_NAME,
+    SUMS_ARE_CORRECT,
 )
+from clusterlab.fuzz.builtin_models.crdt import READDED_ITEMS_ARE_KEPT
+from clusterlab.fuzz.builtin_models.dynamo import non_retrying_clients, quorum_model
+from clusterlab.fuzz.builtin_models.election import AT_MOST_ONE_LEADER
+from clusterlab.fuzz.builtin_models.sharding import ONE_OWNER_PER_SLOT
+from clusterlab.fuzz.builtin_models.shared_storage import NEW_EPOCH_AFTER_RESTART
+from clusterlab.fuzz.builtin_models.systems import ONE_POD_PER_NAME
 from clusterlab.protocols.client import Refused
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.computing.policies import OneByOne

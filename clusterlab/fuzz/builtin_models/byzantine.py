@@ -1,4 +1,4 @@
-"""Fuzz targets for the Byzantine generals and PBFT. Every run includes a Byzantine node."""
+"""The checks of the Byzantine generals and PBFT. Every run includes a Byzantine node."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -8,8 +8,10 @@ from typing import Any
 
 from clusterlab.check.global_state import NodeView, node_of
 from clusterlab.check.invariants.byzantine import (
+    COMMITTED_IS_PREPARED,
     GENERALS_SAFETY,
     LOYAL_GENERALS_DECIDE,
+    NEW_VIEW_KEEPS_PREPARED,
     PBFT_SAFETY,
 )
 from clusterlab.check.invariants.clients import answered
@@ -20,7 +22,7 @@ from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import Deliver, Node, NodeId, Send, step
 from clusterlab.core.spec import KeyValue, Put
-from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models import Models, rule, target
 from clusterlab.protocols.byzantine import PBFT, OralGeneral, PBFTClient, SignedGeneral, with_twins
 from clusterlab.protocols.byzantine.attacks import LyingReplica, with_lying_general
 from clusterlab.protocols.byzantine.messages import (
@@ -35,6 +37,8 @@ from clusterlab.protocols.client import Request, mixed_workload
 
 OPERATIONS = 8
 """The number of operations per client, which is enough for several checkpoints."""
+
+
 REPLY_DEADLINE_MS = 30_000
 """A generous deadline, because each failed view doubles the timeout."""
 
@@ -147,6 +151,9 @@ def LIES_ARE_REJECTED(before: NodeView, after: NodeView) -> PredicateResult:
     return True
 
 
+_RULES = (rule(PBFT, COMMITTED_IS_PREPARED, NEW_VIEW_KEEPS_PREPARED, LIES_ARE_REJECTED),)
+
+
 def _pbft_model(nodes: Any, client: type[Any]) -> Model:
     return Model(
         nodes,
@@ -157,7 +164,7 @@ def _pbft_model(nodes: Any, client: type[Any]) -> Model:
     )
 
 
-@target("pbft", PBFT, sizes=(4,))
+@target("pbft", PBFT, sizes=(4,), rules=_RULES)
 def pbft_models(node: type[Any], size: int) -> Models:
     """A linearizable store, although the first or the second primary is a pair of twins."""
     return tuple(
@@ -165,7 +172,7 @@ def pbft_models(node: type[Any], size: int) -> Models:
     )
 
 
-@target("pbft-client", PBFTClient, sizes=(4,))
+@target("pbft-client", PBFTClient, sizes=(4,), rules=_RULES)
 def pbft_client_model(node: type[Any], size: int) -> Model:
     """A PBFT client accepts only true results, although one replica sends false ones."""
     return _pbft_model(partial(_with_false_replies, size), node)

@@ -1,18 +1,26 @@
-"""Fuzz targets for a cache server with leases, and for the app servers that use it."""
+"""The checks of a cache server with leases, and of the app servers that use it."""
 
+from contextlib import suppress
 from functools import partial
+from itertools import product
 from typing import Any
 
+from clusterlab.check.global_state import NodeView, node_of
 from clusterlab.check.invariants.caching import ENTRY_IS_FILLED
 from clusterlab.check.invariants.clients import answered
 from clusterlab.check.invariants.storage import READS_ARE_FRESH
 from clusterlab.check.model.model import Model
+from clusterlab.check.properties import PredicateResult, always_step
+from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz.builtin_models import rule, target
+from clusterlab.fuzz.builtin_models.staging import Script
 from clusterlab.fuzz.builtin_models.workloads import client
-from clusterlab.protocols.caching import CacheAside, Coalescing, LeasingCache
-from clusterlab.protocols.caching.write_policies import TtlOnly
+from clusterlab.protocols.caching import CacheAside, CacheServer, Coalescing, LeasingCache
+from clusterlab.protocols.caching.hot_keys import LocalCache
+from clusterlab.protocols.caching.messages import CacheDelete, CacheGet, CacheSet, Hit
+from clusterlab.protocols.caching.write_policies import TtlOnly, WriteThrough
 from clusterlab.protocols.client import Client, scramble
 from clusterlab.protocols.load_balancing.messages import Done, Rejected
 from clusterlab.protocols.services.database import SingleDatabase
@@ -65,7 +73,38 @@ def _nodes(cache: type[Any], app: type[Any]) -> list[Node]:
     ]
 
 
-@target("cache", LeasingCache, sizes=())
+@always_step("LateFillIsRefused")
+def LATE_FILL_IS_REFUSED(before: NodeView, after: NodeView) -> PredicateResult:
+    """A cache refuses a value that was read from the database before an invalidation."""
+    if not isinstance(node_of(after), LeasingCache) or before.hits or not after.hits:
+        return True
+    get, delete = (kind(1, "app", "x", 1.0, 1) for kind in (CacheGet, CacheDelete))
+    for has_restart, has_second_miss in product((False, True), repeat=2):
+        with suppress(NodeError):
+            cache = Script(node_of(after))
+            lease = getattr(cache.send("app", get), "lease", None)
+            if has_restart:
+                cache.restart()
+            is_confirmed = cache.send("app", delete) is not None
+            if has_second_miss:
+                cache.send("app", get)
+            cache.send("app", CacheSet("x", "old", lease))
+            if is_confirmed and isinstance(cache.send("app", get), Hit):
+                return (
+                    f"{after.id} would store a value that was read before a write invalidated its "
+                    "key, and then serve it. An invalidation must void the lease of that read"
+                    + (", and a restart must not bring its token back" if has_restart else "")
+                )
+    return True
+
+
+@target(
+    "cache",
+    LeasingCache,
+    sizes=(),
+    rules=(rule(CacheAside, LATE_FILL_IS_REFUSED),),
+    roles=(CacheAside, SingleDatabase),
+)
 def cache_model(node: type[Any], _: None) -> Model:
     """With leases and confirmed invalidations, a read never misses an acknowledged write."""
     return Model(
@@ -76,7 +115,14 @@ def cache_model(node: type[Any], _: None) -> Model:
     )
 
 
-@target("coalescing", Coalescing, sizes=())
+# The other classes that allow stale reads are checked here too.
+@target(
+    "coalescing",
+    Coalescing,
+    sizes=(),
+    roles=(CacheServer,),
+    accepts=(LocalCache, TtlOnly, WriteThrough),
+)
 def coalescing_model(node: type[Any], _: None) -> Model:
     """Every request is answered after the faults stop. A coalesced read may be briefly stale."""
     return Model(

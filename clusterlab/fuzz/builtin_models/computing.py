@@ -1,16 +1,20 @@
-"""Fuzz targets for computing clusters: all-reduce, checkpoints and batch scheduling."""
+"""The checks of computing clusters: all-reduce, checkpoints, batch scheduling and word counts."""
 
 from functools import partial
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.model.model import Model
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
 from clusterlab.check.properties import PredicateResult, always, always_step, eventually
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
+from clusterlab.fuzz.builtin_models.variations import also
+from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS, SERVICE_RECOVERS
+from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree
-from clusterlab.protocols.computing.batch import Job, Scheduler
+from clusterlab.protocols.computing.batch import Job, Machine, Scheduler
 from clusterlab.protocols.computing.checkpoints import Checkpointed
 from clusterlab.protocols.computing.policies import (
     Backfill,
@@ -19,6 +23,9 @@ from clusterlab.protocols.computing.policies import (
     Submitter,
     batch_cluster,
 )
+from clusterlab.protocols.computing.word_count import count_words
+from clusterlab.protocols.computing.worker import Worker
+from clusterlab.protocols.load_balancing import Visit
 
 ROUNDS = 20
 
@@ -118,7 +125,7 @@ def NO_JOB_RUNS_AGAIN(state: GlobalState) -> PredicateResult:
     return True
 
 
-@target("batch", Scheduler, FirstCome, Backfill, FairShare, sizes=(4,))
+@target("batch", Scheduler, FirstCome, Backfill, FairShare, sizes=(4,), roles=(Machine, Submitter))
 def batch_model(node: type[Any], size: int) -> Model:
     """Every job eventually finishes, even one that needs all machines."""
     submissions: tuple[tuple[NodeId, Message], ...] = tuple(("users", job) for job in JOBS)
@@ -128,4 +135,41 @@ def batch_model(node: type[Any], size: int) -> Model:
         clients=(Submitter("users", retry_ms=200),),
         invoke=submissions,
         properties=(NO_JOB_RUNS_AGAIN, ALL_JOBS_FINISH),
+    )
+
+
+# --- jobs that are split into tasks --------------------------------------------------------------
+
+TEXTS = ("to be or not to be", "a rose is a rose is a rose", "no news is good news")
+
+
+@always("RightCounts", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def COUNTS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
+    """Every word count that a client receives is correct."""
+    for op in history(state.ghost).ok():
+        if op.value != count_words(op.call.key):  # type: ignore[attr-defined]
+            return f"{op.client}'s {op.call!r} returned the wrong counts: {op.value}"
+    return True
+
+
+@target("jobs", JobLeader, variants=also(prepare_ms=20), roles=(Worker, JobClient))
+def word_count_models(node: type[Any], size: int) -> Models:
+    """Every word-count job returns the correct result."""
+    visits = tuple((f"c{n}", Visit(text)) for n, text in enumerate(TEXTS, 1))
+    return tuple(
+        Model(
+            partial(
+                computing_cluster,
+                size,
+                word_ms=(5, 40),
+                leader=node,
+                pieces=4,
+                backup_tasks=backup_tasks,
+                failure_timeout_ms=400,
+            ),
+            clients=[JobClient(f"c{n}", timeout_ms=1_000, attempts=9) for n in (1, 2, 3)],
+            invoke=visits,
+            properties=(COUNTS_ARE_CORRECT, SERVICE_RECOVERS),
+        )
+        for backup_tasks in (False, True)
     )

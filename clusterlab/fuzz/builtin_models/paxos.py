@@ -1,39 +1,41 @@
-"""Fuzz targets for single-decree Paxos and Multi-Paxos."""
+"""The checks of single-decree Paxos."""
 
+from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView, node_of, read_field
-from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
+from clusterlab.check.invariants import paxos_history
 from clusterlab.check.model.faults import Faults
-from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import PredicateResult, always, always_step, eventually
+from clusterlab.check.model.model import Model
+from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
-from clusterlab.core.node import WORLD, Deliver, Message, Node, Send, Start, restart, step
-from clusterlab.core.spec import Counter, KeyValue, Register, Spec
-from clusterlab.fuzz.builtin_models import Models, target
-from clusterlab.fuzz.builtin_models.raft import sole_leader
-from clusterlab.fuzz.builtin_models.workloads import (
-    ANSWERED,
-    CONVERGENCE_MS,
-    counter_clients,
-    store_clients,
-)
+from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Send, Start, restart, step
+from clusterlab.core.quorum import Flexible
+from clusterlab.core.spec import Register
+from clusterlab.fuzz.builtin_models import FuzzTarget, keeps_disks, rule_for, target
+from clusterlab.fuzz.builtin_models.staging import replies
+from clusterlab.fuzz.builtin_models.variations import FALSE_VALUES, SLUGGISH, names_of, with_options
+from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.distinguished_proposer import Distinguished
-from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.paxos import (
     Accept,
+    Accepted,
     Acceptor,
+    Ballot,
     Learner,
     Paxos,
     Prepare,
     Promise,
+    Proposal,
     Propose,
     Proposer,
 )
@@ -48,6 +50,9 @@ class Decision(Register):
             return super().apply(state, operation)
         decided = operation.value if state is None else state
         return decided, decided
+
+
+# --- properties ----------------------------------------------------------------------------------
 
 
 @eventually("Decides", within_ms=CONVERGENCE_MS)
@@ -116,6 +121,135 @@ def _proposes_after_restart(proposer: Node, ballot: Any) -> bool:
     return False
 
 
+@always("PromisedCoversAccepted", reads=("promised", "accepted"))
+def VOTE_IS_A_PROMISE(state: GlobalState) -> PredicateResult:
+    """After a vote, an acceptor refuses lower ballots, whether or not it has raised `promised`."""
+    for acceptor in state.having("promised", "accepted"):
+        vote, lower = acceptor.accepted, acceptor.promised
+        if vote is None or vote.ballot <= lower or not lower.proposer:
+            continue
+        sent = replies(state, acceptor.id, lower.proposer, Accept(lower, "another value"))
+        if Accepted(lower, "another value") in sent:
+            return (
+                f"{acceptor.id} has accepted {vote.value!r} in ballot {vote.ballot}, but would "
+                f"still accept another value in the lower ballot {lower}"
+            )
+    return True
+
+
+@always_step("HighestBallotWins")
+def HIGHEST_BALLOT_WINS(before: NodeView, after: NodeView) -> PredicateResult:
+    """A proposer adopts the value with the highest ballot, even if more promises report another."""
+    ballot = read_field(after, "ballot", None)
+    if not isinstance(ballot, Ballot) or ballot == before.ballot or ballot.round < 3:
+        return True
+    old, new = (Proposal(Ballot(n, after.id), value) for n, value in ((1, "old"), (2, "new")))
+    proposer: Any = node_of(after)
+    with suppress(NodeError):
+        for name, report in zip(after.acceptors, (old, new, old), strict=False):
+            proposer = step(proposer, Deliver(name, Promise(ballot, report))).node
+        is_allowed = (
+            paxos_history.REPORTED_VALUE_IS_ADOPTED.predicate(after, NodeView(proposer)) is True
+        )
+        if not is_allowed and proposer.proposed.value == old.value:
+            return (
+                f"{after.id} would propose a value that two promises report from ballot "
+                f"{old.ballot}, although a third reports another from ballot {new.ballot}. The "
+                "value with the highest ballot may have been chosen, however few promises report it"
+            )
+    return True
+
+
+# --- rules ---------------------------------------------------------------------------------------
+
+
+@rule_for(Node)
+def _ballot_rule(_: Node, model: Model) -> Iterator[Property]:
+    servers = model.servers()
+    if keeps_disks(model) and all(isinstance(node, Acceptor | Learner) for node in servers):
+        yield from (paxos_history.PROPOSAL_IS_SAFE, paxos_history.REPORTED_VALUE_IS_ADOPTED)
+        yield from (VOTE_IS_A_PROMISE, HIGHEST_BALLOT_WINS)
+        if not any(map(_has_flexible_quorums, servers)):
+            yield from paxos_history.FOR_MAJORITIES
+
+
+def _has_flexible_quorums(node: Node) -> bool:
+    """Whether a node may need more than a majority in phase 1, and so less in phase 2."""
+    if not isinstance(node, Proposer):
+        return False
+    has_own_rule = type(node).has_phase_1_quorum is not Proposer.has_phase_1_quorum
+    return has_own_rule or node.quorums is not None
+
+
+# --- variants ------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class BareMajorities(Network):
+    """Each node reaches only a majority of the voters, and these majorities barely overlap."""
+
+    voters: tuple[NodeId, ...] = ()
+
+    def _between(self, src: NodeId, dst: NodeId) -> Network:
+        if dst not in self.voters or not src[1:].isdigit():
+            return self
+        count = len(self.voters)
+        first = (int(src[1:]) - 1) * (count // 2)
+        is_near = (self.voters.index(dst) - first) % count <= count // 2
+        return self if is_near else replace(self, loss=0.9)
+
+
+def with_flexible_quorums(model: Model, voter: type[Node], counter: type[Node]) -> Model:
+    """Make phase 2 quorums small, unless the class has its own rule and may ignore the option."""
+    names = names_of(model, voter)
+    if len(names) < 3 or any(_counts_by_itself(type(node)) for node in model.servers()):
+        return model
+    quorums = Flexible.of_sizes(names, phase_1=len(names) - 1, phase_2=2)
+    return with_options(model, counter, quorums=quorums)
+
+
+def _counts_by_itself(cls: type[Node]) -> bool:
+    counting = {"has_quorum", "has_phase_1_quorum", "has_phase_2_quorum"}
+    counting |= {"on_promise", "on_accepted", "count_promises", "count_votes", "holds_lease"}
+    own = (base for base in cls.__mro__ if not base.__module__.startswith("clusterlab.protocols"))
+    return any(counting & vars(base).keys() for base in own)
+
+
+def _with_false_proposals(model: Model) -> Model:
+    """Give a false value to the first proposal of the first two proposers."""
+    proposers = dict.fromkeys(name for name, _ in model.invoke)
+    values = dict(zip(proposers, FALSE_VALUES, strict=False))
+    invoke = tuple(
+        (name, Propose(values.pop(name)) if name in values else call) for name, call in model.invoke
+    )
+    return replace(model, invoke=invoke)
+
+
+def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
+    three, five = (_with_false_proposals(*target.models(node, size or n)) for n in (3, 5))
+    # With heavy loss, many ballots end with the votes of a minority.
+    lossy = replace(SLUGGISH, loss=0.3)
+    yield from (replace(five, network=lossy), replace(three, network=lossy))
+    for model, delay_ms in ((five, 70), (five, 90), (five, 120), (five, 150), (three, 90)):
+        yield replace(
+            model,
+            network=BareMajorities(delay_ms=(1, delay_ms), voters=names_of(model, Acceptor)),
+            # The proposals are concurrent, and nothing but the network disturbs them.
+            faults=Faults(fault_phase_ms=300, without=(Kill, Pause, LinkFault, MessageFault)),
+        )
+    patient = with_options(three, Proposer, backoff_factor=2)
+    yield replace(with_options(patient, Acceptor, nacks=False), network=SLUGGISH)
+    yield replace(with_flexible_quorums(five, Acceptor, Learner), network=lossy)
+
+
+# --- targets -------------------------------------------------------------------------------------
+
+_PROPOSERS = ("p1", "p2", "p3")
+
+SLOW_NETWORK = Network(delay_ms=(5, 120))
+"""A slow network. On a fast network, the decision would be made before the first fault."""
+
+
 def _separate_roles(role: type[Any], size: int) -> list[Node]:
     """Create three proposers, `size` acceptors and a learner, with `role` in its proper place."""
     proposer = role if issubclass(role, Proposer) else Proposer
@@ -129,13 +263,17 @@ def _separate_roles(role: type[Any], size: int) -> list[Node]:
     ]
 
 
-_PROPOSERS = ("p1", "p2", "p3")
-SLOW_NETWORK = Network(delay_ms=(5, 120))
-"""A slow network. On a fast network, the decision would be made before the first fault."""
-
-
-@target("paxos-distinguished", Distinguished, sizes=(3, 4))
-@target("paxos", Paxos, sizes=(3, 4))
+@target(
+    "paxos-distinguished", Distinguished, sizes=(3, 4), variants=_variants, rules=(_ballot_rule,)
+)
+@target(
+    "paxos",
+    Paxos,
+    sizes=(3, 4),
+    variants=_variants,
+    rules=(_ballot_rule,),
+    accepts=(Acceptor, Learner),
+)
 def paxos_model(node: type[Any], size: int) -> Model:
     """Exactly one value is chosen, and every proposer learns it."""
     has_one_role = issubclass(node, Acceptor | Learner) and not hasattr(node, "group")
@@ -156,70 +294,4 @@ def paxos_model(node: type[Any], size: int) -> Model:
         spec=Decision(),
         network=SLOW_NETWORK,
         faults=Faults(fault_phase_ms=1_500, tolerated_failures=(size - 1) // 2),
-    )
-
-
-# --- a log of decisions --------------------------------------------------------------------------
-
-
-@eventually("CaughtUp", within_ms=CONVERGENCE_MS)
-def CAUGHT_UP(state: GlobalState) -> PredicateResult:
-    """All healthy members agree on a leader and have executed the leader's whole log."""
-    replicas = [node for node in slot_invariants.replicas(state) if node.id in state.up]
-    leader = sole_leader(replicas)
-    if isinstance(leader, str):
-        return leader
-    last = leader.snapshot.slot + len(leader.log)
-    for replica in replicas:
-        if replica.leader_id != leader.id:
-            return (
-                f"{replica.id} believes that the leader is {replica.leader_id}, but it is "
-                f"{leader.id}"
-            )
-        if replica.executed < last:
-            return (
-                f"the leader {leader.id} has {last} slots, but {replica.id} has executed only "
-                f"{replica.executed}"
-            )
-    return True
-
-
-LEASE_MS = 120
-"""The length of a lease. It is less than the shortest election timeout."""
-
-
-@target("multipaxos", MultiPaxos, sizes=(None,))
-def multi_paxos_models(node: type[Any], size: int | None) -> Models:
-    """One value is chosen per slot. Leases assume bounded clock drift."""
-
-    def model(default_size: int, clients: Clients, spec: Spec, **options: Any) -> Model:
-        servers = default_size if size is None else size
-        return Model(
-            partial(node.group, servers, spec=spec, **options),
-            clients=clients,
-            properties=(
-                *slot_invariants.SAFETY,
-                *(
-                    slot_invariants.LEADER_ELECTED,
-                    slot_invariants.SLOT_EXECUTED,
-                    CAUGHT_UP,
-                    ANSWERED,
-                ),
-            ),
-            spec=spec,
-            features=(("catching up", "Learn"), ("snapshot sent", "TakeSnapshot")),
-            faults=Faults(
-                tolerated_failures=(servers - 1) // 2,
-                clock_ratio=node.clock_ratio if "lease_ms" in options else None,
-            ),
-        )
-
-    # These clients have no think time, so many commands are in flight at once.
-    busy_clients = partial(store_clients, count=6, every_ms=0)
-    return (
-        # One command per message and frequent snapshots cause gaps and state transfers.
-        model(3, busy_clients, KeyValue(), commands_max=1, snapshot_every=10),
-        model(5, counter_clients, Counter(), snapshot_every=25, lease_ms=LEASE_MS),
-        model(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, batch_delay_ms=0),
-        model(5, store_clients, KeyValue(), snapshot_every=3, alpha=1),
     )

@@ -1,18 +1,27 @@
-"""Fuzz targets for Raft, from the basic algorithm to a version with every extension."""
+"""The checks of Raft, from the basic algorithm to a version with every extension."""
 
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView, node_of
+from clusterlab.check.invariants import (
+    evidence,
+    raft_configurations,
+    raft_membership,
+    raft_snapshots,
+    reads,
+)
 from clusterlab.check.invariants import raft as invariants
-from clusterlab.check.invariants import raft_membership, raft_snapshots
+from clusterlab.check.invariants.raft_configurations import disjoint_quorums
 from clusterlab.check.invariants.raft_logs import (
     LOG_FIELDS,
     first_difference,
     last_index,
     last_term,
+    offset,
 )
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
@@ -21,16 +30,36 @@ from clusterlab.check.properties import (
     Ghost,
     OnRequest,
     PredicateResult,
+    Property,
     always,
+    always_step,
     eventually,
     sometimes,
 )
+from clusterlab.check.step_notes import STEP_NOTE, StepGhost
+from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.network import Network
-from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node import WORLD, Deliver, Node, NodeId, Start, restart, step
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
-from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models import FuzzTarget, Models, keeps_disks, rule_for, target
+from clusterlab.fuzz.builtin_models.leaders import (
+    applies_once,
+    has_applied_as_leader,
+    leaders_with_clocks,
+    rivals,
+    sole_leader,
+    timed,
+)
+from clusterlab.fuzz.builtin_models.staging import replies, scratch_copy
+from clusterlab.fuzz.builtin_models.variations import (
+    SLUGGISH,
+    UNRULY,
+    names_of,
+    on_bad_networks,
+    with_options,
+)
 from clusterlab.fuzz.builtin_models.workloads import (
     ANSWERED,
     CONVERGENCE_MS,
@@ -38,27 +67,40 @@ from clusterlab.fuzz.builtin_models.workloads import (
     counter_clients,
     store_clients,
 )
-from clusterlab.protocols.client import Client
+from clusterlab.protocols.client import Client, Request, RoundRobinClient
 from clusterlab.protocols.raft import Raft
+from clusterlab.protocols.raft.async_disk import AsyncDisk
+from clusterlab.protocols.raft.configuration import Configurable
 from clusterlab.protocols.raft.disk_queue import DiskQueue
-from clusterlab.protocols.raft.membership import AddLearner, AddServer, ChangeMembers, RemoveServer
+from clusterlab.protocols.raft.leader_contact import CalledElection
+from clusterlab.protocols.raft.membership import (
+    AddLearner,
+    AddServer,
+    ChangeMembers,
+    Membership,
+    RemoveServer,
+)
+from clusterlab.protocols.raft.messages import LEADER, RequestVote, VoteReply
 from clusterlab.protocols.raft.production import CompleteRaft, LeasedRaft, ProductionRaft
+from clusterlab.protocols.raft.reads import LeaseReads, ReadIndex
 from clusterlab.protocols.raft.sessions import SessionClient, Sessions
-from clusterlab.protocols.raft.snapshots import Snapshots
-from clusterlab.protocols.raft.transfer import TransferLeadership
-from clusterlab.protocols.systems.mongodb import ReplicaSetMember
+from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshots, pieces
+from clusterlab.protocols.raft.transfer import LeadershipTransfer, TimeoutNow, TransferLeadership
+
+CLOCK_RATIO_MAX = 4.0
+"""The maximum ratio between two clock rates. Each clock runs at 0.5 to 2 times normal speed."""
 
 
-def sole_leader(servers: Iterable[NodeView]) -> NodeView | str:
-    """Return the leader, or an explanation if there isn't exactly one."""
-    leaders = [server for server in servers if server.role == "leader"]
-    if len(leaders) == 1:
-        return leaders[0]
-    return (
-        f"there are several leaders: {', '.join(server.id for server in leaders)}"
-        if leaders
-        else "there is no leader"
-    )
+LEASE_CLOCK_RATIO = 1.25
+"""The maximum ratio between two clock rates that leases tolerate."""
+
+PRODUCTION_FEATURES = (
+    ("leadership handed over", "TimeoutNow"),
+    ("pre-vote", "RequestPreVote"),
+    ("read by a round", "Heartbeat"),
+)
+
+# --- properties ----------------------------------------------------------------------------------
 
 
 def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResult:
@@ -84,9 +126,23 @@ def CONVERGES(state: GlobalState) -> PredicateResult:
     return leader if isinstance(leader, str) else _all_follow(leader, servers)
 
 
+@eventually("MembersConverge", within_ms=2 * CONVERGENCE_MS)
+def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
+    """The current members agree on a leader and have committed the leader's whole log."""
+    leader = sole_leader(state.having("current_term", "config"))
+    if isinstance(leader, str):
+        return leader
+    return _all_follow(leader, (state[name] for name in leader.config.servers))
+
+
 PROPERTIES = (
     *invariants.SAFETY,
     *(invariants.LEADER_ELECTED, invariants.ENTRY_COMMITTED, CONVERGES, ANSWERED),
+)
+CORRUPTION_DETECTED = sometimes(
+    "a server misses a part of its log",
+    lambda state: any(server.lost[1] for server in state.having("lost", "log")),
+    reads=("lost", "log"),
 )
 
 
@@ -114,87 +170,6 @@ def ELECTION_RESTRICTION(state: GlobalState) -> PredicateResult:
                     f"{last_term(voter)}, and the candidate's at index {end[1]} in term {end[0]}"
                 )
     return True
-
-
-@target("raft", Raft, sizes=(None,))
-def basic_raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
-    """The paper's five safety properties, linearizability and liveness."""
-    return tuple(
-        replace(model, properties=(*model.properties, ELECTION_RESTRICTION))
-        for model in raft_models(node, size, **options)
-    )
-
-
-def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
-    """Return the models that the targets for Raft and its extensions start from."""
-
-    def model(default_size: int, clients: Clients, spec: Spec, **more: Any) -> Model:
-        servers = default_size if size is None else size
-        return Model(
-            partial(node.group, servers, spec=spec, **options, **more),
-            clients=clients,
-            properties=PROPERTIES,
-            spec=spec,
-            faults=Faults(tolerated_failures=(servers - 1) // 2),
-        )
-
-    return (
-        # With one entry per message, old and new entries arrive separately (Figure 8).
-        model(3, store_clients, KeyValue(), entries_max=1),
-        model(5, counter_clients, Counter()),
-        model(4, store_clients, KeyValue()),  # with an even size, half is not a majority
-    )
-
-
-@target("raft-disk", DiskQueue, sizes=(None,))
-def disk_queue_models(node: type[Any], size: int | None) -> Models:
-    """Raft with asynchronous disk writes, several of which can be in flight."""
-    return raft_models(node, size, sync_ms=(1, 25), sync_entries_max=1)
-
-
-@target("replica-set", ReplicaSetMember, sizes=(None,))
-def replica_set_models(node: type[Any], size: int | None) -> Models:
-    """A MongoDB replica set is linearizable with majority reads and writes."""
-    times = {"election_timeout_ms": (150, 300), "heartbeat_ms": 50}
-    three, _, four = raft_models(node, size, w="majority", read_concern="linearizable", **times)
-    return three, four
-
-
-@target("raft-sessions", Sessions, sizes=(None,))
-def session_models(node: type[Any], size: int | None) -> Models:
-    """Raft with a bounded session table, including session eviction."""
-    store = raft_models(node, size, sessions_max=3)[0]
-    counter = raft_models(node, size or 3, sessions_max=2)[1]
-    return (
-        replace(store, clients=partial(store_clients, keys=KEYS, kind=SessionClient)),
-        replace(counter, clients=partial(counter_clients, kind=SessionClient)),
-    )
-
-
-@target("raft-snapshots", Snapshots, sizes=(None,))
-def snapshot_models(node: type[Any], size: int | None, **options: Any) -> Models:
-    """Raft with short logs, so snapshots are taken and sent constantly."""
-    snapshot_properties = (
-        *raft_snapshots.SAFETY,
-        raft_snapshots.SNAPSHOT_TAKEN,
-        raft_snapshots.SNAPSHOT_SENT,
-    )
-    models = raft_models(node, size, snapshot_entries=6, chunk_pieces=2, **options)
-    return tuple(
-        replace(model, properties=(*model.properties, *snapshot_properties)) for model in models
-    )
-
-
-# --- leadership transfer and leases --------------------------------------------------------------
-
-CLOCK_RATIO_MAX = 4.0
-"""The maximum ratio between two clock rates. Each clock runs at 0.5 to 2 times normal speed."""
-
-PRODUCTION_FEATURES = (
-    ("leadership handed over", "TimeoutNow"),
-    ("pre-vote", "RequestPreVote"),
-    ("read by a round", "Heartbeat"),
-)
 
 
 class Transfers(NamedTuple):
@@ -237,6 +212,297 @@ TRANSFER_SUCCEEDS = OnRequest(
     within_ms=2 * CONVERGENCE_MS,
     request=TransferLeadership,
 )
+
+# --- invariants that stage an unlucky run --------------------------------------------------------
+
+
+def _dropped_entry(before: NodeView, after: NodeView) -> int | None:
+    """Return the index of an entry from the current term that was on disk, and is gone."""
+    if not before.log or not before.log[-1].term == before.current_term == after.current_term:
+        return None
+    last = offset(before) + len(before.log)
+    return last if last_index(after) < last else None
+
+
+@always_step("AcknowledgedEntriesStay")
+def ACKNOWLEDGED_ENTRIES_STAY(before: NodeView, after: NodeView) -> PredicateResult:
+    """A follower keeps what its leader has sent it, even if an earlier message arrives late.
+
+    A late snapshot is rare, so a follower that is two entries ahead of its commit index gets one.
+    """
+    if not hasattr(after, "current_term"):
+        return True
+    rule = "The leader counts on every entry that a follower has acknowledged"
+    if (index := _dropped_entry(before, after)) is not None:
+        return f"{after.id} deleted entry {index}, which its current leader had sent. {rule}"
+    follower, late = node_of(after), after.commit_index + 1
+    has_new = isinstance(follower, Snapshots) and len(after.log) > len(before.log)
+    if not has_new or after.leader_id in (None, after.id) or late >= follower.synced_index:
+        return True
+    with suppress(NodeError, AssertionError):
+        sender = scratch_copy(follower)
+        sender.commit(late)
+        data = pieces(sender.applied_state())
+        m = InstallSnapshot(after.current_term, late, follower.term_at(late), 0, data, True)
+        installed = step(follower, Deliver(after.leader_id, m)).node
+        if (index := _dropped_entry(after, NodeView(installed))) is not None:
+            return (
+                f"{after.id} has acknowledged entry {index}, but would delete it if a snapshot "
+                f"through entry {late} arrived late. {rule}"
+            )
+    return True
+
+
+@always_step("RequestsApplyOnce")
+def REQUESTS_APPLY_ONCE(before: NodeView, after: NodeView) -> PredicateResult:
+    """A request that is in the log for a second time changes nothing, however late it comes."""
+    if not has_applied_as_leader(before, after):
+        return True
+    leader: Any = node_of(after)
+    applied = leader.entries_after(leader.offset, leader.last_applied - leader.offset)
+    commands = [entry.command for entry in applied[-8:]]
+    return applies_once(leader, commands, type(leader).apply, _accepts_after_restart)
+
+
+def _accepts_after_restart(leader: Any, command: Any) -> bool:
+    """Whether a new leader takes a request again. A class may find duplicates in its log."""
+    copy = scratch_copy(step(restart(leader), Start()).node)
+    copy.become_leader()
+    last = copy.last_log_index
+    copy.on_request(command.client, Request(command.serial, command.operation))
+    return bool(copy.received) or copy.last_log_index > last
+
+
+@always_step("SwapIsSafe")
+def SWAP_IS_SAFE(before: NodeView, after: NodeView) -> PredicateResult:
+    """The quorums of successive configurations overlap, even if only one voter is replaced."""
+    if not isinstance(node_of(after), Membership) or after.role != LEADER:
+        return True
+    if before.has_committed_in_term() or not after.has_committed_in_term():
+        return True  # once in a term is enough
+    replaced, *kept = after.config.voters
+    with suppress(NodeError, AssertionError):
+        leader = scratch_copy(node_of(after))
+        leader.on_change_members(WORLD, ChangeMembers((*kept, "spare")))
+        if leader.proposed not in (None, after.proposed):
+            new = leader.next_configuration(leader.proposed)
+            if quorums := disjoint_quorums(after.config, new):
+                return (
+                    f"{after.id} would replace {replaced} with a spare server in one step, so "
+                    f"{quorums} could each elect a leader. A swap is two changes"
+                )
+    return True
+
+
+def _track_orders(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> Any:
+    """Remember every TimeoutNow, since a copy of it may arrive at any later time."""
+    if name != STEP_NOTE:
+        return ghost
+    return ghost + tuple((node, dst, m) for dst, m in data.sent if isinstance(m, TimeoutNow))
+
+
+@timed("LeaseIsRespected", StepGhost((), _track_orders))
+def LEASE_IS_RESPECTED(state: GlobalState) -> PredicateResult:
+    """While a leader relies on a lease, no server that granted it would vote for a rival."""
+    for leader in leaders_with_clocks(state, "leased"):
+        if not leader.has_lease():
+            continue
+        for src, dst, order in state.ghost:
+            if any(
+                isinstance(m, CalledElection) and m.term > leader.current_term
+                for m in replies(state, dst, src, order)
+            ):
+                return (
+                    f"{leader.id} answers reads under a lease, but a late TimeoutNow from {src} "
+                    f"would let {dst} take over at once, so a read can be stale"
+                )
+        request = RequestVote(leader.current_term + 1, leader.last_log_index, leader.current_term)
+        _, granters = leader._rounds.get(leader._lease_round, (0, ()))
+        for granter in sorted({*granters} - {leader.id}):
+            for rival in rivals(leader, granter):
+                if VoteReply(request.term, True) in replies(state, granter, rival, request):
+                    return (
+                        f"{leader.id} still answers reads under a lease from {granter}, but "
+                        f"{granter} would already vote for {rival}, so a read can be stale"
+                    )
+    return True
+
+
+# --- rules ---------------------------------------------------------------------------------------
+
+
+def _with_clock_bound(model: Model) -> Model:
+    """Limit the clocks if the servers use leases, which a subclass may turn on by itself."""
+    server = model.servers()[0]
+    if not isinstance(server, LeaseReads) or model.faults.clock_ratio is not None:
+        return model
+    if server.clock_rate_bound >= CLOCK_RATIO_MAX:
+        return model
+    return replace(model, faults=replace(model.faults, clock_ratio=server.clock_rate_bound))
+
+
+def _with_own_quorums(model: Model) -> Model:
+    """Let a class that counts votes itself elect with more than a majority, and commit with less.
+
+    LeaderCompleteness still checks the result.
+    """
+    server = model.servers()[0]
+    if not isinstance(server, Raft):
+        return model
+    counting = (server.on_vote_reply, server.count_votes, server.is_quorum)
+    if all(method.__module__.startswith("clusterlab.") for method in counting):
+        return model
+    kept = (prop for prop in model.properties if prop.name != invariants.QUORUM_LOG_INV.name)
+    return replace(model, properties=tuple(kept))
+
+
+@rule_for(LeadershipTransfer)
+def _transfer_rule(_: Raft, model: Model) -> Iterator[Property]:
+    if ANSWERED in model.properties:  # a variant on a bad network requires no progress
+        yield TRANSFER_SUCCEEDS
+
+
+@rule_for(Raft)
+def _log_rule(server: Raft, model: Model) -> Iterator[Property]:
+    if not keeps_disks(model) or server.members != names_of(model, Node):
+        return
+    yield from (evidence.MATCH_INDEX_IS_TRUE, evidence.VOTES_WERE_CAST, ELECTION_RESTRICTION)
+    yield from (ACKNOWLEDGED_ENTRIES_STAY, REQUESTS_APPLY_ONCE)
+    if not isinstance(server, Snapshots):
+        yield invariants.ELECTION_SAFETY_INV
+    if isinstance(server, Configurable):
+        yield raft_membership.USES_LATEST_CONFIGURATION
+        yield from (raft_configurations.CHANGE_IS_SAFE, SWAP_IS_SAFE)
+        yield raft_configurations.CONFIGURATION_FOLLOWS_LOG
+    if isinstance(server, ReadIndex):
+        yield reads.READ_SEES_EARLIER_TERMS
+        if not isinstance(server, LeaseReads):
+            yield reads.READ_IS_CONFIRMED
+        elif model.faults.clock_ratio is not None:
+            yield LEASE_IS_RESPECTED
+            if not model.faults.allows(Pause):
+                yield from (raft_membership.LEASE_IS_EXCLUSIVE, raft_membership.LEASE_IS_PROMISED)
+
+
+RAFT_RULES = (_with_clock_bound, _with_own_quorums, _transfer_rule, _log_rule)
+
+# --- variants ------------------------------------------------------------------------------------
+
+
+def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
+    """Use every extension that the class has, in whichever combination."""
+    if not issubclass(node, Raft) or issubclass(node, Sessions):
+        yield from on_bad_networks(target, node, size)
+        return
+    three, five, four = (_extended(model) for model in raft_models(node, size))
+    yield replace(three, network=SLUGGISH)
+    yield replace(five, network=SLUGGISH)
+    yield replace(with_options(four, batch_delay_ms=5), network=UNRULY)
+    if issubclass(node, Membership) and (size or 5) > 2:
+        growing = with_options(five, voters=names_of(five, Raft)[:3])
+        yield replace(with_membership_changes(growing), invoke_on_leader=True)
+        yield replace(with_membership_changes(five), invoke_on_leader=True, network=UNRULY)
+        if issubclass(node, ReadIndex):
+            names = names_of(five, Raft)
+            learners = [(name, AddLearner(new)) for name in 3 * names[:3] for new in names[3:]]
+            changing = with_membership_changes(growing)
+            yield replace(changing, invoke=tuple(learners), invoke_on_leader=True, network=UNRULY)
+    if issubclass(node, ReadIndex):
+        yield replace(three, network=replace(UNRULY, loss=0.1))
+    if issubclass(node, LeaseReads):
+        yield replace(three, faults=replace(three.faults, without=(Pause,)))
+
+
+def _extended(model: Model) -> Model:
+    """Turn on the extensions of Raft that do nothing with their default options."""
+    server = model.servers()[0]
+    if isinstance(server, Snapshots):
+        model = with_options(model, snapshot_entries=4, chunk_pieces=3)
+        model = replace(model, properties=(*model.properties, raft_snapshots.STATE_MATCHES_LOG))
+    if isinstance(server, AsyncDisk):
+        model = with_options(model, sync_ms=(1, 40), sync_entries_max=2)
+    return with_transfers(model) if isinstance(server, LeadershipTransfer) else model
+
+
+# --- targets -------------------------------------------------------------------------------------
+
+
+@target(
+    "raft",
+    Raft,
+    sizes=(None,),
+    variants=_variants,
+    rules=RAFT_RULES,
+    roles=(Client, RoundRobinClient),
+)
+def basic_raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
+    """The paper's five safety properties, linearizability and liveness."""
+    return tuple(
+        replace(model, properties=(*model.properties, ELECTION_RESTRICTION))
+        for model in raft_models(node, size, **options)
+    )
+
+
+def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
+    """Return the models that the targets for Raft and its extensions start from."""
+
+    def model(default_size: int, clients: Clients, spec: Spec, **more: Any) -> Model:
+        servers = default_size if size is None else size
+        return Model(
+            partial(node.group, servers, spec=spec, **options, **more),
+            clients=clients,
+            properties=PROPERTIES,
+            spec=spec,
+            faults=Faults(tolerated_failures=(servers - 1) // 2),
+        )
+
+    return (
+        # With one entry per message, old and new entries arrive separately (Figure 8).
+        model(3, store_clients, KeyValue(), entries_max=1),
+        model(5, counter_clients, Counter()),
+        model(4, store_clients, KeyValue()),  # with an even size, half is not a majority
+    )
+
+
+@target("raft-disk", DiskQueue, sizes=(None,), variants=_variants, rules=RAFT_RULES)
+def disk_queue_models(node: type[Any], size: int | None) -> Models:
+    """Raft with asynchronous disk writes, several of which can be in flight."""
+    return raft_models(node, size, sync_ms=(1, 25), sync_entries_max=1)
+
+
+@target(
+    "raft-sessions",
+    Sessions,
+    sizes=(None,),
+    variants=_variants,
+    rules=RAFT_RULES,
+    roles=(SessionClient,),
+)
+def session_models(node: type[Any], size: int | None) -> Models:
+    """Raft with a bounded session table, including session eviction."""
+    store = raft_models(node, size, sessions_max=3)[0]
+    counter = raft_models(node, size or 3, sessions_max=2)[1]
+    return (
+        replace(store, clients=partial(store_clients, keys=KEYS, kind=SessionClient)),
+        replace(counter, clients=partial(counter_clients, kind=SessionClient)),
+    )
+
+
+@target("raft-snapshots", Snapshots, sizes=(None,), variants=_variants, rules=RAFT_RULES)
+def snapshot_models(node: type[Any], size: int | None, **options: Any) -> Models:
+    """Raft with short logs, so snapshots are taken and sent constantly."""
+    snapshot_properties = (
+        *raft_snapshots.SAFETY,
+        raft_snapshots.SNAPSHOT_TAKEN,
+        raft_snapshots.SNAPSHOT_SENT,
+    )
+    models = raft_models(node, size, snapshot_entries=6, chunk_pieces=2, **options)
+    return tuple(
+        replace(model, properties=(*model.properties, *snapshot_properties)) for model in models
+    )
+
+
+# --- leadership transfer and leases --------------------------------------------------------------
 
 
 def with_transfers(model: Model) -> Model:
@@ -284,14 +550,10 @@ def read_model(node: type[Any], size: int | None, **options: Any) -> Model:
     )
 
 
-@target("raft-production", ProductionRaft, sizes=(None,))
+@target("raft-production", ProductionRaft, sizes=(None,), variants=_variants, rules=RAFT_RULES)
 def production_models(node: type[Any], size: int | None) -> Models:
     """Raft with pre-vote, leadership transfer and ReadIndex reads."""
     return (*transfer_models(node, size), read_model(node, size))
-
-
-LEASE_CLOCK_RATIO = 1.25
-"""The maximum ratio between two clock rates that leases tolerate."""
 
 
 def lease_read_model(node: type[Any], size: int | None) -> Model:
@@ -307,16 +569,6 @@ def lease_read_model(node: type[Any], size: int | None) -> Model:
 
 
 # --- membership changes --------------------------------------------------------------------------
-
-
-@eventually("MembersConverge", within_ms=2 * CONVERGENCE_MS)
-def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
-    """The current members agree on a leader and have committed the leader's whole log."""
-    leader = sole_leader(state.having("current_term", "config"))
-    if isinstance(leader, str):
-        return leader
-    return _all_follow(leader, (state[name] for name in leader.config.servers))
-
 
 MembershipChanges: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[AdminOperation]]
 
@@ -353,13 +605,6 @@ def with_membership_changes(model: Model, changes_for: MembershipChanges | None 
     )
 
 
-CORRUPTION_DETECTED = sometimes(
-    "a server misses a part of its log",
-    lambda state: any(server.lost[1] for server in state.having("lost", "log")),
-    reads=("lost", "log"),
-)
-
-
 def with_disk_corruption(model: Model, voters_min: int) -> Model:
     """Return the model with disk corruption, and with at least `voters_min` voters at all times.
 
@@ -387,7 +632,7 @@ def with_disk_corruption(model: Model, voters_min: int) -> Model:
     )
 
 
-@target("raft-membership", LeasedRaft, sizes=(None,))
+@target("raft-membership", LeasedRaft, sizes=(None,), variants=_variants, rules=RAFT_RULES)
 def membership_models(node: type[Any], size: int | None) -> Models:
     """Raft with membership changes. Leases assume clock rates within 4x."""
     voters = ("n1", "n2", "n3")[:size]
@@ -395,7 +640,7 @@ def membership_models(node: type[Any], size: int | None) -> Models:
     return (*(with_membership_changes(model) for model in models), lease_read_model(node, size))
 
 
-@target("raft-complete", CompleteRaft, sizes=(None,))
+@target("raft-complete", CompleteRaft, sizes=(None,), variants=_variants, rules=RAFT_RULES)
 def complete_raft_models(node: type[Any], size: int | None) -> Models:
     """Raft with every extension enabled, plus disk corruption."""
     options = {"clock_rate_bound": CLOCK_RATIO_MAX, "sync_ms": (1, 60), "sync_entries_max": 2}

@@ -1,4 +1,4 @@
-"""Fuzz targets for the file system, the parity stripe and client caches."""
+"""The checks of the file system, the parity stripe and client caches."""
 
 from functools import partial
 from typing import Any
@@ -13,11 +13,14 @@ from clusterlab.check.invariants.storage import (
 )
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.check.properties import PredicateResult
+from clusterlab.core.history import Invoke, Returned
+from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.staging import Script, scripted
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED, client
-from clusterlab.protocols.client import scramble
+from clusterlab.protocols.client import Request, scramble
 from clusterlab.protocols.storage import (
     CachingClient,
     ChunkServer,
@@ -26,6 +29,8 @@ from clusterlab.protocols.storage import (
     MetadataServer,
     Repairer,
 )
+from clusterlab.protocols.storage.caching import Cacheable
+from clusterlab.protocols.storage.parity import BlockServer
 
 SHORT_TIMEOUTS = {"timeout_ms": 300, "lease_ms": 300, "repair_ms": 100}
 """Short timeouts, so that a run contains many leases and repairs."""
@@ -54,7 +59,7 @@ def _file_system_model(meta: type[Any], size: int, **options: Any) -> Model:
     )
 
 
-@target("file-system", MetadataServer, sizes=(4,))
+@target("file-system", MetadataServer, sizes=(4,), roles=(FileClient,))
 def file_system_model(node: type[Any], size: int) -> Model:
     """No acknowledged write is lost or missed by a later read, and lost replicas are replaced."""
     return _file_system_model(node, size)
@@ -66,7 +71,7 @@ def chunk_server_model(node: type[Any], size: int) -> Model:
     return _file_system_model(MetadataServer, size, replicas=2, chunk_server=node)
 
 
-@target("parity", Repairer, sizes=(4,))
+@target("parity", Repairer, sizes=(4,), roles=(BlockServer,))
 def parity_model(node: type[Any], size: int) -> Model:
     """A lost block is rebuilt exactly. Assumes that only one server loses its block."""
     properties = (BLOCKS_ARE_INTACT, STRIPE_IS_REPAIRED)
@@ -80,7 +85,25 @@ def _cache_nodes(server: type[Any], policy: str) -> list[Node]:
     return [*server.group(policy=policy, ttl_ms=500), caching_client]
 
 
-@target("file-cache", FileServer, sizes=())
+def _cached_copy_expires(script: Script) -> PredicateResult:
+    script.send(WORLD, Invoke(Get("x")))
+    script.wait(900)
+    for request in script.all_sent(Request)[:1]:
+        script.send(script.node.servers[0], Cacheable(request.serial, "old", 1_000))
+    script.wait(101)
+    script.sent.clear()
+    script.send(WORLD, Invoke(Get("x")))
+    script.wait(50)
+    return all(m.value != "old" for m in script.all_sent(Returned)) or (
+        f"{script.node.id} would use a cached file after its lease has ended on the server, if the "
+        "reply was slow. A lease counts from the first request, and not from the reply or a retry"
+    )
+
+
+_CACHE_RULES = (scripted("CachedCopyExpires", CachingClient, "cache", _cached_copy_expires),)
+
+
+@target("file-cache", FileServer, sizes=(), rules=_CACHE_RULES, roles=(CachingClient,))
 def file_cache_models(node: type[Any], _: None) -> Models:
     """Caches with leases or callbacks are linearizable. Leases assume equal clock rates."""
     return tuple(

@@ -1,4 +1,4 @@
-"""Fuzz targets for consumer groups, sinks that detect duplicates, and the outbox."""
+"""The checks of consumer groups, sinks that detect duplicates, and the outbox."""
 
 from typing import Any
 
@@ -13,7 +13,9 @@ from clusterlab.check.invariants.streams import (
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, eventually
+from clusterlab.core.node import Deliver
 from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz.builtin_models.staging import LATER, Script, scripted
 from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.streams import (
     Broker,
@@ -23,8 +25,10 @@ from clusterlab.protocols.streams import (
     PlaceOrder,
     Producer,
     Relay,
+    Sink,
     Worker,
 )
+from clusterlab.protocols.streams.messages import ApplyRecord, Record
 
 EVENTS = 24
 
@@ -37,6 +41,18 @@ def LAG_REACHES_ZERO(state: GlobalState) -> PredicateResult:
         return "the producer hasn't published all of its events"
     lag = broker.lag("workers")
     return f"the consumer lag is still {lag}" if lag else True
+
+
+def _record_is_remembered(script: Script) -> PredicateResult:
+    def record(n: int) -> Deliver:
+        return Deliver("w1", ApplyRecord("workers", 0, n - 1, Record(f"a{n}", "a", n)))
+
+    script.send(*record(1))
+    script.repeat_later(lambda n: [record(n)], record(1))
+    return sum(effect.id == "a1" for effect in script.node.effects) < 2 or (
+        f"{script.node.id} would apply a record again if a copy arrived {LATER}, or after a "
+        "restart. A paused worker can deliver a copy at any time"
+    )
 
 
 def group_model(
@@ -65,7 +81,12 @@ def group_model(
     )
 
 
-@target("consumer-group", Worker)
+@target(
+    "consumer-group",
+    Worker,
+    rules=(scripted("RecordIsRemembered", IdempotentSink, "effects", _record_is_remembered),),
+    roles=(Broker, Producer, Sink, IdempotentSink),
+)
 def consumer_group_model(node: type[Any], size: int) -> Model:
     """Each record is applied once, in the order of its key. Assumes an idempotent sink."""
     return group_model(node, size=size)
@@ -82,7 +103,7 @@ def ORDERS_ARE_ANNOUNCED(state: GlobalState) -> PredicateResult:
     return f"order {missing[0]} is in the database, but not in the log" if missing else True
 
 
-@target("outbox", Relay, sizes=())
+@target("outbox", Relay, sizes=(), roles=(OrderDatabase, OrderService))
 def outbox_model(node: type[Any], _: None) -> Model:
     """Every stored order is announced in the log at least once, in the order of its key."""
     return Model(

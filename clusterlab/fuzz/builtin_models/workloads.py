@@ -1,10 +1,14 @@
-"""Client workloads for fuzz runs, and the liveness property that every client gets a reply."""
+"""Client workloads for fuzz runs, and the liveness properties that clients get replies."""
 
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import PredicateResult, eventually
+from clusterlab.check.invariants.clients import HISTORY, history
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import PredicateResult, UnlessServing, eventually
+from clusterlab.core.history import Operation
 from clusterlab.core.node import Delay, Message, Node, NodeId
 from clusterlab.core.spec import Add, Read
 from clusterlab.protocols.client import Client, Workload, mixed_workload, scramble
@@ -21,6 +25,32 @@ def ANSWERED(state: GlobalState) -> PredicateResult:
     return f"these clients are still waiting for a reply: {', '.join(waiting)}" if waiting else True
 
 
+ANSWERED_UNLESS_SERVING = UnlessServing(**vars(ANSWERED))
+"""A subclass may be too slow to finish the clients' workloads before the deadline."""
+
+
+@eventually(
+    "WorksAgain",
+    within_ms=4 * CONVERGENCE_MS,
+    ghost=HISTORY,
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
+)
+def SERVICE_RECOVERS(state: GlobalState) -> PredicateResult:
+    """Requests that are submitted after the faults stop succeed."""
+    for user in state.having("by_hand"):
+        if user.by_hand:
+            return f"{user.id} is still waiting for {user.by_hand}"
+    for client, outcome in {op.client: op.outcome for op in history(state.ghost)}.items():
+        if outcome != "ok":
+            return f"{client}'s last operation ended with the outcome {outcome}"
+    return True
+
+
+def precedes(first: Operation, other: Operation) -> bool:
+    """Whether an operation succeeded before the other one began."""
+    return first.outcome == "ok" and (first.returned_ms or 0.0) < other.invoked_ms
+
+
 def store_clients(
     servers: tuple[NodeId, ...],
     seed: int,
@@ -33,6 +63,14 @@ def store_clients(
     return [
         client(servers, n, mixed_workload(f"c{n}", seed=seed * count + n, keys=keys), **options)
         for n in range(1, count + 1)
+    ]
+
+
+def two_clients(client_class: type[Client], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+    """Create two key-value clients of a class."""
+    return [
+        client(servers, n, mixed_workload(f"c{n}", seed=seed + n), kind=client_class)
+        for n in (1, 2)
     ]
 
 
@@ -67,3 +105,31 @@ def client(
         operations=OPERATIONS,
         **options,
     )
+
+
+def pinned_clients(
+    servers: tuple[NodeId, ...],
+    seed: int,
+    *,
+    make_operation: Callable[[int], Message],
+    client_class: type[Client] = Client,
+    give_up_ms: int = 2 * CONVERGENCE_MS,
+    clients_per_server: int = 1,
+) -> list[Node]:
+    """Create `clients_per_server` clients for each replica, and pin them to that replica."""
+    return [
+        client_class(
+            f"c{number}",
+            servers=(server,),
+            workload=partial(_operation, make_operation, seed * len(servers) + number),
+            every_ms=(0, 80),
+            retry_ms=100,
+            give_up_ms=give_up_ms,
+            operations=OPERATIONS // 2,
+        )
+        for number, server in enumerate(servers * clients_per_server, 1)
+    ]
+
+
+def _operation(make_operation: Callable[[int], Message], seed: int, serial: int) -> Message:
+    return make_operation(scramble(scramble(seed) + serial))

@@ -1,34 +1,23 @@
-"""Fuzz targets for failure detectors and leader election."""
+"""The checks of leader election by the highest ID, and by a lease."""
 
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState
-from clusterlab.check.invariants import membership
+from clusterlab.check.global_state import GlobalState, NodeView, node_of, read_field
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.properties import PredicateResult, always, eventually
+from clusterlab.check.properties import PredicateResult, always, always_step, eventually
+from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Pause
-from clusterlab.fuzz.builtin_models import target
+from clusterlab.core.node import Deliver, Env, step
+from clusterlab.fuzz.builtin_models import rule, target
+from clusterlab.fuzz.builtin_models.leaders import LEADER
+from clusterlab.fuzz.builtin_models.staging import scratch_copy
 from clusterlab.fuzz.builtin_models.workloads import CONVERGENCE_MS
 from clusterlab.protocols.election.bully import Bully
-from clusterlab.protocols.election.lease import LeaseCandidate, Worker
+from clusterlab.protocols.election.lease import LeaseCandidate, LeaseIs, LeaseStore, Worker
 from clusterlab.protocols.election.ring import Ring
-from clusterlab.protocols.membership import HeartbeatDetector, Lifeguard, PhiDetector, Swim
-
-LEADER = "leader"
-
-
-@target("heartbeats", HeartbeatDetector, HeartbeatDetector, PhiDetector, sizes=(5,))
-@target("swim", Swim, Swim, Lifeguard, sizes=(5,))
-def failure_detector_model(node: type[Any], size: int) -> Model:
-    """Crashes are eventually detected, and false suspicions are cleared."""
-    gossip = membership.SAFETY if "known" in node.__dataclass_fields__ else ()
-    return Model(
-        partial(node.group, size),
-        properties=(*gossip, membership.ACCURACY, membership.COMPLETENESS),
-        faults=Faults(tolerated_failures=1),
-    )
 
 
 @eventually("TheHighestLeads", within_ms=CONVERGENCE_MS)
@@ -71,7 +60,33 @@ LEADER_EXISTS = eventually("SomebodyLeads", lambda state: bool(_leaders(state)),
 LEASE_MS, DEADLINE_MS = 150, 100
 
 
-@target("lease-election", LeaseCandidate, Worker)
+@always_step("TermStartsAtRequest")
+def TERM_STARTS_AT_REQUEST(before: NodeView, after: NodeView) -> PredicateResult:
+    """A candidate counts its lease from when it asked, because rivals count from its write."""
+    if read_field(after, "asked_ms", None) is None or after.role != LEADER or before.role == LEADER:
+        return True
+    late = LeaseIs(after.version + 1, after.record._replace(renewed_ms=after.asked_ms))
+    with suppress(NodeError):
+        candidate = scratch_copy(node_of(after))
+        candidate.become_follower()
+        updated: Any = step(
+            candidate, Deliver(after.store, late), Env(after.asked_ms + 2 * after.lease_ms)
+        ).node
+        if updated.role == LEADER:
+            return (
+                f"{after.id} would lead on a confirmation that arrives after the lease is over. "
+                "A lease counts from when the holder asked for it, and not from when it arrived"
+            )
+    return True
+
+
+@target(
+    "lease-election",
+    LeaseCandidate,
+    Worker,
+    rules=(rule(LeaseCandidate, TERM_STARTS_AT_REQUEST),),
+    roles=(LeaseStore,),
+)
 def lease_election_model(node: type[Any], size: int) -> Model:
     """At most one leader. Assumes no pauses and clock rates within 1.5x."""
     times = {"lease_ms": LEASE_MS, "deadline_ms": DEADLINE_MS, "retry_ms": 20}
