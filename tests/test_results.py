@@ -290,9 +290,9 @@ def test_an_exercise_does_not_pass_on_an_inconclusive_fuzz_run(monkeypatch):
         check_with(interrupted=True)
 
 
-def test_the_strict_verdict_keeps_its_old_name():
+def test_the_strict_verdict_can_be_inconclusive():
     reports = [maelstrom(), maelstrom(strict=[PROBLEM]), maelstrom(strict_unknown="No reads.")]
-    assert [report.strictly_valid for report in reports] == [True, False, None]
+    assert [ok_or_unknown(report.strict) for report in reports] == [True, False, None]
 
 
 def test_json_keys_name_what_they_hold():

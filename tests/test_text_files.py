@@ -13,7 +13,7 @@ from clusterlab import Put, Raft, Trace
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.reports.pages import save_pages
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import paragraphs, save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.histories.checks import check_file
 from clusterlab.live.hosted import disk_path, file_stem, journal_path
@@ -74,15 +74,6 @@ def test_encodings_and_line_endings_do_not_affect_any_reader(
         if reader != "progress" or "shell" not in how:
             file.write_bytes(save(text))
             assert read(file) == clean, how
-
-
-@pytest.mark.parametrize("save", SAVED.values(), ids=SAVED)
-def test_whitespace_only_lines_separate_paragraphs(
-    save: Callable[[str], bytes], tmp_path: Path
-) -> None:
-    file = tmp_path / "questions.txt"
-    file.write_bytes(save("\n\na \n \n\n\t\nb\n\n"))
-    assert paragraphs(file) == ["a", "b"]
 
 
 def test_files_are_written_atomically(tmp_path: Path) -> None:

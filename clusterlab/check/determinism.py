@@ -118,8 +118,7 @@ def check_determinism(
     Iterate over sorted(...) instead.
     """
     for cause in ignore:
-        if cause != "restart":  # earlier releases had this cause
-            check_name(cause, CAUSES, "cause")
+        check_name(cause, CAUSES, "cause")
     problems: dict[tuple[str, str, str], DeterminismProblem] = {}
     for problem in find_problems(_as_nodes(nodes), events, operations, steps_max):
         if problem.cause not in ignore:

@@ -38,8 +38,6 @@ _GROUPS: dict[Entrance | str, tuple[str, ...]] = {
     "Tools": ("doctor", "copy", "export"),
 }
 """The modules of all commands, under their headings on the help page."""
-# The current name comes first, followed by any old ones.
-_SPELLINGS = {"check_history": ("check-history", "judge"), "cheat_sheet": ("cheat-sheet",)}
 _MODULES = {
     name: import_module(f"{__name__}.{name}") for names in _GROUPS.values() for name in names
 }
@@ -66,19 +64,19 @@ class _RootParser(argparse.ArgumentParser):
 
     def format_help(self) -> str:
         """Return the help page."""
-        width = max(len(_spellings(name)[0]) for name in _MODULES)
+        width = max(map(len, _MODULES))
         lines = [self.format_usage().rstrip(), str(self.description)]
         for group, names in _GROUPS.items():
             if isinstance(group, Entrance):
                 lines += ["", f"{group.name} (start with `{group.command}`)"]
             else:
                 lines += ["", group]
-            lines += [f"  {_spellings(n)[0]:{width}}  {_MODULES[n].SUMMARY}" for n in names]
+            lines += [f"  {_spelling(n):{width}}  {_MODULES[n].SUMMARY}" for n in names]
         return "\n".join([*lines, "", "To see a command's options: clusterlab COMMAND --help\n"])
 
 
-def _spellings(name: str) -> tuple[str, ...]:
-    return _SPELLINGS.get(name, (name,))
+def _spelling(module: str) -> str:
+    return module.replace("_", "-")
 
 
 def parser() -> argparse.ArgumentParser:
@@ -94,8 +92,7 @@ def parser() -> argparse.ArgumentParser:
     for name, module in _MODULES.items():
         summary = module.SUMMARY
         description = f"{summary[0].upper()}{summary[1:]}."
-        spelling, *others = _spellings(name)
-        command = commands.add_parser(spelling, aliases=others, description=description)
+        command = commands.add_parser(_spelling(name), description=description)
         command.set_defaults(command=name)
         module.add_arguments(command)
     return root
@@ -138,7 +135,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _describe_unknown_command(command_line: Sequence[str]) -> str:
     """Return an error message if the command doesn't exist. argparse's would list every command."""
     typed = command_line[0] if command_line else ""
-    known = {word: f"clusterlab {word}" for name in _MODULES for word in _spellings(name)}
+    known = {word: f"clusterlab {word}" for word in map(_spelling, _MODULES)}
     if not command_line or typed.startswith("-") or typed in known:
         return ""
     # The help page's headings look like commands, so `clusterlab teach` gets a suggestion too.

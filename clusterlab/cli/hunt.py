@@ -40,8 +40,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Create, grade or reveal a practice hunt, or play the bug hunt of lab 21."""
-    defaults = dict.fromkeys(("new", "check", "reveal", "protocol", "difficulty", "seed"))
-    options = argparse.Namespace(**defaults | vars(options))  # older programs pass no options
     if options.new is not None:
         return _new(options.new, options.seed, options.protocol, options.difficulty)
     if options.protocol or options.difficulty or options.seed is not None:

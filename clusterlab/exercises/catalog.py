@@ -92,7 +92,6 @@ def questions(lab: str = "") -> dict[str, Question]:
 
 @cache
 def _questions(lab: Lab) -> dict[str, Question]:
-    # An instructor's copy of a lab may still use the old name of a question.
     return {
         name: question._replace(seen=_seen(module, name, question))
         for module in lab.modules("questions")

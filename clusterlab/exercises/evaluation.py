@@ -23,7 +23,6 @@ from clusterlab.exercises.exercise import (
     Exercise,
     ExerciseCheck,
     ProgressCallback,
-    description_of,
 )
 from clusterlab.exercises.feedback import Feedback, PackedRun, ended, failed
 from clusterlab.exercises.fields_and_names import (
@@ -254,12 +253,12 @@ def _run_unit_tests(exercise: Exercise, answer: Answer) -> Feedback | None:
             with record_impure_calls(frozenset()) as impure_calls:
                 problem = test.problem(answer)
         except NodeError as error:
-            raise NodeError(f"The test “{description_of(test)}” failed: {error}") from error
+            raise NodeError(f"The test “{test.description}” failed: {error}") from error
         if impure_calls:
             cause, call = impure_calls.popitem()
             return failed(describe_impure_call(cause, call))
         if problem:
-            which = f"Test {number} of {len(exercise.tests)} (“{description_of(test)}”)"
+            which = f"Test {number} of {len(exercise.tests)} (“{test.description}”)"
             return failed(f"{which} failed: {problem}", failure_kind="unit test")
     return None
 

@@ -50,11 +50,6 @@ class ExerciseTest(Protocol):
         """
 
 
-def description_of(test: ExerciseTest) -> str:
-    """Return a test's description. Tests that were written for earlier releases call it `says`."""
-    return str(getattr(test, "says", None) or test.description)
-
-
 class Exercise(NamedTuple):
     """An exercise in which the learner writes a class, and the checks for that class."""
 
@@ -92,11 +87,6 @@ class Exercise(NamedTuple):
         if name.startswith("on_"):
             return "None"
         return format_annotation(inspect.signature(getattr(self.base, name)).return_annotation)
-
-    @property
-    def returns_none(self) -> tuple[str, ...]:
-        """The methods that may return None. This was a field in earlier releases."""
-        return tuple(name for name in self.methods if "None" in self.return_type(name))
 
     @property
     def pure_methods(self) -> tuple[str, ...]:

@@ -29,7 +29,6 @@ from clusterlab.exercises.exercise import (
     ExerciseCheck,
     ExerciseTest,
     ProgressCallback,
-    description_of,
 )
 from clusterlab.exercises.recording import does
 from clusterlab.exercises.source.markers import private_names
@@ -438,7 +437,7 @@ def failed_test(description: str, problem: str) -> CheckResult:
 
 def after_searches(test: ExerciseTest) -> ExerciseCheck:
     """Wrap one unit test as a check, so that any failure from the searches is reported first."""
-    return GeneratedTests(description_of(test), lambda: (test,))
+    return GeneratedTests(test.description, lambda: (test,))
 
 
 Case: TypeAlias = tuple[Sequence[Event | Crash], Sequence[Assertion] | AssertionsFromReference]

@@ -456,18 +456,6 @@ class Comparison(Experiment):
         yield counted
 
 
-class Series(Comparison):
-    """A comparison in the style of earlier releases.
-
-    The `runs` method creates the parts, and the `all` attribute holds them.
-    """
-
-    def parts(self) -> Sequence[Experiment]:
-        """Create the parts by calling `runs`, and store them in `all`."""
-        self.all: list[Any] = list(type(self).runs(self))  # type: ignore[operator]  # `runs` is a method
-        return self.all
-
-
 def timed_kill(cluster: BaseCluster, node: str) -> float:
     """Kill a node, and return the time of the crash (ms). A live `kill` returns later than that."""
     cluster.kill(node)

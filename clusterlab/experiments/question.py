@@ -36,8 +36,6 @@ from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict, fin
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import content_error, load, require_one_of
-from clusterlab.core.files.text import paragraphs
-from clusterlab.core.naming.lookup import by_name
 
 Seen: TypeAlias = "Callable[[Any], int | None]"
 """A function that returns the index of the option that matches a run, or None if none does."""
@@ -201,11 +199,8 @@ def observation_of(question: Question, index: int) -> str:
 def read(path: Path) -> dict[str, Question]:
     """Load the questions in a file, keyed by name.
 
-    If the file has a mistake, this raises a ContentError that names the file and the entry. A
-    `.txt` file is read in the format of earlier releases.
+    If the file has a mistake, this raises a ContentError that names the file and the entry.
     """
-    if path.suffix == ".txt":
-        return by_name(map(_from_paragraph, paragraphs(path)), "question")
     found = {}
     for name, entry in load(path, dict[str, QuestionEntry | AliasEntry]).items():
         if "same_as" in entry:
@@ -259,17 +254,3 @@ def _experiment_question(path: Path, name: str, experiment: str) -> Question:
         problem = f"there is no experiment {experiment!r}. Use the name of an existing experiment."
         raise content_error(path, f"{name}.same_as", problem)
     return of_experiments()[experiment]
-
-
-def _from_paragraph(text: str) -> tuple[str, Question]:
-    """Parse one question in the text format of earlier releases."""
-    name, *lines = text.splitlines()
-    if not lines:
-        name, _, experiment = name.partition(" = ")
-        return name, of_experiments()[experiment]
-    more = dict(re.findall(r"^(Hint|Source): (.+)", text, re.MULTILINE))
-    title, *lines = (line for line in lines if line.partition(": ")[0] not in more)
-    if lines[0].startswith(("- ", "* ")):
-        lines.insert(0, title)
-    found = Question.of(*lines, hint=more.get("Hint", ""))
-    return name, found._replace(title=title, source=more.get("Source", ""))

@@ -87,16 +87,6 @@ class Report(Result):
         )
         return replace(self, findings=findings)
 
-    @property
-    def valid(self) -> bool | None:
-        """The old name of `ok`. It is None if the test is inconclusive."""
-        return ok_or_unknown(self)
-
-    @property
-    def strictly_valid(self) -> bool | None:
-        """The old name of `strict.ok`. It is None if the strict check is inconclusive."""
-        return ok_or_unknown(self.strict)
-
     def exit_code(self, *, strict: bool = False) -> int:
         """Return Maelstrom's exit code for one of the two verdicts."""
         if self.failure and (self.failure.exited or not self.ops):

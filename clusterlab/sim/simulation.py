@@ -534,10 +534,6 @@ class Simulation(BaseCluster):
         _, msg, cause = self._remove_message(src, dst, message)
         self._log_drop(dst, src, msg, "lost", cause)
 
-    def lose(self, src: NodeId, dst: NodeId, msg: Message) -> None:
-        """Do the same as `drop`, under the name that earlier releases had."""
-        self.drop(src, dst, msg)
-
     @journaled
     def force_deliver(self, src: NodeId, dst: NodeId, msg: Message, cause: int | None) -> None:
         """Deliver a message now, ignoring any network faults.

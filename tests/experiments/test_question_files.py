@@ -53,11 +53,6 @@ def test_two_files_cannot_use_the_same_question_name(tmp_path):
         read_all([saved(tmp_path, TEXT, "a.toml"), saved(tmp_path, TEXT, "b.toml")])
 
 
-def test_the_text_format_of_earlier_releases_still_loads(tmp_path):
-    old = saved(tmp_path, "sum\n1 + 1?\n- 1\n* 2\nCount your thumbs.\n", "questions.txt")
-    assert read(old) == read(saved(tmp_path, TEXT))
-
-
 def test_a_function_that_returns_an_unknown_option_is_reported(monkeypatch):
     monkeypatch.setattr("clusterlab.course.lab_14_paxos.questions.duel", lambda run: "typo")
     with pytest.raises(ContentError, match="the result of duel: 'typo' does not exist"):

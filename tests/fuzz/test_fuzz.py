@@ -345,7 +345,7 @@ def test_determinism_problems_are_in_the_report():
         ({"seeds": ()}, "no seeds to run"),
         ({"seeds": (1,), "workers": 0}, "at least 1 worker"),
         ({"seeds": (1,), "fault_phase_ms": -1}, "fault_phase_ms=-1 is negative"),
-        ({"seeds": (1,), "spare": -1}, "spare=-1 is negative"),
+        ({"seeds": (1,), "spare": -1}, "tolerated_failures"),
         (
             {"seeds": (1,), "properties": always("LocalClass", lambda world: None)},
             "LocalClass returned None",

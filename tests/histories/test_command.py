@@ -64,7 +64,7 @@ CASES = [
 def run_check(text: str, options: str, tmp_path: Path) -> int:
     file = tmp_path / "history.edn"
     file.write_text(text, encoding="utf-8")
-    return cli.main(["judge", str(file), *options.split()])
+    return cli.main(["check-history", str(file), *options.split()])
 
 
 def unwrapped(text: str) -> str:

@@ -192,7 +192,7 @@ def test_the_command_prints_how_it_read_the_file(tmp_path, capsys):
     )
     file = tmp_path / "history.json"
     file.write_text(json.dumps(history))
-    assert cli.main(["judge", str(file), "--model", "register", "--ignore", "payload"]) == 0
+    assert cli.main(["check-history", str(file), "--model", "register", "--ignore", "payload"]) == 0
     output = " ".join(capsys.readouterr().out.split())
     for expected in (
         "Read 2 operations: 1 succeeded, 0 failed, 1 with an unknown outcome.",

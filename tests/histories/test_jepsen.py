@@ -241,5 +241,5 @@ def test_invalid_edn_is_reported_with_its_line(text: str, why: str) -> None:
 
 
 def test_a_missing_file_gives_a_clear_error(capsys: pytest.CaptureFixture[str]) -> None:
-    assert cli.main(["judge", "nowhere.edn", "--model", "kv"]) == 2
+    assert cli.main(["check-history", "nowhere.edn", "--model", "kv"]) == 2
     assert "cannot read nowhere.edn" in capsys.readouterr().err

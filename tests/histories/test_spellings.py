@@ -233,7 +233,7 @@ def test_ambiguous_input_is_refused_with_its_cause(
     with pytest.raises(ScenarioError) as raised:
         check_file(file, model)
     assert why in str(raised.value)
-    assert cli.main(["judge", str(file), "--model", model]) == 2
+    assert cli.main(["check-history", str(file), "--model", model]) == 2
     assert "Traceback" not in capsys.readouterr().err
 
 
@@ -252,7 +252,7 @@ def test_numeric_and_string_ids_are_equal(tmp_path: Path) -> None:
 def test_a_history_with_no_checked_operations_is_not_valid(tmp_path: Path) -> None:
     file = tmp_path / "history"
     file.write_text(lines([op("write", 1, None, value=5)]))
-    assert cli.main(["judge", str(file), "--model", "register"]) == 2
+    assert cli.main(["check-history", str(file), "--model", "register"]) == 2
     file.write_text(
         lines([{k: v for k, v in row.items() if k != "client"} for row in operations(2)])
     )

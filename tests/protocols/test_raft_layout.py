@@ -2,9 +2,6 @@
 
 import inspect
 import re
-from importlib import import_module
-
-import pytest
 
 from clusterlab import Node, Raft
 from clusterlab.protocols.raft.production import CompleteRaft
@@ -35,18 +32,3 @@ def test_complete_raft_documents_the_call_order_of_every_overridden_method():
     ]
     documented = dict(re.findall(r"\| `(\w+)` \| (.+) \|", CompleteRaft.__doc__))
     assert documented == {name: call_order(name) for name in overridden}
-
-
-@pytest.mark.parametrize(
-    ("module", "name"),
-    [
-        ("state", "State"),
-        ("machine", "StateMachine"),
-        ("replication", "Replication"),
-        ("election", "Elections"),
-    ],
-)
-def test_a_former_base_class_is_a_complete_raft_and_still_counts_as_its_base(module, name):
-    layer = getattr(import_module(f"clusterlab.protocols.raft.{module}"), name)
-    assert issubclass(layer, Raft)
-    assert issubclass(Raft, layer)

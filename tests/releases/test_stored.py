@@ -24,12 +24,16 @@ from tests.own_course import forgetting_courses
 
 HERE = Path(__file__).parent
 HOMEWORK = "course/homework-2.toml"
+EXERCISES = "course/course/lab_50_highest/exercises.py"
 
 
 @pytest.fixture(params=sorted(path.parent.name for path in HERE.glob("*/grading")))
 def release(request, tmp_path, monkeypatch):
     """A copy of a release's files, which is also the working directory."""
     folder = shutil.copytree(HERE / request.param, tmp_path / "release")
+    if request.param == "61f692c7":
+        # Its course's Python uses names that are gone. Upgrade that file, as its author would.
+        shutil.copy(HERE / "003345263" / "homework" / EXERCISES, folder / EXERCISES)
     monkeypatch.chdir(folder)
     with forgetting_courses():
         yield folder
@@ -114,7 +118,9 @@ def test_a_course_builds_the_same_student_version(release, command):
     command("course", "build", "--course", "course", "--to", "again")
     # The placeholder in a module is a comment for people, so its wording may change.
     again = {name: text.replace(PACKAGE_STUB, STUB) for name, text in files("again").items()}
-    assert files("course/handout").items() <= again.items()
+    handout = files("course/handout")
+    del handout[Path(EXERCISES).relative_to("course")]  # the fixture has upgraded it
+    assert handout.items() <= again.items()
     notebook = read("again/labs/50_highest/50_highest.ipynb")
     assert "YOUR CODE HERE" in notebook
     assert "max(self.number" not in notebook

@@ -11,7 +11,7 @@ from clusterlab.core.values.former_names import FORMER_NAMES, former_names
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments import known
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.protocols.membership import Swim
+from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
@@ -45,12 +45,12 @@ def test_every_former_name_belongs_to_a_class():
     assert all(former_names(pkgutil.resolve_name(origin)) for origin in FORMER_NAMES)
 
 
-def test_a_scenario_with_old_message_names_plays():
-    def steps(timer, message):
-        scenario = f"nodes n1 n2\nfire n1 {timer}\ndeliver n1 n2 {message}\n"
-        return play_scenario(scenario, PrimaryBackup.pair(), []).trace.digest()
+def test_a_scenario_with_an_old_timer_name_plays():
+    def steps(timer):
+        scenario = f"nodes n1 n2\nfire n1 {timer}\ndeliver n1 n2\n"
+        return play_scenario(scenario, HeartbeatDetector.group(2), []).trace.digest()
 
-    assert steps("CopyDue", "Copy") == steps("ReplicateDue", "Replicate")
+    assert steps("BeatDue") == steps("HeartbeatDue")
 
 
 def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatch):

@@ -255,8 +255,7 @@ def test_every_way_of_writing_a_rule_gives_its_comparison(style, nested):
     assert results(ask(trace, **question))[0] == "15 < 18 is true"
 
 
-@pytest.mark.parametrize("name", ["why_phrases", "_meanings"])
-def test_a_class_explains_a_condition_in_its_own_words(name):
+def test_a_class_explains_a_condition_in_its_own_words():
     class Bouncer(Node):
         limit: int = 18
 
@@ -265,7 +264,7 @@ def test_a_class_explains_a_condition_in_its_own_words(name):
                 self.send(src, Verdict(False))
 
     phrases = {"m.age < self.limit": "{src} is only {m.age}, and {node} admits nobody under {1}"}
-    setattr(Bouncer, name, phrases)
+    Bouncer.why_phrases = phrases
     cluster = Cluster([Bouncer("door"), Guest("g")], engine="sim")
     cluster.run(100)
     answer = ask(cluster.trace, ask="event", seq=cluster.trace.of("deliver", node="door")[0].seq)

@@ -1,7 +1,6 @@
 """The breadth-first search loop. It runs in one process and keeps all visited states in memory."""
 
 import gc
-import re
 import sys
 from collections.abc import Callable, Iterable, Sequence
 from operator import getitem
@@ -37,10 +36,6 @@ class SearchLimits(NamedTuple):
 
 def _matches_move(expected: Move | str, move: Move) -> bool:
     """Return whether `expected`, a `Move` or its printed form, refers to this move."""
-    if isinstance(expected, str) and expected != str(move):
-        # Accept the wording of earlier releases.
-        expected = re.sub(r" dies(?=$| after \d+ of its effects$)", " crashes", expected)
-        expected = expected.replace(") (a copy)", ") (a duplicate)")
     return expected in (move, str(move), move._replace(choices=()))
 
 

@@ -42,7 +42,6 @@ NODES = 5
 """The size of each cluster that `--together` builds."""
 SKIPPED_SHOWN = 20
 """The maximum number of skipped files to print. The report lists all skipped files."""
-_QUIZ_OPTIONS = ("quiz", "quiz_points", "practice")
 
 
 def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Roster | None]:
@@ -60,8 +59,7 @@ def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Ro
     title = assignment.title if assignment and options.csv else None
     roster = None if options.roster is None else Roster(options.roster, options.column, title)
     _check_gradebook_path(roster, options.csv)
-    # Programs written for earlier releases pass no `groups`.
-    groups = Roster(path) if (path := getattr(options, "groups", None)) else None
+    groups = Roster(options.groups) if options.groups else None
     tasks: Sequence[Task]
     if assignment:
         graded = [task.name for task in assignment.tasks]
@@ -100,8 +98,6 @@ def run(options: argparse.Namespace) -> int:
     console = Console(
         stderr=options.json, highlight=False, markup=False, emoji=False, soft_wrap=True
     )
-    # Programs written for earlier releases don't pass the options of the quiz.
-    options = argparse.Namespace(**dict.fromkeys(_QUIZ_OPTIONS) | vars(options))
     quiz_marks = _read_marks(options)
     if options.practice is not None:
         return _practice(options, console)

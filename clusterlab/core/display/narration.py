@@ -60,10 +60,8 @@ class Narrator(Protocol):
 
 def declared_phrases(cls: type) -> Mapping[str, str] | None:
     """Return the `why_phrases` in a class's own body, or None if it has none."""
-    for name in ("why_phrases", "_meanings"):  # the second is the old name
-        if isinstance(phrases := vars(cls).get(name), Mapping):
-            return phrases
-    return None
+    phrases = vars(cls).get("why_phrases")
+    return phrases if isinstance(phrases, Mapping) else None
 
 
 def has_phrases(node: object) -> bool:

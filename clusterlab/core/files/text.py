@@ -201,12 +201,6 @@ def _check_size(size: int) -> None:
         raise OSError(f"it is larger than the limit of {MAX_FILE_MB} MB (uncompressed)")
 
 
-def paragraphs(path: Path) -> list[str]:
-    """Split a text file into paragraphs at blank lines."""
-    lines = "\n".join(line.rstrip() for line in read_text(path).split("\n"))
-    return re.split(r"\n{2,}", lines.strip("\n"))
-
-
 def decode_text(raw: bytes, errors: str = "strict") -> str:
     """Decode UTF-8, or UTF-16 with the byte-order mark that Windows PowerShell's `>` writes.
 

@@ -52,8 +52,6 @@ class CapComparison(Comparison):
     def measures(self) -> list[StoreMetrics]:
         return [run.measures for run in self.runs if run.measures is not None]
 
-    table = measures  # the old name, from the first release
-
     def compare(self) -> Iterable[Check]:
         by_name = {row.store: row for row in self.measures}
         if not by_name.keys() >= {"raft", "lease", "crdt"}:

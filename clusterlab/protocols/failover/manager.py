@@ -21,13 +21,9 @@ also can't distinguish a crashed leader from a partitioned leader that is still 
 
 from __future__ import annotations
 
-from inspect import signature
-from typing import Any
-
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.narrator import PromotionNarrator
-from clusterlab.protocols.failover.power_fencing import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd
 
 STARTUP_TIMEOUT_FACTOR = 10
@@ -76,12 +72,6 @@ class FailoverManager(Controller):
             regardless of health checks.
         failback: Whether to switch back to the first of `members` as soon as it has caught up.
     """
-
-    def __new__(cls, *names: NodeId, **options: Any) -> Any:
-        """Return a `DiskManager` if `members` is omitted, for backward compatibility."""
-        if cls is FailoverManager and names and "members" not in options:
-            return DiskManager(*names, **options)
-        return super().__new__(cls)
 
     timeout_ms: int | None = None
     hold_down_ms: int = 0
@@ -226,7 +216,3 @@ class FailoverManager(Controller):
             self.epoch += 1
             self.ends = {}
             self.appoint(m.to)
-
-
-# Make notebook help show the class's real arguments instead of those of `__new__`.
-vars(FailoverManager.__new__)["__signature__"] = signature(FailoverManager.__init__)

@@ -18,7 +18,6 @@ from clusterlab.views.charts.parts import (
     GAP_FILL,
     Chart,
     Gap,
-    check_positive,
     escape_text,
     figure_of,
     gaps,
@@ -82,7 +81,6 @@ def operations(trace: Trace) -> Chart:
 
 def availability(
     trace: Trace,
-    every_ms: float = 100.0,
     gap_ms: float = 150.0,
     since_ms: float = 0.0,
     until_ms: float = math.inf,
@@ -102,7 +100,6 @@ def availability(
 
     Args:
         trace: The run to plot.
-        every_ms: Has no effect. It is accepted for compatibility with older programs.
         gap_ms: A period counts as an outage if clients wait for longer than this and no operation
             succeeds.
         since_ms: The start of the time range to show, in cluster time.
@@ -113,7 +110,6 @@ def availability(
     Raises:
         ScenarioError: The trace has no client operations.
     """
-    check_positive("every_ms", every_ms)
     trace = trace_snapshot(trace)
     history = history_of(trace)
     end_ms = min(until_ms, trace.events[-1].at_ms)
