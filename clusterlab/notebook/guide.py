@@ -174,8 +174,8 @@ class Guide:
                 name.startswith("clusterlab.") for name in _modules(error.__traceback__)
             )
             return "The cell was interrupted. You can run it again." if is_from_clusterlab else None
-        if _is_failed_import(error) and (advice := _advice_for_old_copy()):
-            return f"{error}\n{advice}"
+        if _is_failed_import(error) and (update := _advice_for_old_copy()):
+            return f"{error}\n{update}"
         cells = cells_around(source)
         sources = [cell.source for cell in cells]
         near = get_close_matches(source, sources, n=1)  # the notebook may have unsaved edits

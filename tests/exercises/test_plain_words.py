@@ -46,7 +46,7 @@ def test_the_verbs_of_a_failed_comparison_are_words_and_not_names_from_the_code(
 
 def test_no_feedback_cites_a_section_of_an_unnamed_paper():
     patterns = (
-        "exercises.py",
+        "*exercises.py",
         "slots.py",
         "answers.toml",
         "hints.toml",
