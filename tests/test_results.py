@@ -254,19 +254,6 @@ def test_a_result_is_ok_or_violated_or_inconclusive(kind, ending):
         assert violation.at_ms is None or violation.at_ms >= 0
 
 
-@pytest.mark.parametrize(("kind", "ending"), ALL_CASES)
-def test_the_old_names_of_ok_keep_their_values(kind, ending):
-    result = result_of(kind, ending)
-    old_name = {
-        **dict.fromkeys(("linearizability", "isolation", "maelstrom"), "valid"),
-        **dict.fromkeys(("experiment", "feedback", "project"), "passed"),
-        "expectation": "holds",
-    }.get(kind)
-    if old_name is not None:
-        expected = ok_or_unknown(result) if old_name == "valid" else result.ok
-        assert getattr(result, old_name) is expected
-
-
 @pytest.mark.parametrize(
     "kind",
     ["explore", "fuzz", "deep search", "seed run", "counterexample", "scenario", "planted bug"],

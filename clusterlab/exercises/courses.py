@@ -60,7 +60,13 @@ class Course(NamedTuple):
             if self == BUILT_IN:
                 raise
             cause = f"{type(error).__name__} ({error}){error_location(error)}"
-            raise ScenarioError(f"Importing {self.package}.{module} raised {cause}.") from error
+            problem = f"Importing {self.package}.{module} raised {cause}."
+            if isinstance(error, ImportError) and str(error.name).startswith("clusterlab"):
+                problem += (
+                    " If the course was written for an earlier release of clusterlab, update its "
+                    "code as the manual's page Upgrading describes."
+                )
+            raise ScenarioError(problem) from error
 
     def files(self) -> list[Path]:
         """The files of the course's package, without hidden files and caches."""

@@ -2,12 +2,9 @@
 
 from typing import Any
 
-import pytest
-
 from clusterlab import Kill, Raft, Restart, Trace, explore
 from clusterlab.check.invariants import paxos, raft
 from clusterlab.check.properties import always, always_step, sometimes
-from clusterlab.check.search.breadth_first import _matches_move
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.check.search.report import Report
@@ -175,7 +172,7 @@ def test_a_prefix_uses_no_budget() -> None:
     assert [str(move) for move in continued.path] == [
         *("b fires Nudge()", "b fires Nudge()", "a fires Nudge()"),
     ]
-    assert explore(relays(), after=["a dies"], network="fifo", timers=0).states == 2
+    assert explore(relays(), after=["a crashes"], network="fifo", timers=0).states == 2
 
 
 def test_successors_of_a_pruned_state_are_skipped() -> None:
@@ -243,17 +240,3 @@ def test_a_partition_drops_crossing_messages_until_it_heals() -> None:
     assert report.trace is not None
     assert [e.data["groups"] for e in report.trace.of("partition")] == [(("a", "c"), ("b",))]
     assert [e.data["why"] for e in report.trace.of("drop")] == ["partition"]
-
-
-@pytest.mark.parametrize(
-    ("move", "old_text"),
-    [
-        (Move("kill", "a"), "a dies"),
-        (Move("start", "a", effects=1), "a starts, and a dies after 1 of its effects"),
-        (Move("deliver", "a", "b", Token(1), is_duplicate=True), "b -> a Token(hops=1) (a copy)"),
-    ],
-)
-def test_after_accepts_moves_as_earlier_releases_printed_them(move: Move, old_text: str) -> None:
-    assert _matches_move(old_text, move)
-    assert _matches_move(str(move), move)
-    assert not _matches_move(old_text, move._replace(node="c"))

@@ -28,6 +28,7 @@ def test_complete_raft_documents_the_call_order_of_every_overridden_method():
         name
         for name in vars(Raft)
         if not name.startswith("_")
+        and not isinstance(vars(Raft)[name], str)
         and inspect.getattr_static(CompleteRaft, name) is not vars(Raft)[name]
     ]
     documented = dict(re.findall(r"\| `(\w+)` \| (.+) \|", CompleteRaft.__doc__))

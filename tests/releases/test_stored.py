@@ -138,6 +138,12 @@ def test_an_assignment_deals_the_same_hunts(release, command):
     assert hunt_ids("again") == hunt_ids("grading/hunts")
 
 
+def test_a_course_with_names_that_are_gone_says_what_to_do(release, capsys):
+    shutil.copy(HERE / "61f692c7" / EXERCISES, EXERCISES)
+    assert cli.main(["course", "hunts", HOMEWORK, "--class", "grading/roster.csv", "--to", "x"])
+    assert "Upgrading" in capsys.readouterr().err
+
+
 def test_a_practice_hunt_reveals_the_same_bug(release, command):
     _, fix = read("hunt/reveal.out").split("\n", 1)
     assert " ".join(fix.split()) in command("hunt", "--reveal", "hunt/practice.py")
