@@ -14,6 +14,7 @@ from clusterlab.exercises.catalog import challenges, exercises, questions
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.raft import Raft
 from clusterlab.workspace.lab_tasks import asked_in
+from clusterlab.workspace.old_progress import exercise_name
 from tests import pages
 from tests.pages import BLOCK
 from tests.tools import TOOLS
@@ -73,7 +74,7 @@ def test_paths_modules_and_experiments_exist(page: Path) -> None:
 
     for name in _inline(page):
         if re.fullmatch(r"\d\d/[\w-]+", name):
-            assert name in {**questions(), **exercises(), **challenges()}, name
+            assert exercise_name(name) in {**questions(), **exercises(), **challenges()}, name
         elif re.fullmatch(r"[\w.-]+/[\w./*-]*", name) and not name.startswith(ELSEWHERE):
             if "NN" not in name:
                 assert list(ROOT.glob(name.rstrip("/"))), name
