@@ -32,12 +32,12 @@ ROUNDS = 20
 
 @always("RightSums", reads=("sums", "round"))
 def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
-    members = state.having("sums", "vector_size")
+    members = state.having("sums", "vector")
     for member in members:
         completed_rounds = member.round - 1  # each round adds every member's numbers once more
         sums = tuple(
             completed_rounds * sum(column)
-            for column in zip(*(m.numbers for m in members), strict=True)
+            for column in zip(*(m.vector for m in members), strict=True)
         )
         if member.sums and member.sums != sums:
             return (
@@ -49,7 +49,7 @@ def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGENCE_MS)
 def ALL_ROUNDS_FINISH(state: GlobalState) -> PredicateResult:
-    rounds = {member.id: member.round for member in state.having("sums", "vector_size")}
+    rounds = {member.id: member.round for member in state.having("sums", "vector")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
         (
