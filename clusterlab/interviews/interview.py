@@ -49,8 +49,8 @@ def incidents() -> Table:
     """List the incidents, with the alert that starts each one."""
     from clusterlab.interviews.incidents.play import list_incidents  # noqa: PLC0415 - slow to import
 
-    rows = {name: {"the alarm": page, "you": done} for name, page, done in list_incidents()}
-    return Table(rows, {"the alarm": "alert", "you": "status"})
+    rows = {name: {"alert": page, "status": done} for name, page, done in list_incidents()}
+    return Table(rows)
 
 
 def challenge(name: str) -> DesignChallenge:
