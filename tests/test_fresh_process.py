@@ -36,7 +36,7 @@ def printed(program: str, **environment: str) -> str:
         ("import clusterlab.views, clusterlab.views.page", WIDGETS),
         (
             "from clusterlab.exercises.catalog import find_exercise; find_exercise('19/alarm')",
-            ("clusterlab.experiments.catalogue",),
+            ("clusterlab.experiments.catalog",),
         ),
         (
             "import clusterlab as c; c.run_experiment('raft-figure-8', quiet=True, engine='sim')",

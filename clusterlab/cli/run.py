@@ -62,7 +62,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _run_one(options: argparse.Namespace) -> int:
     from clusterlab.experiments import printing
-    from clusterlab.experiments.catalogue import find_experiment
+    from clusterlab.experiments.catalog import find_experiment
 
     cls = find_experiment(options.name)
     for path in (options.trace, options.html):

@@ -12,7 +12,7 @@ subclass is discovered automatically.
 | Plots and measurements of a service, for notebooks | `services` |
 | Bounded models for `--engine check` | `bounded_model`, and `models` in each folder |
 | Helpers that send requests and check the history | `client_requests` |
-| Finding and running an experiment by name | `catalogue` |
+| Finding and running an experiment by name | `catalog` |
 | Shared code for experiments on real servers | `real.base` |
 
 Running an experiment imports only its module. `known` imports all of them.

@@ -3,6 +3,6 @@ from .base import Experiment as Experiment
 from .base import Outcome as Outcome
 from .base import Prediction as Prediction
 from .base import RunContext as RunContext
-from .catalogue import compare as compare
-from .catalogue import known as known
-from .catalogue import run_experiment as run_experiment
+from .catalog import compare as compare
+from .catalog import known as known
+from .catalog import run_experiment as run_experiment

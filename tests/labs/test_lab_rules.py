@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from clusterlab._authoring import glossary, interview_answers
-from clusterlab.experiments.catalogue import known
+from clusterlab.experiments.catalog import known
 from clusterlab.notebook.questions import find_question
 from clusterlab.views.feeds.subject import names_used
 from tests.labs.notebooks import NAMES, ROOT, path_of

@@ -252,7 +252,7 @@ CORE_MAY_LOAD = {
     ),
     "course.planted_bugs": ("paxos", "raft_election", "registry", "searches"),
     "experiments": (
-        *("base", "bounded_model", "catalogue", "client_requests", "question", "services"),
+        *("base", "bounded_model", "catalog", "client_requests", "question", "services"),
         *("cap", "failover", "load_balancing", "paxos", "raft", "split_brain"),
     ),
     "fuzz.builtin_models": (

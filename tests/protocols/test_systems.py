@@ -1,6 +1,6 @@
 """Tests for documented behavior of the system models that the experiments don't cover.
 
-`tests/experiments/test_catalogue.py` runs those.
+`tests/experiments/test_catalog.py` runs those.
 """
 
 import pytest
