@@ -79,7 +79,7 @@ def test_an_unknown_name_is_an_attribute_error(module):
 
 @pytest.mark.parametrize("pattern", ["solutions/*/*.ipynb", "labs/*/*.ipynb", "docs/*.md", "*.md"])
 def test_the_labs_and_the_manual_import_only_public_names(pattern):
-    paths = sorted(ROOT.glob(pattern))
+    paths = [path for path in ROOT.glob(pattern) if path.name != "extending.md"]  # for contributors
     assert paths
     found = {path.name: private_imports(text_of(path)) for path in paths}
     assert {name: imports for name, imports in found.items() if imports} == {}

@@ -287,10 +287,6 @@ class PropertyMonitor:
 
     def check_after_step(self, host: Host, *, is_start: bool = False) -> None:
         """Check the properties after a node's step or crash. May raise ViolationError."""
-        self._check_after_step(host, is_start=is_start)
-
-    def _check_after_step(self, host: Host, *, is_start: bool = False) -> None:
-        """The same without the wrapper for old keywords, which costs 4% of a run."""
         node_views = self._nodes[host.id]
         has_crashed = node_views.up and not host.alive
         self._has_stale |= has_crashed or is_start
@@ -585,7 +581,7 @@ class MonitoredSimulation(Simulation):
             if tracer is not None:
                 sys.settrace(None)
         if monitor is not None:
-            monitor._check_after_step(host, is_start=m is None)
+            monitor.check_after_step(host, is_start=m is None)
 
     def _take_messages(self) -> tuple[NodeId | None, Any, tuple[tuple[NodeId, Message], ...]]:
         """Return what the latest step received and sent, or nothing if it was already taken."""

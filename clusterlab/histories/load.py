@@ -1,4 +1,4 @@
-"""Measure a service under load, and compare the results with queueing theory.
+"""Measure a service under load.
 
 The measurements include only requests that started in the chosen time window, so you can exclude
 the warm-up.
@@ -11,21 +11,6 @@ the warm-up.
 >>> served = ServiceStats.of(History(asked), within_ms=400)
 >>> served.offered, served.answered, served.good, served.median_ms, served.p99_ms
 (100, 100, 80, 250.0, 495.0)
-
-The formulas assume Poisson arrivals and exponential service times, and `load` is the utilization.
-Each formula gives the mean response time as a multiple of the mean service time, so 1.0 means no
-queueing. The sources are Erlang 1917 and Kendall 1953 for M/M/c, and Mitzenmacher, "The Power of
-Two Choices in Randomized Load Balancing", 2001, for d choices. Mitzenmacher's result assumes a
-large number of servers.
-
->>> shared_queue_response_time(0.9), round(shared_queue_response_time(0.9, servers=50), 2)
-(10.0, 1.07)
->>> (
-...     round(power_of_choices_response_time(0.9, 1), 1),
-...     round(power_of_choices_response_time(0.9, 2), 1),
-...     round(power_of_choices_response_time(0.9, 3), 1),
-... )
-(10.0, 2.6, 2.0)
 """
 
 from __future__ import annotations
@@ -34,7 +19,6 @@ import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 
 
@@ -120,49 +104,3 @@ def _omitted(stats: ServiceStats) -> str:
 
 
 # --- queueing theory -----------------------------------------------------------------------------
-
-NEGLIGIBLE_TERM = 1e-12
-"""When summing a series, terms smaller than this are ignored."""
-
-
-def shared_queue_response_time(load: float, servers: int = 1) -> float:
-    """The mean response time of an M/M/c queue, as a multiple of the mean service time.
-
-    Raises:
-        ScenarioError: There is no server, or the load isn't strictly between 0 and 1.
-    """
-    _check_load(load)
-    if servers < 1:
-        raise ScenarioError(f"servers must be at least 1, but it is {servers}.")
-    # Compute Erlang's loss formula recursively, and derive the probability of waiting from it.
-    offered, lost = load * servers, 1.0
-    for count in range(1, servers + 1):
-        lost = offered * lost / (count + offered * lost)
-    waits = lost / (1 - load * (1 - lost))
-    return round(1 + waits / (servers * (1 - load)), 12)
-
-
-def power_of_choices_response_time(load: float, count: int) -> float:
-    """The relative response time if each request joins the shortest of `count` random queues.
-
-    The formula assumes a large number of servers.
-    """
-    _check_load(load)
-    if count < 1:
-        raise ScenarioError(f"count must be at least 1, but it is {count}.")
-    if count == 1:
-        return shared_queue_response_time(load)
-    stay, exponent, step = 0.0, 0, count
-    while (term := load**exponent) > NEGLIGIBLE_TERM:
-        stay += term
-        exponent, step = exponent + step, step * count
-    return stay
-
-
-def _check_load(load: float) -> None:
-    if not 0 < load < 1:
-        raise ScenarioError(
-            f"At a load of {load:g}, "
-            + ("the queue grows forever" if load >= 1 else "no requests arrive")
-            + ". The mean response time is defined only for loads between 0 and 1."
-        )

@@ -33,11 +33,11 @@ from clusterlab.design import (
     Users,
 )
 from clusterlab.histories import check_linearizability
-from clusterlab.histories.load import shared_queue_response_time
 from clusterlab.protocols.load_balancing import Balancer, Done, Exponential
 from clusterlab.protocols.services.app_server import AppServer
 from clusterlab.protocols.services.rate_limiting import ALGORITHMS, Quota
 from clusterlab.sim.endless import EndlessSimulation
+from tests.queueing_theory import shared_queue_response_time
 
 DB = Database()
 

@@ -16,11 +16,10 @@ from clusterlab import Network, Node
 from clusterlab.core.delays import Exponential
 from clusterlab.histories.load import (
     ServiceStats,
-    power_of_choices_response_time,
-    shared_queue_response_time,
 )
 from clusterlab.protocols.load_balancing import Server, Users, behind_balancer
 from clusterlab.sim import Simulation
+from tests.queueing_theory import power_of_choices_response_time, shared_queue_response_time
 
 SERVICE_MS = 10.0
 LOADS = (0.5, 0.7, 0.8, 0.9, 0.95)

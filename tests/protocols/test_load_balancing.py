@@ -9,7 +9,6 @@ from clusterlab import Network, explore
 from clusterlab.check.properties import always, sometimes
 from clusterlab.core.delays import Exponential, Sometimes
 from clusterlab.core.errors import ClusterlabError, OperationFailed
-from clusterlab.histories.load import power_of_choices_response_time, shared_queue_response_time
 from clusterlab.protocols.load_balancing import (
     POLICIES,
     Coordinator,
@@ -120,8 +119,6 @@ def test_a_failing_server_is_ejected_and_later_readmitted() -> None:
         (lambda: Coordinator("c", workers=()), "at least one"),
         (lambda: Exponential(0), "above 0"),
         (lambda: Sometimes(5, 10, share=2), "a number from 0 to 1"),
-        (lambda: shared_queue_response_time(1.2), "the queue grows forever"),
-        (lambda: power_of_choices_response_time(0.0, 2), "no requests arrive"),
     ],
 )
 def test_invalid_options_get_a_short_error(wrong: Any, expected: str) -> None:

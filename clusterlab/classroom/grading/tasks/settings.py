@@ -43,7 +43,9 @@ class Settings(NamedTuple):
         except Exception as error:
             reason = f"{type(error).__name__}: {error}"
             raise ScenarioError(f"{Path(self.path).name} can't be run ({reason}).") from error
-        return {"CHECKS": vars(module).get("LOOKS", {}), **vars(module)}  # its earlier name
+        if "LOOKS" in vars(module):  # ignoring these checks would raise the grades
+            raise ScenarioError(f"Rename LOOKS to CHECKS in {Path(self.path).name}.")
+        return {"CHECKS": {}, **vars(module)}
 
     def points(self) -> dict[str, float]:
         """The points for the exercises listed in POINTS. This also loads the file's EXERCISES.
