@@ -27,6 +27,12 @@ def _words_in(text: str) -> set[str]:
     return {word.removesuffix("s") for word in words}
 
 
+def _description(figure: FigureJson) -> str:
+    """Return the words for a figure. One that counts acks shows which replicas have confirmed."""
+    text = f"{figure['kind']} {figure['name']}"
+    return f"{text} replicas confirmed" if "acks for entry" in text else text
+
+
 def _checked(words: object) -> frozenset[str]:
     listed = list(words) if isinstance(words, Iterable) and not isinstance(words, str) else [words]
     for word in listed:
@@ -90,8 +96,7 @@ class Hidden:
         return [
             self._figure(figure)
             for figure in figures
-            if figure["kind"] in ("error", "arrow")
-            or not self.hides(f"{figure['kind']} {figure['name']}")
+            if figure["kind"] in ("error", "arrow") or not self.hides(_description(figure))
         ]
 
     def _figure(self, figure: FigureJson) -> FigureJson:

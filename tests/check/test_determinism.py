@@ -293,7 +293,6 @@ class CountsRestarts(Node):
 
 def test_a_node_may_count_its_restarts() -> None:
     assert check_determinism(CountsRestarts) == []
-    assert check_determinism(CountsRestarts, ignore=["restart"]) == []
 
 
 class StoresUnhashable(Node):

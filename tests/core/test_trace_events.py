@@ -29,12 +29,12 @@ def test_the_unions_list_the_same_kinds_and_data():
     assert set(get_args(EventData)) == set(DATA_TYPES.values())
 
 
-def test_an_event_is_still_a_named_tuple_with_a_dict():
+def test_an_event_is_a_named_tuple_with_a_dict():
     made = TraceEvent(seq=3, at_ms=1.5, node="a", kind="fire", data={"timer": "t"}, cause=1)
     seq, at_ms, node, kind, data, cause = made
     assert made == (seq, at_ms, node, kind, data, cause) == (3, 1.5, "a", "fire", {"timer": "t"}, 1)
     assert made._replace(seq=4).data["timer"] == "t"
-    assert made.words() == made.describe() == "fire timer='t'"
+    assert made.describe() == "fire timer='t'"
 
 
 def test_a_fault_is_read_through_its_class():

@@ -11,6 +11,7 @@ from clusterlab import explore
 from clusterlab._authoring import planted_bugs
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import linearizable
+from clusterlab.core.node_support.hooks import NodeHooks
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.course.planted_bugs.registry import all_bugs
 from clusterlab.experiments.raft.models import (
@@ -55,7 +56,7 @@ def test_a_mutant_overrides_what_it_breaks_and_copies_nothing() -> None:
     for name in BUGS.keys() - FIXED_BY_A_SUBCLASS:
         broken = BUGS[name].broken
         assert broken.__bases__ == (BUGS[name].correct,), name
-        own = {*vars(broken), *inspect.get_annotations(broken)}
+        own = {*vars(broken), *inspect.get_annotations(broken)} - {*vars(NodeHooks)}
         limit = {"H5": 2, "J2": 4, "P5c": 2, "P15": 11, "R33": 3, "R47": 2, "S1": 2}.get(name, 1)
         public = {member for member in own if not member.startswith("_")}
         assert len(public) == limit, f"{name} must override {limit} method or field, not {public}"

@@ -195,7 +195,7 @@ def test_the_solver_refuses_bounds_that_miss_an_attack():
         solve(Match(replace(GAME.levels["retry"], checked_timers={})))
 
 
-def test_playing_imports_only_the_standard_library_and_no_heavy_package():
+def test_playing_imports_no_heavy_package():
     program = """
 import sys
 before = set(sys.modules)
@@ -207,6 +207,7 @@ print(*set(sys.modules) - before)
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     )
     modules = result.stdout.split()
-    assert {name.split(".")[0] for name in modules} - sys.stdlib_module_names == {"clusterlab"}
+    packages = {name.split(".")[0] for name in modules} - sys.stdlib_module_names
+    assert packages == {"clusterlab", "lazy_loader"}
     heavy = tuple(f"clusterlab.{name}" for name in ("sim", "views", "fuzz", "check.search"))
     assert [name for name in modules if name.startswith(heavy)] == []

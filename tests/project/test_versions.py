@@ -20,7 +20,6 @@ from clusterlab.project.run import Run
 from clusterlab.project.runner import seeds_of
 from clusterlab.project.stages import STAGES, find_tests
 from clusterlab.project.versions import LATEST_VERSION, folder_version
-from tests.own_course import forgetting_courses
 
 RELEASE = Path(__file__).parents[1] / "releases" / "61f692c7"
 
@@ -74,9 +73,10 @@ def test_test_names_are_unique_across_versions():
     assert len(names) == len(set(names))
 
 
-def test_an_assignment_gets_the_latest_version_unless_it_names_another():
-    with forgetting_courses():
-        *_, task = read_assignment(RELEASE / "course" / "homework-2.toml").tasks
+def test_an_assignment_gets_the_latest_version_unless_it_names_another(tmp_path):
+    header, *_, project = (RELEASE / "course/homework-2.toml").read_text("utf-8").split("[[tasks]]")
+    (tmp_path / "homework.toml").write_text(f"{header}[[tasks]]{project}", "utf-8")
+    (task,) = read_assignment(tmp_path / "homework.toml").tasks
     assert task.version == LATEST_VERSION
     for options, number in (({}, LATEST_VERSION), ({"tests_version": 1}, 1)):
         stages = ProjectTask("store", 10, "", options).stages()

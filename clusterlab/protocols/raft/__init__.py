@@ -42,4 +42,7 @@ entries. The safe procedure is to remove the server and add an empty one with a 
 
 import lazy_loader
 
+# Importing the package makes basic Raft's messages known to `Trace.load`.
+import clusterlab.protocols.raft.server  # noqa: F401
+
 __getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
