@@ -100,7 +100,7 @@ def imported_distributions(folder: str) -> list[tuple[str, Path]]:
     found = []
     for path in (ROOT / folder).rglob("*.py"):
         if re.match(r"tests/releases/\w+/", path.relative_to(ROOT).as_posix()):
-            continue  # programs that users of earlier releases wrote
+            continue  # users' files, which the tests of stored data open
         names = {"".join(groups) for groups in IMPORT.findall(path.read_text(encoding="utf-8"))}
         found += [
             (distribution(name), path.relative_to(ROOT))

@@ -15,8 +15,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import fault_of
 from clusterlab.histories.logs import OBSERVED_KINDS, Logs, holds_write
-from clusterlab.histories.writes import Register, kind_of
-from clusterlab.histories.writes import has_written as has_written  # noqa: PLC0414 - released here
+from clusterlab.histories.writes import Register, has_written, kind_of
 
 T = TypeVar("T")
 _NO_LOG = (

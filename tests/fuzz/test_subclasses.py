@@ -322,9 +322,9 @@ def test_an_unchanged_subclass_of_a_supporting_role_passes(role):
     assert run_seed(model_of(type("Mine", (role,), {}), False, -1), seed=-1).ok
 
 
-@pytest.mark.extra
+@pytest.mark.long
 @pytest.mark.parametrize("name", TARGETS)
-def test_every_further_invariant_applies_to_its_target(name):
+def test_every_target_passes_a_seed_and_all_its_invariants_apply(name):
     assert fuzz_model(find_models(name), range(1)).violation is None  # or it raises ScenarioError
 
 

@@ -30,7 +30,7 @@ from clusterlab.experiments.question import NoResult, OtherRun, Waiting
 from clusterlab.views.damage import lost_operations
 
 WRITERS = {"office", "writer"}
-"""The client that keeps writing. It has the second name in earlier copies of the lab."""
+"""The client that keeps writing. It has the second name in the manual's example of a poll."""
 LATENCY_FACTOR = 2.0
 """A gap between writes counts as a pause if it exceeds the median gap times this factor."""
 SETTLE_MS = 500

@@ -24,7 +24,7 @@ from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.protocols.paxos import Accepted
 
 OPTIONS = {"Ada": "red", "Bob": "green", "red": "red", "green": "green"}
-"""The option for each value. Earlier copies of the lab propose the two colors."""
+"""The option for each value. The ready-made puzzles propose the two colors."""
 IN_FLIGHT_MS = 150
 """By this time, an `Accept` and the votes that it causes have arrived."""
 GO_BACK = "Go back with ‹ until only one acceptor has voted, and click p1 there."

@@ -9,35 +9,24 @@ from typing import TYPE_CHECKING
 from clusterlab.core.display.tables import Table
 from clusterlab.course.lab_35_disaster_recovery.backups import Accident
 from clusterlab.course.lab_35_disaster_recovery.drills import LOST
-from clusterlab.interviews.challenges.verdict import Verdict
 from clusterlab.views.traffic.samples import Sample
 
 if TYPE_CHECKING:
     from clusterlab.notebook.design_run import DesignRun
 
 
-def power_cut(run: "DesignRun | Verdict") -> str | None:
+def power_cut(run: "DesignRun") -> str | None:
     """Report how many orders succeed once us/a, with three of five replicas, has been down."""
-    design = run.review.design if isinstance(run, Verdict) else run.design
+    design = run.design
     zones = [design.zone_of(node) for node in design.machines_in("db")]
-    if (zones.count("us/a"), len(zones), getattr(design["db"], "replication", "")) != (
-        3,
-        5,
-        "raft",
-    ):
+    if (zones.count("us/a"), len(zones)) != (3, 5):
         return None
-    if isinstance(run, Verdict):  # from an earlier copy of the lab
-        cards = {answer.follow_up.name: answer.card for answer in run.review.answers()}
-        share = cards["zone us/a"].availability or 0
-    else:
-        down = [sample.down for sample in run.steady(3_500)]
-        if (
-            not down
-            or run.sim.network_faults
-            or any(d != {*design.machines_in("us/a")} for d in down)
-        ):
-            return None
-        share = Sample.total(run.recent(1_000)).share()
+    if getattr(design["db"], "replication", "") != "raft" or run.sim.network_faults:
+        return None
+    down = [sample.down for sample in run.steady(3_500)]
+    if not down or any(machines != {*design.machines_in("us/a")} for machines in down):
+        return None
+    share = Sample.total(run.recent(1_000)).share()
     return "all" if share > 0.7 else "some" if share else "none"
 
 

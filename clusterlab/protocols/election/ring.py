@@ -22,7 +22,6 @@ from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"
 
 
-# Older copies of lab 08 compare this class name with a string, so it can't be renamed.
 class Stand(Message):
     """Travels around the ring to nominate the server with this number as leader."""
 
