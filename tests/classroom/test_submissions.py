@@ -164,6 +164,12 @@ def test_one_student_s_labs_make_one_row(read):
     }
 
 
+def test_a_lone_student_s_copy_of_a_handout_makes_one_row(read):
+    files = {"ann/checksums.json": "{}", "ann/ds/__init__.py": "", "ann/ds/highest.py": "x = 1"}
+    class_ = read(files | {"ann/labs/50_highest/50_highest.ipynb": "A"})
+    assert received(class_) == {"ann": "A"}
+
+
 def test_the_templates_and_examples_of_a_lab_are_not_a_student_s_answers(read):
     (path,) = labs_folder().glob("12_*/*.ipynb")
     (work,) = read({"ann/x.ipynb": path.read_bytes()}).works

@@ -95,9 +95,8 @@ def test_a_handler_that_raises_is_a_violation_with_its_seed():
 
 @pytest.mark.long
 def test_a_seed_reproduces_with_its_own_schedule_and_differs_without_faults():
-    seeded = partial(
-        run_seed, partial(Raft.group, 3), seed=3, clients=store_clients, spec=KeyValue()
-    )
+    model = Model(partial(Raft.group, 3), clients=store_clients, spec=KeyValue())
+    seeded = partial(run_seed, model, seed=3)
     first, second = seeded(), seeded()
     assert first.trace.digest() == second.trace.digest()
     assert seeded(schedule=first.schedule).trace.digest() == first.trace.digest()
@@ -123,9 +122,9 @@ def test_parallel_workers_give_the_same_report_as_one_process():
 
 PARENT_THAT_EXITS = """
 import itertools, os, signal
-from clusterlab.fuzz.parallel import by_processes
+from clusterlab.fuzz.parallel import run_in_workers
 from clusterlab.fuzz.targets import TARGETS
-for _ in by_processes(TARGETS["bully"].models(), itertools.count(), 2):
+for _ in run_in_workers(TARGETS["bully"].models(), itertools.count(), 2):
     os.kill(os.getpid(), signal.SIGKILL)
 """
 

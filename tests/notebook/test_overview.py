@@ -75,7 +75,7 @@ def test_a_new_row_in_the_readme_and_a_project_appear_on_the_map(copy, monkeypat
     (labs / "project.md").write_text("# Project")
     with (labs / "README.md").open("a") as readme:
         readme.write("| [90 <New>](90_new/90_new.ipynb) | 45 | lab 16 | do things |\n")
-    for module in (my_labs, lab_list, catalog, overview):
+    for module in (my_labs, lab_list, lab_tasks, overview):
         monkeypatch.setattr(module, "labs_folder", lambda: labs)
     assert 'href="../90_new/90_new.ipynb"' in row_of("90")
     assert "&lt;New&gt;" in row_of("90")

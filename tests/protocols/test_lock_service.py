@@ -102,7 +102,7 @@ WORLD: dict[str, Any] = {
     "network": "fifo",
     "ticks": 2,
     "tick_ms": 50,
-    "bound": lambda node: getattr(node, "opened", 0) <= 3,
+    "constraint": lambda node: getattr(node, "opened", 0) <= 3,
     "timers": {"KeepAliveDue": 1, "LeaseOver": 0, "GraceOver": 0},
 }
 

@@ -23,6 +23,7 @@ from typing import NamedTuple
 from clusterlab.classroom.grading.submissions import layouts
 from clusterlab.classroom.grading.submissions.archives import GRADED, SUBMISSION_MIB, ArchiveEntry
 from clusterlab.classroom.grading.submissions.layouts import GRADESCOPE_METADATA, Student, Upload
+from clusterlab.exercises.courses import CHECKSUMS
 from clusterlab.project.code import FILE as PROJECT_FILE
 from clusterlab.workspace.my_labs import lab_names
 
@@ -78,8 +79,10 @@ class FilesByStudent:
 
     def add(self, upload: Upload, entries: list[ArchiveEntry], depth: int) -> None:
         """Assign files to the students who submitted an upload."""
+        packages = {entry.parts[:-1] for entry in entries if entry.parts[-1] == "__init__.py"}
         for entry in entries:
-            inner = _inner_name(entry.parts[depth:]) if upload.platform == BY_NAME else ""
+            may_name_student = upload.platform == BY_NAME and entry.parts[:-1] not in packages
+            inner = _inner_name(entry.parts[depth:]) if may_name_student else ""
             for student in upload.students:
                 self.files[student].append(SubmittedFile(entry, upload, depth, inner))
 
@@ -128,7 +131,8 @@ class _FileAssigner:
             depth, above = depth + 1, folder[0]
         files = [entry for entry in entries if _may_be_work(entry)]
         is_alone = len(files) == 1 and not _is_nbgrader(above)
-        is_one_student = (owner != root and is_alone) or _is_project(files, depth)
+        is_handout = any(file.parts[depth:] == (CHECKSUMS,) for file in files)
+        is_one_student = (owner != root and (is_alone or is_handout)) or _is_project(files, depth)
         if is_one_student and not layouts.recognize([file.parts[depth] for file in files], {}):
             self._add_by_name(owner, entries, depth)
             return
