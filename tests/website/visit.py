@@ -58,7 +58,7 @@ class MyAcceptor(Acceptor):
 check_exercise("14/acceptor", MyAcceptor)
 """
 WRONG, RIGHT = "True", "m.ballot >= self.promised"
-LONG_SEARCH = "from clusterlab.exercises import in_place; in_place.SEARCH_S = 60\n"
+LONG_SEARCH = "from clusterlab.exercises.running import in_place; in_place.SEARCH_S = 60\n"
 """On a busy machine, the usual search may end before it has found a counterexample."""
 ENDLESS = "all(True for _ in iter(int, 1))"
 STEP_DOWN = """from clusterlab import Raft, check_exercise, progress, run_answer

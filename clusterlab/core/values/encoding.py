@@ -144,7 +144,7 @@ class _Encoder:
     def _encode_container(self, value: Any, cls: type) -> dict[str, JSON]:
         if issubclass(cls, dict):
             factory = self._encode_factory(value.default_factory) if cls is defaultdict else {}
-            pairs: JSON = [[self.encode(k), self.encode(v)] for k, v in dict.items(value)]
+            pairs: JSON = [*map(self._encode_pair, dict.items(value))]
             data: dict[str, JSON] = {"$": "dict", "items": pairs}
             is_special = cls is defaultdict or cls is Counter
             return {"$": cls.__name__, **factory, "items": data} if is_special else data
@@ -156,6 +156,10 @@ class _Encoder:
         data = {"$": "set", "items": [*map(self.encode, sorted(items, key=sort_key))]}
         is_marked = cls is frozenset and self._origins is not None
         return data | {"frozenset": True} if is_marked else data
+
+    def _encode_pair(self, pair: tuple[Any, Any]) -> JSON:
+        """Takes a stack frame, as in decoding, so that nothing is saved that can't be loaded."""
+        return [self.encode(pair[0]), self.encode(pair[1])]
 
     def _encode_factory(self, factory: Any) -> dict[str, JSON]:
         missing = factory() if factory else None
