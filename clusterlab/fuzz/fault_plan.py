@@ -43,6 +43,15 @@ SERVERS_MAX = 100
 _SPARES_LONE_SERVER = ContextVar("spares_lone_server", default=False)
 
 
+def check_server_count(count: int) -> None:
+    """Raise ScenarioError if the fuzzer can't check this many servers."""
+    if count > SERVERS_MAX:
+        raise ScenarioError(
+            f"The fuzzer can check at most {SERVERS_MAX} servers, but this cluster has "
+            f"{count:,}. Use fewer servers, such as 3 or 5, which run many more seeds."
+        )
+
+
 @contextmanager
 def sparing_lone_servers() -> Iterator[None]:
     """In this block, a cluster's only server doesn't crash or pause, and is never partitioned.
@@ -71,11 +80,7 @@ def plan_faults(
 
     Each kind of fault has its own random number generator, whose label determines the run.
     """
-    if len(servers) > SERVERS_MAX:
-        raise ScenarioError(
-            f"The fuzzer can check at most {SERVERS_MAX} servers, but this cluster has "
-            f"{len(servers):,}. Use fewer servers, such as 3 or 5, which run many more seeds."
-        )
+    check_server_count(len(servers))
     until_ms, lost_disks = faults.fault_phase_ms, _lost_disks(faults, crashable)
     random = Random(f"storm {seed}")
     swarm = SwarmConfig.draw(random)

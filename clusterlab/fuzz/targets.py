@@ -18,6 +18,7 @@ from clusterlab.fuzz import builtin_models
 from clusterlab.fuzz.builtin_models import DECLARED, FuzzTarget, Rule, with_properties
 from clusterlab.fuzz.builtin_models.variations import variants_of
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED, ANSWERED_UNLESS_SERVING
+from clusterlab.fuzz.fault_plan import check_server_count
 from clusterlab.fuzz.supporting_roles import in_role, role_of
 
 __all__ = ["TARGETS", "FuzzTarget", "find_models", "format_targets"]
@@ -78,6 +79,7 @@ def find_models(
     Raises:
         ScenarioError: If the target can't be imported or doesn't match a built-in protocol.
     """
+    check_server_count(size or 0)  # before any nodes are created
     models = _find(target_name, like, size, variants=variants)
     if not models:
         raise ScenarioError(f"{target_name} has no variants. Remove --variants.")

@@ -191,3 +191,8 @@ def test_a_custom_protocol_can_supply_its_own_model() -> None:
     for more in ({"like": "raft"}, {"size": 3}):
         with pytest.raises(ScenarioError, match="Remove --like and --nodes"):
             find_models(f"{__name__}:CUSTOM_MODEL", **more)
+
+
+def test_a_huge_cluster_is_refused_before_its_nodes_are_created():
+    with pytest.raises(ScenarioError, match="at most 100 servers"):
+        find_models("raft", size=10**9)
