@@ -372,7 +372,7 @@ def _rules_and_budgets(
     limits |= {**timer_budgets(bounds.timers), "ticks": ticks}
     possible_partitions = _partitions(size) if bounds.partitions else ()
     crashable = frozenset(faults.crashable if isinstance(faults.crashable, Collection) else servers)
-    restarts = faults.restarts if faults.allows(Restart) else "never"
+    restarts = faults.restart_model if faults.allows(Restart) else "never"
     if faults.lost_disks == 0:
         restarts = "keep" if restarts == "either" else restarts
     rules = ModelRules(

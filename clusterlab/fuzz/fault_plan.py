@@ -102,11 +102,13 @@ def plan_faults(
         schedule += draw_lost_disks(random, victims, until_ms=until_ms)
         # A server that has lost its disk can't recognize a duplicate request, so send none.
         schedule = [(at_ms, _without_duplicates(fault)) for at_ms, fault in schedule]
-    if faults.reliable:
+    if faults.link_model == "fifo":
+        schedule = [(at_ms, _without_duplicates(fault, reorder=0.0)) for at_ms, fault in schedule]
+    if faults.link_model != "fair-loss":
         schedule = [
             (at_ms, _without_duplicates(fault, loss=0.0, block=False)) for at_ms, fault in schedule
         ]
-    if lost_disks or faults.reliable or not allows(*DELAY_FAULTS):
+    if lost_disks or not allows(*DELAY_FAULTS):
         swarm = replace(swarm, delay_interval_ms=0.0)
     if faults.crashable is not None:
         schedule = [

@@ -106,14 +106,14 @@ def allowed_faults(
     has_links = len(servers) + len(clients) > 1
     kinds = {
         RESTARTS: may_restart,
-        LOST_DISKS: may_restart and faults.restarts != "keep" and faults.lost_disks != 0,
+        LOST_DISKS: may_restart and faults.restart_model != "keep" and faults.lost_disks != 0,
         CORRUPTION: faults.corrupted_disks > 0 and allows(CorruptDisk),
         PAUSES: allows(Pause),
         JUMPS: allows(Skew) and allows_clock_jumps(faults),
         DRIFT: allows(Skew) and allows_clock_drift(faults),
         PARTITIONS: has_links and allows(Partition),
-        LOSS: has_links and not faults.reliable and allows(Link, DropMessage),
-        DUPLICATES: has_links and not faults.reliable and allows(Link, DuplicateMessage),
+        LOSS: has_links and allows(Link, DropMessage),
+        DUPLICATES: has_links and allows(Link, DuplicateMessage),
         DELAYS: has_links and allows(Link),
     }
     return frozenset(

@@ -162,6 +162,8 @@ def _restricting_assumption(faults: Faults) -> str | None:
     """Name an assumption that arbitrary timing and message loss would break."""
     assumptions = {
         "reliable": faults.reliable,
+        "links": faults.link_model != "fair-loss",
+        "delay_max_ms": faults.delay_max_ms is not None,
         "without": any(not issubclass(kind, Kill) for kind in faults.without),
         "clock_ratio": faults.clock_ratio is not None,
         "clock_error_ms": faults.clock_error_ms is not None,

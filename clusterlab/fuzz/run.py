@@ -433,7 +433,7 @@ class _Run:
         crashed = [
             node for node in sim.servers if sim.health(node) == "dead" and node not in except_for
         ]
-        if self.faults.restarts == "never":
+        if self.faults.restart_model == "never":
             except_for = [*except_for, *crashed]
         for node in crashed if self.faults.restarts == "lose" else ():
             sim.apply(Restart(node, "lose"))

@@ -31,8 +31,10 @@ class Bounds:
             nodes into any two groups, and lasts until the network heals.
         network: The network model. With "set", a message can arrive any number of times or never.
             With "multiset", it arrives once, in any order, apart from `losses` and `duplicates`.
-            With "fifo", each link also delivers its messages in order. The default is "set", unless
-            you count message faults or the model's `Faults` restrict them. Then it is "multiset".
+            With "fifo", each link also delivers its messages in order. The default follows the
+            model's links. On fair-loss links it is "set", unless you count message faults or
+            `Faults.without` restricts them, and then it is "multiset". On reliable links it is
+            "multiset", and choosing "fifo" declares FIFO links for the fuzzer too.
             Only "set" keeps a delivered message in `state.messages`.
         ticks: The maximum number of times that the clock behind `now_ms` advances. With 0, the
             clock is frozen. With None, there is no clock and reading `now_ms` is an error.
@@ -142,6 +144,8 @@ def network_model(bounds: Bounds, faults: Faults) -> NetworkName:
     """Return the network model that the bounds name, or else the most general one that fits."""
     if bounds.network is not None:
         return bounds.network
+    if faults.link_model == "fifo":
+        return "fifo"
     is_unlimited = _allows_losses(faults) and _allows_duplicates(faults)
     return "set" if is_unlimited and not _counts_message_faults(bounds) else "multiset"
 
@@ -154,13 +158,16 @@ def check_bounds_against_faults(bounds: Bounds, faults: Faults) -> None:
         "losses": bounds.losses != 0 and not loses,
         "duplicates": bounds.duplicates != 0 and not duplicates,
         "partitions": bounds.partitions > 0 and not faults.allows(Partition),
-        "network": bounds.network == "set" and not (loses and duplicates),
+        "network": (bounds.network == "set" and not (loses and duplicates))
+        or (bounds.network == "multiset" and faults.link_model == "fifo"),
     }
     for name, is_conflict in conflicts.items():
         if is_conflict:
             raise ScenarioError(
                 f"Bounds({name}={getattr(bounds, name)!r}) asks for faults that the model's "
-                f"`Faults` rule out. Remove `{name}` from the bounds, or allow those faults."
+                f"`Faults` rule out ({faults.assumptions()}). Remove `{name}` from the bounds, or "
+                f"allow those faults with `{'failures' if name == 'crashes' else 'links'}` and "
+                "`without`."
             )
     # The model checker counts crashes, but not the servers that have crashed.
     for name, count in (("crashable", faults.crashable), ("lost_disks", faults.lost_disks)):
@@ -182,4 +189,4 @@ def _allows_losses(faults: Faults) -> bool:
 
 
 def _allows_duplicates(faults: Faults) -> bool:
-    return not faults.reliable and faults.allows(Link, DuplicateMessage)
+    return faults.allows(Link, DuplicateMessage)

@@ -2,18 +2,37 @@
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
-from typing import Any, get_args
+from functools import cached_property
+from math import inf
+from typing import Any, Literal, TypeAlias, get_args
 
 from clusterlab.check.properties import call_user_code
 from clusterlab.check.search.tables import Restarts
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Fault, Kill, Link, LinkFault, Restart, Skew
+from clusterlab.core.faults import (
+    DropMessage,
+    DuplicateMessage,
+    Fault,
+    HoldMessage,
+    Isolate,
+    Kill,
+    Partition,
+    Pause,
+    ReleaseMessage,
+    Restart,
+    Skew,
+)
 from clusterlab.core.node import Node, NodeId
 
 FAULT_PHASE_MS = 3_000.0
 RECOVERING = "recovering"
-LOSSY_FAULTS = (Kill, Restart, *(kind for kind in LinkFault.__subclasses__() if kind is not Link))
-"""Faults that lose messages. `Link` is excluded, because it can be limited to delays."""
+UNRELIABLE_FAULTS = (Partition, Isolate, DropMessage, DuplicateMessage)
+"""Faults that lose or repeat messages. `Link` isn't one, because it can be limited to delays."""
+CRASH_SETTINGS = ("crashable", "restarts", "corrupted_disks", "down_max", "tolerated_failures")
+
+Links: TypeAlias = Literal["fair-loss", "reliable", "fifo"]
+Failures: TypeAlias = Literal["none", "crash-stop", "crash-recovery"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,14 +42,26 @@ class Faults:
     By default, any server can crash and restart with its disk, messages can be lost, duplicated,
     delayed and reordered, and clocks can jump and drift. Disks are never lost or corrupted.
 
-    The model checker has no notion of duration: it lets any timer fire at any moment. It therefore
-    ignores the limits on clocks and pauses, and it may find a counterexample that exceeds them.
+    `links`, `failures` and `delay_max_ms` state the system model, and are independent of each
+    other. The remaining settings refine it.
+
+    Without `delay_max_ms`, the model checker lets any timer fire at any moment. It then ignores the
+    limits on clocks and pauses, and it may find a counterexample that exceeds them.
 
     Args:
+        links: With "fair-loss", the default, messages can be lost, duplicated and reordered. With
+            "reliable", each message arrives exactly once, in any order, unless its receiver is
+            down. With "fifo", each link also keeps its messages in order. On any links, a node
+            that crashes during a broadcast may reach only some of the receivers.
+        failures: "none", "crash-stop" (a crashed node stays down) or "crash-recovery" (it may
+            restart), which is the default.
+        delay_max_ms: The longest time that a message takes, which makes the system synchronous:
+            nodes don't pause, and clocks are exact unless you set `clock_ratio` or
+            `clock_error_ms`. With None, the system is asynchronous.
         crashable: The nodes that may crash, either by name or as a number of servers, which the
             fuzzer picks once per run. By default, all servers may crash.
-        restarts: How a crashed node restarts: "keep" (with its disk), "lose" (with an empty disk),
-            "either" or "never".
+        restarts: How a crashed node restarts: "keep" (with its disk, the default), "lose" (with an
+            empty disk), "either" or "never", which is the same as `failures="crash-stop"`.
         lost_disks: With `restarts="either"`, the number of servers that may lose their disk. By
             default, all servers that may crash do.
         corrupted_disks: The number of servers whose disks the fuzzer may corrupt.
@@ -38,8 +69,8 @@ class Faults:
             Use it for protocols that keep their state in memory.
         recovering: A function that takes a running server and returns whether it is still
             recovering. By default, a server is recovering while its role is "recovering".
-        reliable: Whether every message is delivered exactly once, although possibly late. This also
-            rules out crashes.
+        reliable: Short for reliable links and no failures. Nodes still crash if another setting,
+            such as `crashable`, asks for it.
         without: Fault classes that never occur, such as `(Pause,)`.
         clock_ratio: The maximum ratio between the fastest and slowest clock rates, for protocols
             that assume bounded drift, such as leases. If it is set, clocks don't jump.
@@ -52,12 +83,15 @@ class Faults:
         ScenarioError: If a value is invalid, or has no effect in combination with the others.
 
     Example:
-        >>> Faults(reliable=True).allows(Kill), Faults(crashable=1).allows(Kill)
-        (False, True)
+        >>> Faults(links="fifo", failures="crash-stop", crashable=1).assumptions()
+        'FIFO links, crash-stop (1 server), asynchronous'
     """
 
+    links: Links | None = None
+    failures: Failures | None = None
+    delay_max_ms: float | None = None
     crashable: int | Collection[NodeId] | None = None
-    restarts: Restarts = "keep"
+    restarts: Restarts | None = None
     lost_disks: int | None = None
     corrupted_disks: int = 0
     down_max: int | None = None
@@ -77,6 +111,8 @@ class Faults:
                 f"without={self.without!r} is not a tuple of fault classes. Write it like "
                 "`without=(Pause,)`."
             )
+        self._check_system_model()
+        self._check_contradictions()
         if self.fault_phase_ms < 0:
             raise ScenarioError(f"fault_phase_ms={self.fault_phase_ms} is negative. Use 0 or more.")
         if self.clock_error_ms is not None and self.clock_error_ms < 0:
@@ -104,14 +140,14 @@ class Faults:
                 f"crashable={self.crashable!r} is a string. Use a list of names, such as "
                 f"[{self.crashable!r}]."
             )
-        if self.restarts not in get_args(Restarts):
+        if self.restarts not in (None, *get_args(Restarts)):
             raise ScenarioError(
                 f"restarts={self.restarts!r} is not valid. Use 'keep' (restart with the disk), "
                 "'lose' (restart with an empty disk), 'either' or 'never'."
             )
         if self.lost_disks is not None and self.restarts != "either":
             raise ScenarioError(
-                f"`lost_disks` has no effect with restarts={self.restarts!r}. Add "
+                f"`lost_disks` has no effect with restarts={self.restart_model!r}. Add "
                 "restarts='either', so that a server can restart with or without its disk."
             )
         if self.recovering is not None and self.down_max is None:
@@ -120,14 +156,112 @@ class Faults:
                 "servers that may be down or recovering at once."
             )
 
+    def _check_system_model(self) -> None:
+        for name, choices in (("links", get_args(Links)), ("failures", get_args(Failures))):
+            if (value := getattr(self, name)) not in (None, *choices):
+                raise ScenarioError(
+                    f"{name}={value!r} is not valid. Use one of {', '.join(map(repr, choices))}."
+                )
+        bound = self.delay_max_ms
+        if bound is not None and (type(bound) not in (int, float) or not 0 < bound < inf):
+            raise ScenarioError(
+                f"delay_max_ms={bound!r} is not valid. Use a positive number of milliseconds, or "
+                "None for an asynchronous system."
+            )
+
+    def _check_contradictions(self) -> None:
+        crashes = self.failures in ("crash-stop", "crash-recovery")
+        recovers, stops = self.failures == "crash-recovery", self.failures == "crash-stop"
+        conflicts = [
+            ("links", "reliable", self.links == "fair-loss" and self.reliable),
+            *(("failures", name, self.failures == "none") for name in self._crash_settings()),
+            (
+                "failures",
+                "crashable",
+                crashes and self.crashable is not None and not self.crashable,
+            ),
+            ("failures", "down_max", crashes and self.down_max == 0),
+            ("failures", "without", crashes and issubclass(Kill, tuple(self.without))),
+            ("failures", "without", recovers and issubclass(Restart, tuple(self.without))),
+            ("failures", "restarts", recovers and self.restarts == "never"),
+            ("failures", "restarts", stops and self.restarts not in (None, "never")),
+            ("failures", "corrupted_disks", stops and self.corrupted_disks > 0),
+        ]
+        for first, second, is_conflict in conflicts:
+            if is_conflict:
+                raise ScenarioError(
+                    f"{self._setting(first)} contradicts {self._setting(second)}. Remove or "
+                    "change one of them."
+                )
+
+    def _setting(self, name: str) -> str:
+        if name == "without":
+            return f"without=({', '.join(kind.__name__ for kind in self.without)},)"
+        return f"{name}={getattr(self, name)!r}"
+
+    def _crash_settings(self) -> list[str]:
+        """Return the names of the settings that have an effect only if nodes crash."""
+        return [name for name in CRASH_SETTINGS if getattr(self, name)]
+
+    # The fields keep what was written, so that `dataclasses.replace` can change any one of them.
+    # The searches read the next three properties, which combine the fields.
+
+    @property
+    def link_model(self) -> Links:
+        """The kind of links that the settings amount to."""
+        return self.links or ("reliable" if self.reliable else "fair-loss")
+
+    @property
+    def failure_model(self) -> Failures:
+        """The kind of failures that the settings amount to."""
+        if self.failures is not None:
+            return self.failures
+        if self.reliable and not self._crash_settings():
+            return "none"
+        return "crash-stop" if self.restarts == "never" else "crash-recovery"
+
+    @property
+    def restart_model(self) -> Restarts:
+        """How a crashed node restarts."""
+        return "never" if self.failure_model == "crash-stop" else self.restarts or "keep"
+
+    @cached_property
+    def _excluded(self) -> tuple[type[Fault], ...]:
+        is_synchronous = self.delay_max_ms is not None
+        has_clock_bounds = self.clock_ratio is not None or self.clock_error_ms is not None
+        return (
+            *self.without,
+            *(UNRELIABLE_FAULTS if self.link_model != "fair-loss" else ()),
+            *((HoldMessage, ReleaseMessage) if self.link_model == "fifo" or is_synchronous else ()),
+            *((Kill,) if self.failure_model == "none" else ()),
+            *((Restart,) if self.failure_model != "crash-recovery" else ()),
+            *((Pause,) if is_synchronous else ()),
+            *((Skew,) if is_synchronous and not has_clock_bounds else ()),
+        )
+
     def allows(self, *kinds: type[Fault]) -> bool:
         """Whether faults of all these kinds may occur."""
-        excluded = (
-            *self.without,
-            *(LOSSY_FAULTS if self.reliable else ()),
-            *((Restart,) if self.restarts == "never" else ()),
-        )
-        return not any(issubclass(kind, excluded) for kind in kinds)
+        return not any(issubclass(kind, self._excluded) for kind in kinds)
+
+    def assumptions(self) -> str:
+        """State the links, the failures and the timing in one phrase."""
+        links = "FIFO" if self.link_model == "fifo" else self.link_model
+        timing = "asynchronous"
+        if self.delay_max_ms is not None:
+            timing = f"synchronous (delays up to {self.delay_max_ms:,g} ms)"
+        return f"{links} links, {self._describe_failures()}, {timing}"
+
+    def _describe_failures(self) -> str:
+        if not allows_any_crash(self):
+            return "no crashes"
+        kind = "crash-recovery" if self.allows(Restart) else "crash-stop"
+        if isinstance(self.crashable, int):
+            limits = [pluralize(self.crashable, "server")]
+        else:
+            limits = sorted(self.crashable or ())
+        if self.down_max is not None:
+            limits.append(f"at most {self.down_max} down at once")
+        return f"{kind} ({', '.join(limits)})" if limits else kind
 
     def is_recovering(self, node: Node) -> bool:
         """Whether a running server counts against `down_max`."""

@@ -2,7 +2,7 @@
 
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
@@ -108,6 +108,8 @@ class Model:
                 f"`network` sets the fuzzer's delays, such as Network(delay_ms=(5, 120)). For the "
                 f"model checker's network model, write bounds=Bounds(network={network!r})."
             )
+        if bounds.network == "fifo" and faults.link_model == "reliable":
+            faults = replace(faults, links="fifo")
         check_bounds_against_faults(bounds, faults)
         vars(self).update(
             nodes=_nodes_or_factory("nodes", nodes),

@@ -239,7 +239,7 @@ def shrink_to_counterexample(
         spec=model.spec if property_name == LINEARIZABLE else None,
         smaller=smaller,
         # The final search lets a crashed node restart with its disk.
-        search_s=search_s if model.faults.restarts in ("keep", "either") else 0,
+        search_s=search_s if model.faults.restart_model in ("keep", "either") else 0,
         until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
