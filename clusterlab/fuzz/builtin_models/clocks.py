@@ -4,7 +4,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState, clock_of, with_clock
+from clusterlab.check.global_state import GlobalState, with_clock
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -28,15 +28,19 @@ from clusterlab.protocols.clocks.store import Written
 
 @always("ClockCondition")
 def CLOCK_CONDITION(state: GlobalState) -> PredicateResult:
-    """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
-    for view in state.having("kept", "current_timestamp", "is_superseded"):
-        replica = with_clock(view, clock_of(state, view.id) or 0)
-        for written in (version for versions in replica.kept.values() for version in versions):
-            own_version = type(written)(written.key, None, replica.current_timestamp(), replica.id)
-            if replica.is_superseded(own_version, written):
+    """Lamport 1978: a replica's next write supersedes every write that the replica has seen.
+
+    It doesn't matter whether the clock gets ahead on a receipt, or only when it stamps that write.
+    """
+    for view in state.having("kept", "tick", "current_timestamp", "is_superseded"):
+        for written in (version for versions in view.kept.values() for version in versions):
+            writer = with_clock(view, 0)  # a wall clock may jump back at any time
+            writer.tick()
+            following = type(written)(written.key, None, writer.current_timestamp(), writer.id)
+            if not writer.is_superseded(written, following):
                 return (
-                    f"{replica.id} has a write with timestamp {written.time}, but its own clock "
-                    f"is only at {own_version.time}"
+                    f"{writer.id} has seen a write with timestamp {written.time}, but its next "
+                    f"write could get timestamp {following.time}, which doesn't supersede it"
                 )
     return True
 

@@ -1,0 +1,38 @@
+"""The check of logical clocks demands their guarantee, and not one way to achieve it."""
+
+import pytest
+
+from clusterlab import fuzz_model
+from clusterlab.fuzz.builtin_models.clocks import clock_model
+from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore
+
+
+class LamportMaximum(LamportStore):
+    def receive_timestamp(self, time):
+        self.time = max(self.time, time)
+
+
+class VectorMaximum(VectorStore):
+    def receive_timestamp(self, counts):
+        self.counts = {name: max(count, counts[name]) for name, count in self.counts.items()}
+
+
+class HybridMaximum(HybridStore):
+    def tick(self):
+        super().receive_timestamp(self.time)
+
+    def receive_timestamp(self, time):
+        self.time = max(self.time, time)
+
+
+@pytest.mark.parametrize("clock", [LamportMaximum, VectorMaximum, HybridMaximum])
+def test_a_receipt_may_only_take_the_maximum(clock):
+    assert fuzz_model(clock_model(clock, 3), range(2)).ok
+
+
+@pytest.mark.parametrize("base", [LamportMaximum, VectorMaximum, HybridMaximum])
+@pytest.mark.parametrize("method", ["tick", "receive_timestamp"])
+def test_a_clock_that_skips_a_rule_fails(base, method):
+    broken = type("Broken", (base,), {method: lambda self, *_: None})
+    report = fuzz_model(clock_model(broken, 3), range(10), until_violation=True)
+    assert report.property == "ClockCondition"
