@@ -23,7 +23,8 @@ What the model includes
   in `core/node.py`).
 - Timers: any pending timer may fire at any time. This allows more behaviors than real clocks do
   (rule 5), so a safety property that holds here also holds with real clocks. A property that
-  depends on timing may fail here.
+  depends on timing may fail here, unless the model bounds the delay of messages. Timers then keep
+  to their delays (see `search/synchronous.py`).
 - Choices and time: the checker tries every option of `choose()`. Reading `now_ms` requires
   `ticks`, which adds a shared clock that advances by one tick per move.
 - Startup: all nodes start before the first move.
@@ -87,6 +88,7 @@ from clusterlab.check.search.prepared import (
 from clusterlab.check.search.reductions import build_reductions, build_step_table
 from clusterlab.check.search.report import ProgressHook, ProgressReporter, Report
 from clusterlab.check.search.symmetry import SymmetryGroups
+from clusterlab.check.search.synchronous import SynchronousSearch, SynchronousTables
 from clusterlab.check.search.tables import ModelRules, Restarts, TransitionTables
 from clusterlab.check.vacuity import (
     describe_vacuous,
@@ -250,6 +252,11 @@ def _explore(
     allow_vacuous: bool,
 ) -> Report:
     bounds = model.bounds
+    if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
+        raise ScenarioError(
+            "The model checker can't keep `delay_max_ms` together with `clock_ratio`, because its "
+            "timers don't drift. Remove `clock_ratio`, or use `fuzz_model`."
+        )
     servers, nodes, invoke = _nodes_and_operations(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
     must_apply = () if allow_vacuous or bounds.goal is not None else properties
@@ -259,7 +266,11 @@ def _explore(
     step_table, ghosts = build_step_table(
         nodes, rules, clock, bounds.constraint, properties, bounds.symmetry
     )
-    tables = TransitionTables(step_table, rules, budgets, ghosts)
+    if (delay_max_ms := model.faults.delay_max_ms) is None:
+        tables, search_class = TransitionTables(step_table, rules, budgets, ghosts), Search
+    else:
+        tables = SynchronousTables(step_table, rules, budgets, ghosts, delay_max_ms)
+        search_class = SynchronousSearch
     evaluator = PropertyEvaluator(
         tables, properties, _prune_with_down_max(model, servers), bounds.goal
     )
@@ -267,7 +278,7 @@ def _explore(
     states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
     states_max = min(states_max, GRAPH_STATES_MAX) if keep_graph else states_max
     limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
-    search = Search(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
+    search = search_class(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
     report = search.run(_client_requests(step_table, invoke), bounds.after)
     report.has_properties = bool(properties)
     if report.verdict not in ("violated", "reached"):
@@ -299,6 +310,8 @@ def explore_from(start: PreparedState, model: Model, invoke: Iterable[Invocation
     Of the model's bounds, only the budgets, the network, `prune` and the limits apply. The
     operations in `invoke` are submitted instead of the model's, which may already have run.
     """
+    if model.faults.delay_max_ms is not None:
+        raise ScenarioError("A search from a prepared state can't keep `delay_max_ms`.")
     bounds = model.bounds
     servers, nodes, _ = _nodes_and_operations(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
@@ -379,7 +392,9 @@ def _rules_and_budgets(
         network, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, possible_partitions
     )
     return rules, Budgets(
-        {kind: n for kind, n in limits.items() if n is not None}, len(possible_partitions)
+        {kind: n for kind, n in limits.items() if n is not None},
+        len(possible_partitions),
+        ruled_out=() if faults.link_model == "fair-loss" else ("losses", "duplicates"),
     )
 
 

@@ -5,7 +5,6 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
 from random import Random
-from typing import Any
 
 from clusterlab.check.model.faults import Faults
 from clusterlab.core.errors import ScenarioError
@@ -22,6 +21,7 @@ from clusterlab.core.faults import (
     Schedule,
     Skew,
 )
+from clusterlab.core.network import REORDER_DELAY_FACTOR, Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.fuzz.nemesis import (
     SwarmConfig,
@@ -102,12 +102,7 @@ def plan_faults(
         schedule += draw_lost_disks(random, victims, until_ms=until_ms)
         # A server that has lost its disk can't recognize a duplicate request, so send none.
         schedule = [(at_ms, _without_duplicates(fault)) for at_ms, fault in schedule]
-    if faults.link_model == "fifo":
-        schedule = [(at_ms, _without_duplicates(fault, reorder=0.0)) for at_ms, fault in schedule]
-    if faults.link_model != "fair-loss":
-        schedule = [
-            (at_ms, _without_duplicates(fault, loss=0.0, block=False)) for at_ms, fault in schedule
-        ]
+    schedule = [(at_ms, fitted_to_links(fault, faults)) for at_ms, fault in schedule]
     if lost_disks or not allows(*DELAY_FAULTS):
         swarm = replace(swarm, delay_interval_ms=0.0)
     if faults.crashable is not None:
@@ -120,6 +115,31 @@ def plan_faults(
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
     schedule = [(at_ms, fault) for at_ms, fault in schedule if allows(type(fault))]
     return swarm, sorted(schedule, key=lambda entry: entry[0])
+
+
+def default_network(faults: Faults) -> Network | None:
+    """Return the network of a model that names none. It uses the whole of a bound on delay."""
+    bound_ms = faults.delay_max_ms
+    return None if bound_ms is None else Network(delay_ms=(bound_ms / 100, bound_ms))
+
+
+def fitted_to_links(fault: Fault, faults: Faults) -> Fault:
+    """Weaken a `Link` fault until it respects the model's links and its bound on delay."""
+    if not isinstance(fault, Link):
+        return fault
+    link = fault
+    if faults.link_model != "fair-loss":
+        link = replace(link, duplicate=0.0, loss=0.0, block=False)
+    if faults.link_model == "fifo":
+        link = replace(link, reorder=0.0)
+    if (bound_ms := faults.delay_max_ms) is None:
+        return link
+    high_ms = bound_ms / (1 + REORDER_DELAY_FACTOR)  # leaves room for a reordered message's delay
+    if link.reorder and high_ms >= 1:
+        return replace(link, delay_ms=(high_ms / 100, high_ms))
+    # A slow link stays close to the bound, where a timeout that is too short shows.
+    delay_ms = None if link.delay_ms is None else (0.9 * bound_ms, bound_ms)
+    return replace(link, delay_ms=delay_ms, reorder=0.0 if delay_ms or link.reorder else None)
 
 
 def with_existing_fields(schedule: Schedule, servers: Sequence[Node], seed: int) -> Schedule:
@@ -170,5 +190,5 @@ def _with_bounded_clocks(
     return schedule
 
 
-def _without_duplicates(fault: Fault, **more: Any) -> Fault:
-    return replace(fault, duplicate=0.0, **more) if isinstance(fault, Link) else fault
+def _without_duplicates(fault: Fault) -> Fault:
+    return replace(fault, duplicate=0.0) if isinstance(fault, Link) else fault

@@ -29,7 +29,12 @@ from clusterlab.core.program_host import first_program_host
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
-from clusterlab.fuzz.fault_plan import plan_faults, with_existing_fields
+from clusterlab.fuzz.fault_plan import (
+    default_network,
+    fitted_to_links,
+    plan_faults,
+    with_existing_fields,
+)
 from clusterlab.fuzz.gaps import RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
 from clusterlab.fuzz.guided.run import GuidedRun
@@ -288,7 +293,8 @@ class _Run:
 
     def _create_simulation(self) -> MonitoredSimulation:
         servers, clients = self.runner.cluster(self.seed)
-        sim = MonitoredSimulation(servers, seed=self.root_seed, network=self.model.network)
+        network = self.model.network or default_network(self.faults)
+        sim = MonitoredSimulation(servers, seed=self.root_seed, network=network)
         for client in clients:
             sim.add_client(client)
         check_cluster(self.model, servers, clients)
@@ -318,7 +324,9 @@ class _Run:
         limits = AllowedFaults(
             runner.allows, runner.crashable_nodes(self.seed, sim.servers), not has_clock_bounds
         )
-        adversary = Adversary(sim, lambda fault: self._inject(sim, fault), limits)
+        adversary = Adversary(
+            sim, lambda fault: self._inject(sim, fitted_to_links(fault, faults)), limits
+        )
         self.guided = GuidedRun(adversary, self.seed, faults.fault_phase_ms)
 
     def _fault_phase(self, sim: MonitoredSimulation, until_ms: float) -> None:

@@ -32,9 +32,9 @@ class Bounds:
         network: The network model. With "set", a message can arrive any number of times or never.
             With "multiset", it arrives once, in any order, apart from `losses` and `duplicates`.
             With "fifo", each link also delivers its messages in order. The default follows the
-            model's links. On fair-loss links it is "set", unless you count message faults or
-            `Faults.without` restricts them, and then it is "multiset". On reliable links it is
-            "multiset", and choosing "fifo" declares FIFO links for the fuzzer too.
+            model's links. On fair-loss links it is "set", unless you count message faults or the
+            `Faults` restrict them or their delay, and then it is "multiset". On reliable links it
+            is "multiset", and choosing "fifo" declares FIFO links for the fuzzer too.
             Only "set" keeps a delivered message in `state.messages`.
         ticks: The maximum number of times that the clock behind `now_ms` advances. With 0, the
             clock is frozen. With None, there is no clock and reading `now_ms` is an error.
@@ -147,6 +147,7 @@ def network_model(bounds: Bounds, faults: Faults) -> NetworkName:
     if faults.link_model == "fifo":
         return "fifo"
     is_unlimited = _allows_losses(faults) and _allows_duplicates(faults)
+    is_unlimited = is_unlimited and faults.delay_max_ms is None
     return "set" if is_unlimited and not _counts_message_faults(bounds) else "multiset"
 
 
@@ -168,6 +169,18 @@ def check_bounds_against_faults(bounds: Bounds, faults: Faults) -> None:
                 f"`Faults` rule out ({faults.assumptions()}). Remove `{name}` from the bounds, or "
                 f"allow those faults with `{'failures' if name == 'crashes' else 'links'}` and "
                 "`without`."
+            )
+    untimed = {
+        "network": bounds.network == "set",
+        "ticks": bounds.ticks is not None,
+        "symmetry": bool(bounds.symmetry),
+        "partial_order": bounds.partial_order,
+    }
+    for name, is_set in untimed.items():
+        if is_set and faults.delay_max_ms is not None:
+            raise ScenarioError(
+                f"With Bounds({name}={getattr(bounds, name)!r}), the model checker can't keep "
+                f"Faults(delay_max_ms={faults.delay_max_ms!r}). Remove one of them."
             )
     # The model checker counts crashes, but not the servers that have crashed.
     for name, count in (("crashable", faults.crashable), ("lost_disks", faults.lost_disks)):

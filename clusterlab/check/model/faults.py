@@ -8,6 +8,7 @@ from typing import Any, Literal, TypeAlias, get_args
 
 from clusterlab.check.properties import call_user_code
 from clusterlab.check.search.tables import Restarts
+from clusterlab.core.delays import Distribution
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import (
@@ -23,6 +24,7 @@ from clusterlab.core.faults import (
     Restart,
     Skew,
 )
+from clusterlab.core.network import REORDER_DELAY_FACTOR, Network
 from clusterlab.core.node import Node, NodeId
 
 FAULT_PHASE_MS = 3_000.0
@@ -294,6 +296,27 @@ def check_crashable_count(faults: Faults, servers: Sequence[NodeId]) -> None:
         raise ScenarioError(
             f"crashable={faults.crashable}, but there are only {len(servers)} servers. Use a "
             "lower number."
+        )
+
+
+def check_link(faults: Faults, link: Network) -> None:
+    """Raise ScenarioError if a link's normal conditions already break these assumptions."""
+    ruled_out = () if faults.link_model == "fair-loss" else ("loss", "duplicate", "block")
+    for name in (*ruled_out, "reorder") if faults.link_model == "fifo" else ruled_out:
+        if getattr(link, name):
+            raise ScenarioError(
+                f"Network({name}={getattr(link, name)!r}) contradicts the model's "
+                f"{faults.link_model} links. Remove `{name}`, or use Faults(links='fair-loss')."
+            )
+    if faults.delay_max_ms is None:
+        return
+    longest_ms = inf if isinstance(link.delay_ms, Distribution) else link.delay_ms[1]
+    longest_ms += REORDER_DELAY_FACTOR * max(longest_ms, 1) if link.reorder else 0
+    if longest_ms > faults.delay_max_ms:
+        raise ScenarioError(
+            f"Network(delay_ms={link.delay_ms!r}, reorder={link.reorder!r}) can delay a message "
+            f"beyond Faults(delay_max_ms={faults.delay_max_ms!r}). Remove `network`, or raise the "
+            "bound."
         )
 
 

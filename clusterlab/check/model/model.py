@@ -3,12 +3,13 @@
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
+from itertools import permutations
 from typing import Any, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import named
 from clusterlab.check.model.bounds import Bounds, check_bounds_against_faults
-from clusterlab.check.model.faults import Faults, check_crashable_count
+from clusterlab.check.model.faults import Faults, check_crashable_count, check_link
 from clusterlab.check.properties import PredicateResult, Property, always, validate_properties
 from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
@@ -49,7 +50,8 @@ class Model:
             must be linearizable. With None, the history is not checked.
         faults: What can go wrong.
         bounds: How much the model checker explores.
-        network: The delays of the fuzzer's network in the absence of faults.
+        network: The delays of the fuzzer's network in the absence of faults. If the model has a
+            `delay_max_ms`, they range up to that bound by default.
         invoke_on_leader: Whether the fuzzer sends about half of the `invoke` operations in the
             fault phase to the current leader instead of the listed node.
         features: Protocol features to include in the fuzzer's pairwise coverage. Each is a pair of
@@ -152,6 +154,10 @@ def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     for name in model.faults.crashable if isinstance(model.faults.crashable, Collection) else ():
         check_name(name, names)
     check_crashable_count(model.faults, names[: len(servers)])
+    is_restricted = model.faults.link_model != "fair-loss" or model.faults.delay_max_ms is not None
+    if model.network is not None and is_restricted:
+        for src, dst in permutations(names, 2):
+            check_link(model.faults, model.network._between(src, dst))
 
 
 def resolve_properties(properties: PropertyLike | Iterable[PropertyLike]) -> tuple[Property, ...]:

@@ -3,7 +3,7 @@
 All remaining budgets are encoded together as one integer.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from difflib import get_close_matches
 from itertools import product
 from math import prod
@@ -24,7 +24,11 @@ class Budgets:
     [{'crashes': 0, 'losses': 2}, {'crashes': 1, 'losses': 2}]
     """
 
-    def __init__(self, limits: Mapping[str, int], partitions: int = 0) -> None:
+    def __init__(
+        self, limits: Mapping[str, int], partitions: int = 0, ruled_out: Collection[str] = ()
+    ) -> None:
+        self.ruled_out = ruled_out
+        """The kinds of faults that the model doesn't have, so that their limits exclude nothing."""
         self.limits = dict(limits)
         self.partitions = partitions
         """The number of possible partitions. They are numbered from 1, and 0 means no partition."""

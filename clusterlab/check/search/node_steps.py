@@ -74,6 +74,7 @@ class StepOutcome(NamedTuple):
     move: Move
     violation: Violation | None = None
     """The violation that this step causes, if any."""
+    timers_set: tuple[SetTimer, ...] = ()
 
 
 HANDLERS_SUCCEED = "every handler succeeds"
@@ -99,7 +100,7 @@ class CheckerEnv(ScriptEnv):
             raise ScenarioError(
                 f"{self.node_id} reads now_ms, but this model has no clock, because an unbounded "
                 "clock would create infinitely many states. Add a bounded clock, such as "
-                "ticks=4, tick_ms=50."
+                "ticks=4, tick_ms=50. With `delay_max_ms`, use timers instead of now_ms."
             )
         return self.given_ms
 
@@ -319,7 +320,8 @@ class StepTable:
             clock = self.clock_after_step(local)
             new = self.intern(i, LocalState(node, frozenset(timers), True, clock))
             violation = self._check_step_properties(local.node, node, is_start=trigger is None)
-            outcomes.append(StepOutcome(new, sends, notes, move, violation))
+            timers_set = tuple(effect for effect in effects if isinstance(effect, SetTimer))
+            outcomes.append(StepOutcome(new, sends, notes, move, violation, timers_set))
         return tuple(outcomes)
 
     def _compute_crash_outcomes(

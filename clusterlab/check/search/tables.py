@@ -381,7 +381,7 @@ class TransitionTables:
         limits = [
             describe_budget(kind, limit)
             for kind, limit in self.budgets.limits.items()
-            if kind in self.budgets.exhausted
+            if kind in self.budgets.exhausted and kind not in self.budgets.ruled_out
         ]
         if skipped := self.step_table.steps_outside_constraint:
             steps = pluralize(skipped, "distinct step was", "distinct steps were", commas=True)

@@ -9,6 +9,7 @@ from math import inf
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
@@ -65,8 +66,10 @@ class Shrinker:
         until_s: float = inf,
         steps_max: float = inf,
         may_crash: MayCrash | None = None,
+        *,
+        faults: Faults,
     ) -> None:
-        self.may_crash = may_crash
+        self.may_crash, self.faults = may_crash, faults
         nodes = list(nodes)
         self.until_s = self.steps_left = inf  # the first replay always runs
         self.start, steps = steps_of(trace, nodes)
@@ -97,7 +100,7 @@ class Shrinker:
             raise TimeoutError
         self.tries += 1
         sim = StepReplayer(nodes or self.nodes, self.start)
-        sim.may_crash = self.may_crash
+        sim.may_crash, sim.faults = self.may_crash, self.faults
         violation = run_monitored(sim, self.properties, lambda: deque(map(sim.try_step, steps), 0))
         self.steps_left -= len(sim.executed) + ATTEMPT_COST
         position = 0

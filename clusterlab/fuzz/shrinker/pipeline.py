@@ -243,6 +243,7 @@ def shrink_to_counterexample(
         until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
+        faults=model.faults,
         on_progress=on_progress,
     )
     return replace(
@@ -280,7 +281,7 @@ def shrink_run(
 
     Returns:
         A short counterexample for a safety property, or a shrunk fault schedule for a liveness
-            property or a `Program`. Both have `story` and `save` methods.
+            property, a bound on delay or a `Program`. Both have `story` and `save` methods.
     """
     require_model(model)
     property_name = _violated_property(run, None)
@@ -315,7 +316,9 @@ def shrink_run(
 
 
 def _is_timed(model: Model, name: str) -> bool:
-    return any(isinstance(prop, TimedInvariant) for prop in model.properties if prop.name == name)
+    return model.faults.delay_max_ms is not None or any(
+        isinstance(prop, TimedInvariant) for prop in model.properties if prop.name == name
+    )
 
 
 def _is_liveness(model: Model, name: str) -> bool:
@@ -367,6 +370,7 @@ def shrink_trace(
     until_s: float = inf,
     steps_max: float = inf,
     may_crash: MayCrash | None = None,
+    faults: Faults = Faults(),  # noqa: B008 - immutable
     on_progress: ProgressCallback = lambda _: None,
 ) -> Counterexample:
     """Shrink any recorded run to a short counterexample for the same property.
@@ -382,6 +386,7 @@ def shrink_trace(
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
         steps_max: See `shrink_to_counterexample`.
         may_crash: A limit on crashes that the counterexample must respect. See `Faults.down_max`.
+        faults: The assumptions about links, timing and crashable nodes that it must respect.
         on_progress: See `shrink_to_counterexample`.
 
     Returns:
@@ -391,7 +396,12 @@ def shrink_trace(
         ScenarioError: If replaying the run doesn't violate any property.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    shrinker = Shrinker(trace, nodes, properties, spec, on_progress, until_s, steps_max, may_crash)
+    shrinker = Shrinker(
+        trace, nodes, properties, spec, on_progress, until_s, steps_max, may_crash, faults=faults
+    )
+    if faults.delay_max_ms is not None:
+        shrinker.log("Kept all events, because removing one could break the bound on delay.")
+        return _final_counterexample(shrinker, smaller, search_s=0)
     try:
         shrinker.remove_in_bulk()
         shrinker.simplify_corruption()
@@ -461,7 +471,7 @@ def _search_for_shorter(
         restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
     )
     bounds = Bounds(
-        network="multiset",
+        network="fifo" if shrinker.faults.link_model == "fifo" else "multiset",
         duplicates=sum(move.is_duplicate for move in path),
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
         timers={name: timer_counts[name] for name in shrinker.timers},

@@ -17,9 +17,10 @@ class on that link instead.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias, TypeVar
 
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
 from clusterlab.check.search.moves import Move
@@ -231,12 +232,15 @@ class StepReplayer(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
     may_crash: MayCrash | None = None
+    faults = Faults()
+    """A step is skipped if it would reorder FIFO links, or crash a node that isn't crashable."""
 
     def __init__(self, nodes: Iterable[Node], start: StartConditions = DEFAULT_START) -> None:
         self.undelivered: dict[MessageId, tuple[NodeId, Message]] = {}
         self.undelivered_by_link: dict[tuple[NodeId, NodeId, str], dict[MessageId, None]] = (
             defaultdict(dict)
         )
+        self._missed: set[MessageId] = set()  # these may have reached a node that was down
         self.env = _ScriptEnv()
         self.executed: list[ReplayStep] = []
         self._start_conditions = start
@@ -252,8 +256,11 @@ class StepReplayer(MonitoredSimulation):
         crashes = step.move.kind == "kill" or step.move.effects is not None
         if crashes and self.may_crash is not None and not self.may_crash(self, host.id):
             return False
+        crashable = self.faults.crashable
+        if crashes and isinstance(crashable, Collection) and host.id not in crashable:
+            return False
         actual = self._resolve(step, host)
-        if actual is None:
+        if actual is None or (self.faults.link_model == "fifo" and not self._keep_order(actual)):
             return False
         self.exact_now_ms += STEP_MS
         self._source = step.number
@@ -265,6 +272,21 @@ class StepReplayer(MonitoredSimulation):
         finally:
             move = actual.move._replace(choices=tuple(self.env.choices_made))
             self.executed[-1] = actual._replace(move=move)
+        return True
+
+    def _keep_order(self, step: ReplayStep) -> bool:
+        """Return whether a step keeps the links in order, and drop the messages that it skips."""
+        move = step.move
+        if move.kind == "restart":
+            self._missed.update(sent for sent in self.undelivered if sent.dst == move.node)
+        if step.message_id is None:
+            return True
+        queue = self.undelivered_between(move.src, move.node, None)
+        skipped = queue[: queue.index(step.message_id)]
+        if not self._missed.issuperset(skipped):
+            return False
+        for message_id in skipped:
+            self.discard(message_id)
         return True
 
     def _resolve(self, step: ReplayStep, host: Host) -> ReplayStep | None:

@@ -1,0 +1,261 @@
+"""Every search keeps the links, failures and timing that a model declares."""
+
+from dataclasses import replace
+from itertools import pairwise
+
+import pytest
+
+from clusterlab import (
+    Bounds,
+    Faults,
+    Kill,
+    Message,
+    Model,
+    Network,
+    Node,
+    Restart,
+    ScenarioError,
+    Timer,
+    always,
+    explore,
+    fuzz_model,
+    volatile,
+)
+from clusterlab.fuzz.fuzzer import run_seed
+from clusterlab.fuzz.shrinker.pipeline import shrink_run
+
+BOUND_MS = 10
+SYNCHRONOUS = Faults(links="reliable", failures="none", delay_max_ms=BOUND_MS, fault_phase_ms=300)
+
+
+class Numbered(Message):
+    number: int
+
+
+class NextNumber(Timer):
+    pass
+
+
+class Streamer(Node):
+    """Sends 1, 2, 3, ... to its peers."""
+
+    peers: tuple[str, ...]
+    count: int = 100
+    sent: int = volatile(0)
+    received: tuple[int, ...] = volatile(())
+
+    def on_start(self):
+        self.set_timer(NextNumber(), 3)
+
+    def on_next_number(self, t):
+        self.sent += 1
+        self.broadcast(Numbered(self.sent), self.peers)
+        if self.sent < self.count:
+            self.set_timer(NextNumber(), 3)
+
+    def on_numbered(self, src, m):
+        self.received += (m.number,)
+
+
+def stream(faults, count=100, **options):
+    nodes = [Streamer("a", peers=("b", "c"), count=count)]
+    nodes += [Streamer(name, peers=(), count=1) for name in "bc"]
+    return Model(nodes, faults=replace(faults, fault_phase_ms=300), **options)
+
+
+IN_ORDER = always("InOrder", lambda s: all(x < y for x, y in pairwise(s["b"].received)))
+
+
+@pytest.mark.parametrize(
+    ("faults", "phrase"),
+    [
+        (Faults(), "fair-loss links, crash-recovery, asynchronous"),
+        (Faults(reliable=True), "reliable links, no crashes, asynchronous"),
+        (Faults(links="reliable"), "reliable links, crash-recovery, asynchronous"),
+        (
+            Faults(reliable=True, crashable=1, restarts="never"),
+            "reliable links, crash-stop (1 server), asynchronous",
+        ),
+        (
+            Faults(links="fifo", crashable=["n1"], delay_max_ms=20),
+            "FIFO links, crash-recovery (n1), synchronous (delays up to 20 ms)",
+        ),
+    ],
+)
+def test_faults_state_their_assumptions(faults, phrase):
+    assert faults.assumptions() == phrase
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"links": "fair-loss", "reliable": True},
+        {"failures": "none", "crashable": 1},
+        {"failures": "none", "restarts": "never"},
+        {"failures": "crash-stop", "restarts": "keep"},
+        {"failures": "crash-stop", "crashable": 0},
+        {"failures": "crash-stop", "without": (Kill,)},
+        {"failures": "crash-recovery", "restarts": "never"},
+        {"failures": "crash-recovery", "without": (Restart,)},
+    ],
+)
+def test_a_contradiction_names_both_settings(settings):
+    with pytest.raises(ScenarioError, match="{}=.* contradicts {}=".format(*settings)):
+        Faults(**settings)
+
+
+@pytest.mark.parametrize(
+    ("faults", "options", "words"),
+    [
+        (Faults(links="fifo"), {"bounds": Bounds(network="multiset")}, "multiset.*FIFO"),
+        (Faults(links="fifo"), {"network": Network(reorder=0.1)}, "reorder.*fifo"),
+        (Faults(reliable=True), {"network": Network(loss=0.1)}, "loss.*reliable"),
+        (SYNCHRONOUS, {"network": Network()}, "delay_ms.*delay_max_ms"),
+        (SYNCHRONOUS, {"bounds": Bounds(ticks=2)}, "ticks.*delay_max_ms"),
+        (replace(SYNCHRONOUS, clock_ratio=1.1), {}, "delay_max_ms.*clock_ratio"),
+    ],
+)
+def test_a_search_that_cannot_keep_an_assumption_is_refused(faults, options, words):
+    with pytest.raises(ScenarioError, match=words):
+        explore(stream(faults, count=1, **options))
+
+
+def traces(model):
+    return [run_seed(model, seed=seed).trace for seed in range(-8, 12)]
+
+
+@pytest.mark.parametrize("failures", ["none", "crash-stop", "crash-recovery"])
+def test_reliable_links_lose_only_messages_to_crashed_nodes(failures):
+    events = [
+        e for trace in traces(stream(Faults(links="reliable", failures=failures))) for e in trace
+    ]
+    kinds = {event.kind for event in events}
+    assert ("kill" in kinds) == (failures != "none")
+    assert ("restart" in kinds) == (failures == "crash-recovery")
+    assert "duplicate" not in kinds
+    assert {event.data["why"] for event in events if event.kind == "drop"} <= {"dead"}
+
+
+@pytest.mark.parametrize(
+    ("faults", "bounds", "is_ordered"),
+    [
+        (Faults(reliable=True), Bounds(), False),
+        (Faults(reliable=True), Bounds(network="fifo"), True),
+        (Faults(links="fifo", failures="crash-stop"), Bounds(), True),
+        (SYNCHRONOUS, Bounds(), False),
+        (replace(SYNCHRONOUS, links="fifo"), Bounds(), True),
+    ],
+)
+def test_only_fifo_links_keep_the_order(faults, bounds, is_ordered):
+    model = stream(faults, bounds=bounds, properties=IN_ORDER)
+    assert all(run_seed(model, seed=seed).ok for seed in range(-8, 12)) == is_ordered
+    report = explore(stream(faults, count=2, bounds=bounds, properties=IN_ORDER))
+    assert report.ok == is_ordered
+    assert "losses" not in str(report)
+
+
+@pytest.mark.parametrize("links", ["fair-loss", "reliable", "fifo"])
+def test_the_fuzzer_keeps_the_bound_on_delay(links):
+    delays = []
+    for trace in traces(stream(Faults(links=links, delay_max_ms=BOUND_MS))):
+        assert not trace.of("pause", "skew")
+        delays += [event.at_ms - trace[event.cause].at_ms for event in trace.of("deliver")]
+    assert 0.9 * BOUND_MS < max(delays) <= BOUND_MS
+
+
+@pytest.mark.parametrize(
+    "faults", [Faults(links="fifo", failures="none"), replace(SYNCHRONOUS, links="fifo")]
+)
+def test_a_shrunk_run_keeps_the_order(faults):
+    model = stream(faults, properties=always("NoThree", lambda s: 3 not in s["b"].received))
+    trace = shrink_run(model, run_seed(model, seed=0)).trace
+    assert [e.data["msg"].number for e in trace.of("deliver") if e.node == "b"] == [1, 2, 3]
+
+
+class Hop(Message):
+    left: int
+
+
+class HopsOverdue(Timer):
+    pass
+
+
+class Hopper(Node):
+    """Passes a message back and forth. The node with a timeout expects it back in time."""
+
+    peer: str
+    hops: int = 0
+    timeout_ms: float = 0
+    is_late: bool = volatile(False)
+
+    def on_start(self):
+        if self.hops:
+            self.set_timer(HopsOverdue(), self.timeout_ms)
+            self.send(self.peer, Hop(self.hops - 1))
+
+    def on_hop(self, src, m):
+        if m.left:
+            self.send(src, Hop(m.left - 1))
+        else:
+            self.cancel_timer(HopsOverdue())
+
+    def on_hops_overdue(self, t):
+        self.is_late = True
+
+
+@pytest.mark.parametrize("hops", [2, 4])
+@pytest.mark.parametrize("spare_ms", [-0.5, 0, 0.5])
+def test_a_timeout_must_cover_every_hop(hops, spare_ms):
+    first = Hopper("a", peer="b", hops=hops, timeout_ms=hops * BOUND_MS + spare_ms)
+    in_time = always("InTime", lambda s: not s["a"].is_late)
+    model = Model([first, Hopper("b", peer="a")], properties=in_time, faults=SYNCHRONOUS)
+    report = explore(model)
+    assert report.ok == (spare_ms >= 0)
+    assert explore(replace(model, bounds=Bounds(after=report.path))).verdict == report.verdict
+    assert not explore(replace(model, faults=Faults(reliable=True))).ok
+
+
+class Flooded(Message):
+    values: frozenset[str]
+
+
+class RoundOver(Timer):
+    pass
+
+
+class Flooder(Node):
+    """Consensus by flooding, which needs one round more than there are crashes."""
+
+    peers: tuple[str, ...]
+    rounds: int
+    round: int = volatile(0)
+    known: frozenset[str] = volatile(frozenset())
+    decision: str | None = volatile(None)
+
+    def on_start(self):
+        self.known = frozenset({self.id})
+        self.set_timer(RoundOver(), BOUND_MS)
+
+    def on_round_over(self, t):
+        if self.round == self.rounds:
+            self.decision = min(self.known)
+            return
+        self.round += 1
+        self.broadcast(Flooded(self.known), self.peers)
+        self.set_timer(RoundOver(), BOUND_MS)
+
+    def on_flooded(self, src, m):
+        self.known |= m.values
+
+
+@pytest.mark.parametrize("rounds", [1, 2])
+def test_flooding_needs_two_rounds_for_one_crash(rounds):
+    model = Model(
+        [Flooder(a, peers=tuple(b for b in "abc" if b != a), rounds=rounds) for a in "abc"],
+        properties=always("Agreement", lambda s: len({n.decision for n in s.nodes} - {None}) < 2),
+        faults=replace(SYNCHRONOUS, failures="crash-stop", crashable=1),
+        bounds=Bounds(crashes=1),
+    )
+    report = explore(model)
+    assert report.verdict == ("holds" if rounds == 2 else "violated")
+    assert rounds == 1 or fuzz_model(model, range(30), workers=1).ok
