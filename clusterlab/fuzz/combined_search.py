@@ -57,9 +57,10 @@ def deep_search(
     The fuzzer mixes runs with random faults and runs whose faults are triggered by protocol events,
     and it continues the runs that reach rare states. If it finds nothing, half as many runs follow
     that each aim one fault at a server that is catching up. The model checker then explores the
-    same nodes within small bounds, from the rarest states of the runs, and also from the initial
-    state unless the model's `Faults` limit its clocks or its network. Next come another half as
-    many runs with **partial broadcasts**, which reach only a minority for a while. They expose
+    same nodes from the initial state, within the model's own bounds or else small ones that fit its
+    `Faults`. It also starts from the rarest states of the runs, unless the `Faults` limit the clocks
+    or the network. Next come another half as many runs with **partial broadcasts**, which reach
+    only a minority for a while. They expose
     quorum reads that see an unfinished write. In as many runs with **stale replies**, a server
     restarts, is elected again if it was the leader, and then gets the replies to its old requests.
     They expose request numbers that start again after a crash.
@@ -103,7 +104,7 @@ def deep_search(
     restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, given)) else 0.0
     fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
     fuzzing_share -= broadcasts_share + restarts_share
-    if all(model.faults.reliable for model in given):
+    if all(model.faults.link_model != "fair-loss" for model in given):
         fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
     fuzzing_s = (seconds or 0.0) * fuzzing_share
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()

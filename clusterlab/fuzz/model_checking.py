@@ -1,8 +1,8 @@
-"""The model checking in a deep search, which chooses the bounds automatically.
+"""The model checking in a deep search, within a model's own bounds or automatic ones.
 
-The bounds are tried in order of size. The first ones leave out the clients, because elections alone
-can be searched exhaustively. Each search gets an equal share of the states that are left, so the
-total effort is fixed and the result is the same on every machine.
+The automatic bounds are tried in order of size. The first ones leave out the clients, because
+elections alone can be searched exhaustively. Each search gets an equal share of the states that are
+left, so the total effort is fixed and the result is the same on every machine.
 
 Those searches start from the initial state. Others start from the rarest states of the fuzz runs.
 """
@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import NodeView
@@ -23,7 +23,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import Report
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import LimitReached, NodeError, ScenarioError
-from clusterlab.core.faults import Kill
+from clusterlab.core.faults import Kill, Link, Skew
 from clusterlab.core.node import Node
 from clusterlab.fuzz.guided.seeds import POSITIONS
 from clusterlab.fuzz.monitor import MonitoredSimulation, ViolationError
@@ -42,6 +42,8 @@ AUTOMATIC_BOUNDS = tuple(
     for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
 )
 
+_Constraint: TypeAlias = Callable[[NodeView], bool]
+
 
 class ModelChecks(NamedTuple):
     """The results of the model checks in a deep search."""
@@ -54,19 +56,22 @@ class ModelChecks(NamedTuple):
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     """Check the safety properties of the smallest model, in about `states_max` states in total."""
     smallest = min(models, key=lambda model: len(model.servers()))
-    if assumption := _restricting_assumption(smallest.faults):
-        return ModelChecks(
-            (f"skipped, because the automatic bounds don't allow for `{assumption}`",)
-        )
     servers, clients = runner_for(smallest).cluster(0)
     model = _safety_model(smallest, servers, clients)
-    all_bounds, lines = _bounds_for(model.faults, len(clients)), []
+    has_own_bounds = smallest.bounds != Bounds()
+    wanted = [smallest.bounds] if has_own_bounds else _automatic_bounds(model.faults, len(clients))
+    all_bounds, lines = [], []
+    for bounds in (_within_assumptions(bounds, model.faults) for bounds in wanted):
+        if bounds not in all_bounds:
+            all_bounds.append(bounds)
     for position, bounds in enumerate(all_bounds):
         share = max(1, states_max // (len(all_bounds) - position))
-        title = _title(len(servers), bounds)
+        title = "the model's own bounds" if has_own_bounds else _title(len(servers), bounds)
+        if assumption := _timing_assumption(model.faults):
+            title += f" (time stands still, because of `{assumption}`)"
         try:
             report = _explore(model, bounds, share)
-            if report.verdict == "violated" and bounds.clients != len(clients):
+            if report.verdict == "violated" and bounds.clients not in (None, len(clients)):
                 _confirm(model, bounds, report)
         except ScenarioError as error:
             lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
@@ -108,7 +113,7 @@ def check_prepared_states(
     reports = []
     for number, (seed, position) in enumerate(moments):
         model = model_for_seed(models, seed)
-        if _restricting_assumption(model.faults) or isinstance(model, CustomRunModel):
+        if _restricts_network_or_clocks(model.faults) or isinstance(model, CustomRunModel):
             continue
         runner = runner_for(model)
         at_ms = max(0, position - LEAD_POSITIONS) * model.faults.fault_phase_ms / POSITIONS
@@ -158,17 +163,31 @@ def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -
     )
 
 
-def _restricting_assumption(faults: Faults) -> str | None:
-    """Name an assumption that arbitrary timing and message loss would break."""
+def _restricts_network_or_clocks(faults: Faults) -> bool:
+    """Whether a prepared state, which heals all faults at once, could break an assumption."""
+    has_exclusions = any(not issubclass(kind, Kill) for kind in faults.without)
+    has_timing = _timing_assumption(faults) is not None
+    return faults.link_model != "fair-loss" or has_exclusions or has_timing
+
+
+def _timing_assumption(faults: Faults) -> str | None:
+    """Name an assumption that a timer would break if it could fire at any moment."""
     assumptions = {
-        "reliable": faults.reliable,
-        "links": faults.link_model != "fair-loss",
+        "without": any(issubclass(kind, tuple(faults.without)) for kind in (Link, Skew)),
         "delay_max_ms": faults.delay_max_ms is not None,
-        "without": any(not issubclass(kind, Kill) for kind in faults.without),
         "clock_ratio": faults.clock_ratio is not None,
         "clock_error_ms": faults.clock_error_ms is not None,
     }
     return next((name for name, is_set in assumptions.items() if is_set), None)
+
+
+def _within_assumptions(bounds: Bounds, faults: Faults) -> Bounds:
+    """Narrow the bounds, so that every counterexample is a run that the faults allow."""
+    if _timing_assumption(faults):
+        bounds = replace(bounds, timers=0, ticks=0)
+    if not faults.allows(Link):  # only this fault reorders the messages on a link
+        bounds = replace(bounds, network="fifo")
+    return replace(bounds, ticks=bounds.ticks or 0, goal=None, seconds_max=None)
 
 
 def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> Model:
@@ -184,17 +203,16 @@ def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     )
 
 
-def _bounds_for(faults: Faults, clients: int) -> list[Bounds]:
-    """Return the distinct bounds that fit the number of clients and the faults."""
-    fitted = (
+def _automatic_bounds(faults: Faults, clients: int) -> list[Bounds]:
+    """Return the bounds that fit the number of clients and the faults."""
+    return [
         replace(
             bounds,
             clients=min(bounds.clients or 0, clients),
             crashes=bounds.crashes if allows_any_crash(faults) else 0,
         )
         for bounds in AUTOMATIC_BOUNDS
-    )
-    return list(dict.fromkeys(fitted))
+    ]
 
 
 def _title(servers: int, bounds: Bounds) -> str:
@@ -209,7 +227,8 @@ def _title(servers: int, bounds: Bounds) -> str:
 
 
 def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:
-    limit = _call_limit(max(HANDLER_CALL_LIMIT_MIN, states_max))
+    limit = _call_limit(max(HANDLER_CALL_LIMIT_MIN, states_max), bounds.constraint)
+    states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
     return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
 
@@ -224,14 +243,14 @@ def _confirm(model: Model, bounds: Bounds, report: Report) -> None:
         )
 
 
-def _call_limit(calls: int) -> Callable[[NodeView], bool]:
-    """Return a constraint that accepts every step, and ends the search after this many."""
+def _call_limit(calls: int, constraint: _Constraint | None) -> _Constraint:
+    """Extend a constraint, so that it ends the search after this many steps."""
     left = iter(range(calls))
 
-    def count(_: NodeView) -> bool:
+    def count(node: NodeView) -> bool:
         if next(left, None) is None:
             raise LimitReached(f"It needs more than {calls:,} handler calls.")
-        return True
+        return constraint is None or constraint(node)
 
     return count
 

@@ -20,10 +20,11 @@ from clusterlab import (
     durable,
     volatile,
 )
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.cli import FAILED, USAGE
-from clusterlab.core.faults import Kill, Restart, Skew
+from clusterlab.core.faults import Kill, Partition, Restart, Skew
 from clusterlab.fuzz import shrink_run
 from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
@@ -175,12 +176,33 @@ def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
     assert check_models([model], 1000).counterexample is None
 
 
-def test_a_model_with_timing_assumptions_is_not_model_checked():
-    lines, violation = check_models(
-        [Model(greeters, properties=NOT_BOTH, faults=Faults(clock_ratio=1))], 1000
-    )
+@pytest.mark.parametrize("bounds", [Bounds(), Bounds(timers=2)])
+@pytest.mark.parametrize("faults", [Faults(clock_ratio=1), Faults(without=(Link,))])
+def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds):
+    model = Model(greeters, properties=NOT_BOTH, faults=faults, bounds=bounds)
+    lines, violation = check_models([model], 1000)
     assert violation is None
-    assert "clock_ratio" in lines[0]
+    assert "time stands still" in lines[0]
+    assert "no violation in all" in lines[0]
+
+
+@pytest.mark.parametrize("faults", [Faults(reliable=True), Faults(without=(Partition,))])
+def test_a_model_with_a_better_network_is_model_checked(faults):
+    model = Model(greeters, properties=NOT_BOTH, faults=faults)
+    assert check_models([model], 1000).counterexample.property == "NotBoth"
+
+
+@pytest.mark.parametrize(
+    ("bounds", "outcome"),
+    [
+        (Bounds(timers=2), "NotBoth is violated"),
+        (Bounds(timers=1), "no violation in all"),
+        (Bounds(constraint=lambda node: not node.greeted), "no violation in all"),
+    ],
+)
+def test_a_model_is_checked_within_its_own_bounds(bounds, outcome):
+    (line,) = check_models([Model(greeters, properties=NOT_BOTH, bounds=bounds)], 1000).lines
+    assert line.startswith(f"the model's own bounds: {outcome}")
 
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):

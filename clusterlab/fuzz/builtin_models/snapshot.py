@@ -16,7 +16,7 @@ from clusterlab.protocols.snapshot import Account, TakeSnapshot
 
 @always("SnapshotIsWhole", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
 def SNAPSHOT_IS_CONSISTENT(state: GlobalState) -> PredicateResult:
-    accounts = sum("members" in dir(node) for node in state.nodes)
+    accounts = len(state.having("members"))
     for operation in history(state.ghost).ok():
         if operation.value != 100 * accounts:
             return f"a snapshot shows a total of {operation.value} instead of {100 * accounts}"
