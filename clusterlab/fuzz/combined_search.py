@@ -12,6 +12,8 @@ from clusterlab.fuzz.guided.search import (
     FEEDBACK_LAG,
     GuidedSeeds,
     broadcast_seeds,
+    crash_seeds,
+    may_crash_in_steps,
     may_outlast_restart,
     may_stall_broadcasts,
     restart_seeds,
@@ -30,8 +32,8 @@ STATES_PER_RUN = 300
 STATES_MAX = 1_000_000
 FUZZING_SHARE, SITUATIONS_SHARE = 0.6, 0.25
 """The shares of a time limit for guided runs and for runs with one precise fault."""
-BROADCASTS_SHARE, RESTARTS_SHARE = 0.1, 0.1
-"""The shares for partial broadcasts and stale replies, which are taken from the guided runs."""
+BROADCASTS_SHARE, RESTARTS_SHARE, CRASHES_SHARE = 0.1, 0.1, 0.1
+"""The shares for partial broadcasts, stale replies and crashes, taken from the guided runs."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -58,12 +60,14 @@ def deep_search(
     and it continues the runs that reach rare states. If it finds nothing, half as many runs follow
     that each aim one fault at a server that is catching up. The model checker then explores the
     same nodes from the initial state, within the model's own bounds or else small ones that fit its
-    `Faults`. It also starts from the rarest states of the runs, unless the `Faults` limit the clocks
-    or the network. Next come another half as many runs with **partial broadcasts**, which reach
-    only a minority for a while. They expose
-    quorum reads that see an unfinished write. In as many runs with **stale replies**, a server
-    restarts, is elected again if it was the leader, and then gets the replies to its old requests.
-    They expose request numbers that start again after a crash.
+    `Faults`. It also starts from the rarest states of the runs, unless the `Faults` limit the
+    clocks or the network. Next come another half as many runs with **partial broadcasts**, which
+    reach only a minority for a while. They expose quorum reads that see an unfinished write. In as
+    many runs with **stale replies**, a server restarts, is elected again if it was the leader, and
+    then gets the replies to its old requests. They expose request numbers that start again after a
+    crash. The last runs place **crashes in steps**, from `on_start` on and in the middle of
+    broadcasts, and always check liveness. They test algorithms that finish before a fault at a
+    random time would come.
 
     Checking liveness doubles a run's cost, so most runs skip it if a client operation succeeds soon
     after the faults stop. The report then says how many seeds checked it. Disk faults, if you allow
@@ -102,8 +106,9 @@ def deep_search(
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
     broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, given)) else 0.0
     restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, given)) else 0.0
+    crashes_share = CRASHES_SHARE if any(map(may_crash_in_steps, given)) else 0.0
     fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
-    fuzzing_share -= broadcasts_share + restarts_share
+    fuzzing_share -= broadcasts_share + restarts_share + crashes_share
     if all(model.faults.link_model != "fair-loss" for model in given):
         fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
     fuzzing_s = (seconds or 0.0) * fuzzing_share
@@ -159,6 +164,8 @@ def deep_search(
     if restarts_share and not is_over():
         restarts = run_more(restart_seeds, restarts_share)
         report.restart_runs = len(restarts)
+    if crashes_share and not is_over():
+        report.crash_runs = len(run_more(crash_seeds, crashes_share))
     return report
 
 

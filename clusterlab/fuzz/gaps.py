@@ -84,6 +84,8 @@ class RunCoverage(NamedTuple):
     """The names of the liveness properties that the run didn't evaluate."""
     roles: frozenset[str] = frozenset()
     """The roles that the nodes' `replica_state` reported."""
+    has_busy_crash: bool = False
+    """Whether a crash came while the cluster still had work to do."""
 
 
 # --- one run --------------------------------------------------------------------------------------
@@ -138,7 +140,22 @@ def measure_coverage(
         tuple((name, is_ok, count) for (name, is_ok), count in operations.items()),
         _tracebacks(trace) if first_program_host(trace.nodes) is not None else (),
         roles=_replica_roles(trace),
+        has_busy_crash=_has_busy_crash(trace),
     )
+
+
+def _has_busy_crash(trace: Trace) -> bool:
+    """Whether a node crashed in a step, or a message or timer was due before the next restart."""
+    kills = trace.rare_events({"kill"}, 0)
+    is_after_crash = False
+    for _, kind, _, _, content in trace.outline(kills[0].seq) if kills else ():
+        if kind == "kill" and content.get("effects") is not None:
+            return True
+        if kind in ("kill", "start"):
+            is_after_crash = kind == "kill"
+        elif is_after_crash and kind in ("deliver", "fire", "drop"):
+            return True
+    return False
 
 
 def _replica_roles(trace: Trace) -> frozenset[str]:
@@ -208,6 +225,7 @@ def describe_gaps(runs_by_model: Sequence[Sequence[RunCoverage]]) -> Iterator[st
     yield from _describe_untested(runs)
     missing, failures = _missing_faults(runs), _describe_failures(runs)
     yield from _describe_faults(missing, runs)
+    yield from _describe_idle_crashes(runs)
     yield from failures
     for number, own in enumerate(runs_by_model, 1):
         if len(runs) > len(own) >= SEEDS_PER_MODEL_MIN:
@@ -232,6 +250,15 @@ def _describe_untested(runs: Sequence[RunCoverage]) -> Iterator[str]:
         yield (
             "OneLeaderPerEpoch, because `replica_state` never returned the role 'leader', only "
             f"{_first_names([repr(role) for role in roles])}"
+        )
+
+
+def _describe_idle_crashes(runs: Sequence[RunCoverage]) -> Iterator[str]:
+    count = sum(any(kind.name == CRASHES for kind in run.injected) for run in runs)
+    if count and not any(run.has_busy_crash for run in runs):
+        yield (
+            f"crashes of a busy cluster, because the cluster was idle at every crash "
+            f"({pluralize(count, 'run')} had one). The deep search places crashes in steps"
         )
 
 

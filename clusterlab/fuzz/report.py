@@ -129,6 +129,8 @@ class FuzzReport(Result):
     """:meta private:"""
     restart_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
+    crash_runs: int = field(default=0, repr=False, kw_only=True)
+    """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
     _liveness_seeds: int | None = field(default=None, repr=False, kw_only=True)
@@ -293,6 +295,11 @@ class FuzzReport(Result):
         if self.restart_runs:
             runs = pluralize(self.restart_runs, "more run")
             lines.append(f"Stale replies: {runs} with a restarted server found no violation.")
+        if self.crash_runs:
+            runs = pluralize(self.crash_runs, "more run")
+            lines.append(
+                f"Crashes in steps: {runs} with aimed crashes found no violation."
+            )
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
@@ -434,7 +441,8 @@ def without_statistics(report: FuzzReport) -> str:
 
 
 def _run_count(report: FuzzReport) -> int:
-    return report.seeds + report.situation_runs + report.broadcast_runs + report.restart_runs
+    further = report.situation_runs, report.broadcast_runs, report.restart_runs, report.crash_runs
+    return report.seeds + sum(further)
 
 
 def in_brief(report: FuzzReport) -> str:

@@ -3,6 +3,7 @@
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from math import inf
@@ -16,6 +17,7 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import (
+    DropMessage,
     Fault,
     Kill,
     Link,
@@ -38,7 +40,8 @@ from clusterlab.fuzz.fault_plan import (
 from clusterlab.fuzz.gaps import RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
 from clusterlab.fuzz.guided.run import GuidedRun
-from clusterlab.fuzz.guided.seeds import root_of
+from clusterlab.fuzz.guided.seeds import is_crash_seed, root_of
+from clusterlab.fuzz.guided.step_crashes import plan_step_crashes
 from clusterlab.fuzz.line_coverage import SourceLine
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.fuzz.nemesis import (
@@ -57,6 +60,8 @@ LIVENESS_SHARE = 0.15
 
 The other runs wait only if no client operation succeeds soon after the faults stop.
 """
+REHEARSED_SHARE = 0.8
+"""The part of the fault phase in which a crash seed places its crashes."""
 RECENT_REPLY_MS = 2_000.0
 REQUEST_INTERVAL_MS = 400.0
 """The time between two requests for an `OnRequest` property."""
@@ -298,7 +303,14 @@ class _Run:
         for client in clients:
             sim.add_client(client)
         check_cluster(self.model, servers, clients)
-        if self.schedule is None and self.seed < 0:
+        if self.schedule is None and is_crash_seed(self.seed):
+            self.schedule = plan_step_crashes(
+                self._rehearse,
+                Random(f"step crashes {self.root_seed}"),
+                self.runner.crashable_nodes(self.seed, sim.servers),
+                restart_by_ms=self.faults.fault_phase_ms if self.runner.allows(Restart) else None,
+            )
+        elif self.schedule is None and self.seed < 0:
             self._start_guided_run(sim)
         elif self.schedule is None:
             swarm, self.schedule = self.runner.fault_schedule(self.seed, sim.servers, sim.clients)
@@ -313,6 +325,15 @@ class _Run:
                 self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), sim, crashable)
         self.monitor = sim.monitor = PropertyMonitor(sim, self.model.properties)
         return sim
+
+    def _rehearse(self, schedule: Schedule) -> Trace:
+        """Return the trace of this seed's fault phase with a schedule, checking no properties."""
+        run = _Run(self.runner, self.seed, schedule)
+        sim = run._create_simulation()
+        sim.monitor = None
+        with suppress(NodeError):  # the run itself reports it
+            run._fault_phase(sim, self.faults.fault_phase_ms * REHEARSED_SHARE)
+        return sim.trace
 
     def _start_guided_run(self, sim: MonitoredSimulation) -> None:
         runner, faults = self.runner, self.faults
@@ -383,6 +404,11 @@ class _Run:
         """Apply a fault unless it would exceed `down_max`. Return whether it took effect."""
         if isinstance(fault, Kill) and not self.runner.may_crash(sim.servers, sim, fault.node):
             return False
+        if isinstance(fault, DropMessage) and is_crash_seed(self.seed):
+            # It stands for a crash before the message was sent, so it needs that crash.
+            sender = sim.trace[fault.message].node
+            if sender is None or not sim.is_down(sender):
+                return False
         if isinstance(fault, Restart) and self.faults.restarts == "lose":
             fault = replace(fault, disk="lose")
         self.injected.append((sim.now_ms, fault))
@@ -397,6 +423,7 @@ class _Run:
             crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
         )
         checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
+        checks_liveness = checks_liveness or is_crash_seed(self.seed)
         if self.guided is not None and self.guided.situations is not None:
             away = [name for name in self.guided.situations.away if name in crashable]
             left_down, checks_liveness = away[: self.faults.tolerated_failures], True

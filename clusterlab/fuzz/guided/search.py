@@ -23,10 +23,12 @@ from clusterlab.fuzz.guided.seeds import (
     branched,
     branches_of,
     broadcast_seed,
+    crash_seed,
     restart_seed,
     situation_seed,
 )
-from clusterlab.fuzz.run import SeedResult, runner_for
+from clusterlab.fuzz.programs import runs_programs
+from clusterlab.fuzz.run import CustomRunModel, SeedResult, runner_for
 
 FEEDBACK_LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
@@ -138,6 +140,21 @@ def restart_seeds(
     first_root = Random(f"restarts {first_seed}").randrange(BRANCH_BASE)
     seeds = map(restart_seed, count(first_root))
     return _suitable_seeds(seeds, models, may_outlast_restart, _run_numbers(runs, seconds))
+
+
+def may_crash_in_steps(model: Model) -> bool:
+    """Whether a model allows crashes, and its runs are cheap and plain enough to rehearse."""
+    is_plain = not (isinstance(model, CustomRunModel) or runs_programs(model))
+    return is_plain and allows_any_crash(model.faults) and model.faults.fault_phase_ms > 0
+
+
+def crash_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield the seeds of runs with crashes in steps. The limits are those of `GuidedSeeds`."""
+    first_root = Random(f"crashes {first_seed}").randrange(BRANCH_BASE)
+    seeds = map(crash_seed, count(first_root))
+    return _suitable_seeds(seeds, models, may_crash_in_steps, _run_numbers(runs, seconds))
 
 
 def _suitable_seeds(

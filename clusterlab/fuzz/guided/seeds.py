@@ -7,8 +7,9 @@ digits for its position in the fault phase, in thousandths, and three for its va
 
 No branch starts at the last two positions. The last one marks a **situation seed** instead, whose
 run follows `situations.py`, and whose variant selects the fault. The other marks a **broadcast
-seed** (variant 0), whose run follows `partial_broadcasts.py`, or a **restart seed** (variant 1),
-whose run follows `stale_replies.py`.
+seed** (variant 0), whose run follows `partial_broadcasts.py`, a **restart seed** (variant 1), whose
+run follows `stale_replies.py`, or a **crash seed** (variant 2), whose run follows
+`step_crashes.py`.
 
 >>> seed = branched(-17, Branch(position=400, variant=2))
 >>> seed, root_of(seed), branches_of(seed)
@@ -73,6 +74,16 @@ def restart_seed(root: int) -> int:
 def is_restart_seed(seed: int) -> bool:
     """Whether `restart_seed` can return this seed."""
     return branches_of(seed) == [Branch(POSITIONS - 2, 1)]
+
+
+def crash_seed(root: int) -> int:
+    """Return the seed of a run in which servers crash partway through chosen steps."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 2))
+
+
+def is_crash_seed(seed: int) -> bool:
+    """Whether `crash_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 2)]
 
 
 def branched(seed: int, branch: Branch) -> int:

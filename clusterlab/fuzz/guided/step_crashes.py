@@ -1,0 +1,110 @@
+"""Crashes servers in the steps in which they work, from the first step on.
+
+Crashes at random times miss an algorithm that runs once and is done in a few milliseconds. So this
+plan rehearses the run, picks one of its steps, and crashes the server partway through that step,
+most often in the middle of a broadcast. It then rehearses again to place the next crash, since some
+algorithms fail only after a chain of them. There are no other faults.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, field
+from random import Random
+
+from clusterlab.core.faults import DropMessage, Kill, Restart, Schedule
+from clusterlab.core.node import NodeId
+from clusterlab.core.trace import Trace
+from clusterlab.sim.recording import STEPS
+
+CRASH_COUNTS = (1, 1, 2, 3)
+SEND_WEIGHTS = (1, 2, 6)
+"""How often a kind of step is picked if it sends no message, one message, or several."""
+DOWNTIMES_MS = (1, 20, 400)
+"""The choices for how long a server stays down at most, if it restarts in the fault phase."""
+EFFECTS = ("save", "send", "set_timer", "cancel_timer", "note", "invoke", "return")
+
+
+@dataclass
+class _Step:
+    """A step of a rehearsal."""
+
+    node: NodeId
+    kind: str
+    """The class name of the message or timer, or "start"."""
+    before_ms: float
+    """A time between the node's previous step and this one."""
+    at_ms: float
+    effects: int = 0
+    sends: dict[int, int] = field(default_factory=dict)
+    """For each message's sequence number, how many effects come before it."""
+
+
+def plan_step_crashes(
+    rehearse: Callable[[Schedule], Trace],
+    random: Random,
+    crashable: Collection[NodeId],
+    *,
+    restart_by_ms: float | None,
+) -> Schedule:
+    """Return the schedule of a run with a crash seed. `rehearse` runs its fault phase.
+
+    A server may restart until `restart_by_ms`, or not at all if that is None.
+    """
+    schedule: Schedule = []
+    spared, earliest_ms = set(crashable), 0.0
+    for _ in range(min(random.choice(CRASH_COUNTS), len(spared))):
+        steps = _steps(rehearse(schedule))
+        candidates = [s for s in steps if s.node in spared and s.before_ms >= earliest_ms]
+        if not candidates:
+            break
+        step = _pick(candidates, random)
+        schedule = [*schedule, *_crash_in(step, random)]
+        if restart_by_ms is not None and random.random() < 0.5:
+            downtime_ms = random.uniform(0.1, 1) * random.choice(DOWNTIMES_MS)
+            schedule.append((min(step.at_ms + downtime_ms, restart_by_ms), Restart(step.node)))
+        spared.remove(step.node)
+        earliest_ms = step.before_ms
+    return schedule
+
+
+def _steps(trace: Trace) -> list[_Step]:
+    """Return the steps in which a schedule can crash a node. It can't split an instant."""
+    steps: dict[int, _Step] = {}
+    previous_ms: dict[NodeId, float] = {}
+    for event in trace:
+        node = event.node or ""
+        if event.kind in STEPS:
+            if node not in previous_ms or previous_ms[node] < event.at_ms:
+                handled = dict(event.data).get("msg") or dict(event.data).get("timer")
+                kind = "start" if event.kind == "start" else type(handled).__name__
+                before_ms = (previous_ms.get(node, 0.0) + event.at_ms) / 2
+                if kind != "start" or node not in previous_ms:
+                    steps[event.seq] = _Step(node, kind, before_ms, event.at_ms)
+            previous_ms[node] = event.at_ms
+        elif event.kind in EFFECTS and event.cause in steps:
+            step = steps[event.cause]
+            if event.kind == "send":
+                step.sends[event.seq] = step.effects
+            step.effects += 1
+    return list(steps.values())
+
+
+def _pick(steps: list[_Step], random: Random) -> _Step:
+    """Pick a kind of step first, so that heartbeats don't crowd out a step that happens once."""
+    by_kind: defaultdict[tuple[str, int], list[_Step]] = defaultdict(list)
+    for step in steps:
+        by_kind[step.kind, min(len(step.sends), len(SEND_WEIGHTS) - 1)].append(step)
+    (kind,) = random.choices(list(by_kind), [SEND_WEIGHTS[sends] for _, sends in by_kind])
+    return by_kind[kind][int(len(by_kind[kind]) * random.random() ** 2)]  # favor the early ones
+
+
+def _crash_in(step: _Step, random: Random) -> Iterator[tuple[float, Kill | DropMessage]]:
+    if step.kind == "start":
+        # A simulation starts its nodes before any fault, so take back the unsent messages instead.
+        yield 0.0, Kill(step.node)
+        unsent = list(step.sends)[random.randint(0, len(step.sends)) :]
+        yield from ((0.0, DropMessage(seq)) for seq in unsent)
+    elif len(step.sends) > 1 and random.random() < 0.7:
+        yield step.before_ms, Kill(step.node, random.choice(list(step.sends.values())[1:]))
+    else:
+        yield step.before_ms, Kill(step.node, random.randint(0, step.effects))

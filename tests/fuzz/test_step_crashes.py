@@ -1,0 +1,101 @@
+"""The deep search crashes servers in their steps, and so tests algorithms that run only once."""
+
+import pytest
+
+from clusterlab import (
+    Faults,
+    Message,
+    Model,
+    Node,
+    deep_search,
+    durable,
+    eventually,
+    fuzz_model,
+)
+from clusterlab.cli import FAILED
+from clusterlab.core.faults import Kill
+from clusterlab.fuzz import run_seed
+from clusterlab.fuzz.guided.search import crash_seeds
+from clusterlab.fuzz.guided.seeds import is_crash_seed
+
+NAMES = ("a", "b", "c")
+
+
+class Go(Message):
+    pass
+
+
+class News(Message):
+    pass
+
+
+class BestEffort(Node):
+    """Node a broadcasts once, either when it starts or when b tells it to."""
+
+    at_start: bool
+    has_news: bool = durable(False)
+
+    def on_start(self):
+        if self.at_start and self.id == "a":
+            self.on_go("a", Go())
+        elif not self.at_start and self.id == "b":
+            self.send("a", Go())
+
+    def on_go(self, src, m):
+        self.broadcast(News(), ("b", "c"))
+
+    def on_news(self, src, m):
+        self.has_news = True
+
+
+class Relaying(BestEffort):
+    def on_news(self, src, m):
+        if not self.has_news:
+            self.broadcast(News(), ("b", "c"))
+        self.has_news = True
+
+
+AGREEMENT = eventually("Agreement", lambda state: state["b"].has_news == state["c"].has_news)
+
+
+def broadcast(cls, *, at_start):
+    return Model(
+        [cls(name, at_start=at_start) for name in NAMES],
+        properties=AGREEMENT,
+        faults=Faults(links="reliable", failures="crash-stop", crashable=["a"]),
+    )
+
+
+AT_START, LATER = broadcast(BestEffort, at_start=True), broadcast(BestEffort, at_start=False)
+
+
+@pytest.mark.parametrize("name", ["AT_START", "LATER"])
+def test_a_crash_in_the_middle_of_a_broadcast_is_found_and_replayed(name, command):
+    report = deep_search(globals()[name], 20)
+    assert (report.property, is_crash_seed(report.seed)) == ("Agreement", True)
+    output = command("debug", f"{__name__}:{name}", "--seed", str(report.seed), code=FAILED)
+    assert "Agreement" in output
+
+
+@pytest.mark.parametrize("at_start", [True, False])
+def test_a_broadcast_that_is_relayed_passes(at_start):
+    report = deep_search(broadcast(Relaying, at_start=at_start), 20)
+    assert report.ok
+    assert "Crashes in steps: 10 more runs" in str(report)
+    assert "idle" not in str(report)
+
+
+def test_no_message_is_taken_back_without_the_crash_of_its_sender():
+    failure = deep_search(AT_START, 20).run
+    rest = [entry for entry in failure.schedule if not isinstance(entry[1], Kill)]
+    assert rest
+    assert run_seed(AT_START, seed=failure.seed, schedule=rest).ok
+
+
+def test_crashes_of_an_idle_cluster_do_not_count_as_tested():
+    assert "Not covered: crashes of a busy cluster" in str(fuzz_model(LATER, range(30)))
+
+
+@pytest.mark.parametrize("faults", [Faults(reliable=True), Faults(fault_phase_ms=0)])
+def test_a_model_without_crashes_gets_no_such_runs(faults):
+    assert not list(crash_seeds([Model(LATER.nodes, faults=faults)], 4, 0))
