@@ -146,6 +146,8 @@ def measure_coverage(
 
 def _has_busy_crash(trace: Trace) -> bool:
     """Whether a node crashed in a step, or a message or timer was due before the next restart."""
+    if len(trace.nodes) == 1:
+        return True  # it has no exchange of messages that a crash could miss
     kills = trace.rare_events({"kill"}, 0)
     is_after_crash = False
     for _, kind, _, _, content in trace.outline(kills[0].seq) if kills else ():

@@ -42,6 +42,8 @@ AUTOMATIC_BOUNDS = tuple(
     for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
 )
 
+SYNCHRONOUS_BOUNDS = tuple(Bounds(clients=1, crashes=count, operations=2) for count in (0, 1))
+"""Timers that keep to their delays add few states, and an algorithm in rounds needs them all."""
 _Constraint: TypeAlias = Callable[[NodeView], bool]
 
 
@@ -61,13 +63,13 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     has_own_bounds = smallest.bounds != Bounds()
     wanted = [smallest.bounds] if has_own_bounds else _automatic_bounds(model.faults, len(clients))
     all_bounds, lines = [], []
-    for bounds in (_within_assumptions(bounds, model.faults) for bounds in wanted):
+    for bounds in (_within_assumptions(bounds, smallest.faults) for bounds in wanted):
         if bounds not in all_bounds:
             all_bounds.append(bounds)
     for position, bounds in enumerate(all_bounds):
         share = max(1, states_max // (len(all_bounds) - position))
         title = "the model's own bounds" if has_own_bounds else _title(len(servers), bounds)
-        if assumption := _timing_assumption(model.faults):
+        if assumption := _timing_assumption(smallest.faults):
             title += f" (time stands still, because of `{assumption}`)"
         try:
             report = _explore(model, bounds, share)
@@ -166,15 +168,16 @@ def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -
 def _restricts_network_or_clocks(faults: Faults) -> bool:
     """Whether a prepared state, which heals all faults at once, could break an assumption."""
     has_exclusions = any(not issubclass(kind, Kill) for kind in faults.without)
-    has_timing = _timing_assumption(faults) is not None
+    has_timing = faults.delay_max_ms is not None or _timing_assumption(faults) is not None
     return faults.link_model != "fair-loss" or has_exclusions or has_timing
 
 
 def _timing_assumption(faults: Faults) -> str | None:
     """Name an assumption that a timer would break if it could fire at any moment."""
+    if faults.delay_max_ms is not None and (faults.clock_ratio or 1) == 1:
+        return None  # the model checker then keeps each timer to its delay
     assumptions = {
         "without": any(issubclass(kind, tuple(faults.without)) for kind in (Link, Skew)),
-        "delay_max_ms": faults.delay_max_ms is not None,
         "clock_ratio": faults.clock_ratio is not None,
         "clock_error_ms": faults.clock_error_ms is not None,
     }
@@ -187,12 +190,17 @@ def _within_assumptions(bounds: Bounds, faults: Faults) -> Bounds:
         bounds = replace(bounds, timers=0, ticks=0)
     if not faults.allows(Link):  # only this fault reorders the messages on a link
         bounds = replace(bounds, network="fifo")
-    return replace(bounds, ticks=bounds.ticks or 0, goal=None, seconds_max=None)
+    ticks = (
+        (bounds.ticks or 0) if faults.delay_max_ms is None or _timing_assumption(faults) else None
+    )
+    return replace(bounds, ticks=ticks, goal=None, seconds_max=None)
 
 
 def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> Model:
     """Keep the invariants of a model. An optional disk loss is left to the fuzzer."""
     faults = model.faults
+    if _timing_assumption(faults):
+        faults = replace(faults, delay_max_ms=None)  # no time will pass
     return Model(
         servers,
         clients=clients,
@@ -211,19 +219,20 @@ def _automatic_bounds(faults: Faults, clients: int) -> list[Bounds]:
             clients=min(bounds.clients or 0, clients),
             crashes=bounds.crashes if allows_any_crash(faults) else 0,
         )
-        for bounds in AUTOMATIC_BOUNDS
+        for bounds in (AUTOMATIC_BOUNDS if faults.delay_max_ms is None else SYNCHRONOUS_BOUNDS)
     ]
 
 
 def _title(servers: int, bounds: Bounds) -> str:
-    assert isinstance(bounds.timers, int)
     counts = {
         "server": servers,
         "client": bounds.clients or 0,
         "timer": bounds.timers,
         "restart": bounds.crashes,
     }
-    return ", ".join(pluralize(count, noun) for noun, count in counts.items())
+    return ", ".join(
+        pluralize(count, noun) for noun, count in counts.items() if isinstance(count, int)
+    )
 
 
 def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:

@@ -297,9 +297,7 @@ class FuzzReport(Result):
             lines.append(f"Stale replies: {runs} with a restarted server found no violation.")
         if self.crash_runs:
             runs = pluralize(self.crash_runs, "more run")
-            lines.append(
-                f"Crashes in steps: {runs} with aimed crashes found no violation."
-            )
+            lines.append(f"Crashes in steps: {runs} with aimed crashes found no violation.")
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")

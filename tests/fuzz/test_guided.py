@@ -177,7 +177,10 @@ def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
 
 
 @pytest.mark.parametrize("bounds", [Bounds(), Bounds(timers=2)])
-@pytest.mark.parametrize("faults", [Faults(clock_ratio=1), Faults(without=(Link,))])
+@pytest.mark.parametrize(
+    "faults",
+    [Faults(clock_ratio=1), Faults(without=(Link,)), Faults(clock_ratio=2, delay_max_ms=9)],
+)
 def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds):
     model = Model(greeters, properties=NOT_BOTH, faults=faults, bounds=bounds)
     lines, violation = check_models([model], 1000)
@@ -186,7 +189,9 @@ def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds)
     assert "no violation in all" in lines[0]
 
 
-@pytest.mark.parametrize("faults", [Faults(reliable=True), Faults(without=(Partition,))])
+@pytest.mark.parametrize(
+    "faults", [Faults(reliable=True), Faults(without=(Partition,)), Faults(delay_max_ms=10)]
+)
 def test_a_model_with_a_better_network_is_model_checked(faults):
     model = Model(greeters, properties=NOT_BOTH, faults=faults)
     assert check_models([model], 1000).counterexample.property == "NotBoth"
@@ -203,6 +208,15 @@ def test_a_model_with_a_better_network_is_model_checked(faults):
 def test_a_model_is_checked_within_its_own_bounds(bounds, outcome):
     (line,) = check_models([Model(greeters, properties=NOT_BOTH, bounds=bounds)], 1000).lines
     assert line.startswith(f"the model's own bounds: {outcome}")
+
+
+def test_reading_the_clock_is_no_violation_in_a_synchronous_model():
+    class Stamps(Greeter):
+        def on_hello(self, src, m):
+            self.greeted = self.now_ms >= 0
+
+    model = Model([Stamps("a", friend="a")], faults=Faults(delay_max_ms=10))
+    assert check_models([model], 1000).counterexample is None
 
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
