@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.check.model.model import Model
 from clusterlab.check.purity import ImpureCall, record_impure_calls
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.display.words import join_with_and, pluralize
@@ -248,10 +249,11 @@ def _with_growing_fields(verdict: Feedback, growing: Sequence[str]) -> Feedback:
 
 def _run_unit_tests(exercise: Exercise, answer: Answer) -> Feedback | None:
     """Return the verdict on the first test that fails, or None if they all pass."""
+    may_duplicate = _may_duplicate(exercise)
     for number, test in enumerate(exercise.tests, 1):
         try:
             with record_impure_calls(frozenset()) as impure_calls:
-                problem = test.problem(answer)
+                problem = test.problem(answer, settles=may_duplicate)
         except NodeError as error:
             raise NodeError(f"The test “{test.description}” failed: {error}") from error
         if impure_calls:
@@ -261,6 +263,15 @@ def _run_unit_tests(exercise: Exercise, answer: Answer) -> Feedback | None:
             which = f"Test {number} of {len(exercise.tests)} (“{test.description}”)"
             return failed(f"{which} failed: {problem}", failure_kind="unit test")
     return None
+
+
+def _may_duplicate(exercise: Exercise) -> bool:
+    """Whether messages may be duplicated, which only reliable links in every model rule out."""
+    searches = [check for check in exercise.checks if isinstance(check, ModelCheck | FuzzCheck)]
+    models = (check.model_for(exercise.base) for check in searches)
+    return not searches or not all(
+        isinstance(model, Model) and model.faults.link_model != "fair-loss" for model in models
+    )
 
 
 def _run_generated_tests(

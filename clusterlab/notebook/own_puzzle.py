@@ -137,6 +137,17 @@ class OwnPuzzle(NetworkGame):
         for move in moves:
             self._make(move)
 
+    def _describe_move(self, move: Move) -> str:
+        description = super()._describe_move(move)
+        action, target = move
+        node = next((one.dst for one in self.messages if one.number == target), str(target))
+        if not self.run.allows(action, node):
+            raise ScenarioError(
+                f"This exercise's model ({self.run.faults.assumptions()}) rules out that move. "
+                "Choose another one."
+            )
+        return description
+
     def _make(self, move: Move) -> None:
         outcome, was_damaged = self._describe_move(move), self.run.violation is not None
         with _guarded():

@@ -7,6 +7,7 @@ import pytest
 
 from clusterlab import (
     Bounds,
+    Deliver,
     Faults,
     Kill,
     Message,
@@ -17,12 +18,15 @@ from clusterlab import (
     ScenarioError,
     Timer,
     always,
+    check_exercise,
     explore,
     fuzz_model,
     volatile,
 )
+from clusterlab.exercises import Exercise, ModelCheck, UnitTest, has
 from clusterlab.fuzz.fuzzer import run_seed
 from clusterlab.fuzz.shrinker.pipeline import shrink_run
+from clusterlab.notebook.playing.rehearsal import Rehearsal, Scene, Step
 
 BOUND_MS = 10
 SYNCHRONOUS = Faults(links="reliable", failures="none", delay_max_ms=BOUND_MS, fault_phase_ms=300)
@@ -170,6 +174,54 @@ def test_a_shrunk_run_keeps_the_order(faults):
     model = stream(faults, properties=always("NoThree", lambda s: 3 not in s["b"].received))
     trace = shrink_run(model, run_seed(model, seed=0)).trace
     assert [e.data["msg"].number for e in trace.of("deliver") if e.node == "b"] == [1, 2, 3]
+
+
+class StreamerAnswer(Streamer):
+    def on_numbered(self, src, m):
+        self.received = (*self.received, m.number)
+
+
+@pytest.mark.parametrize("links", ["fair-loss", "reliable"])
+def test_a_unit_test_sends_duplicates_only_on_fair_loss_links(links):
+    test = UnitTest(
+        "a number is kept",
+        lambda answer: answer("b", peers=()),
+        events=(Deliver("a", Numbered(7)),),
+        assertions=(has(received=(7,)),),
+    )
+    check = ModelCheck(
+        "one node",
+        lambda answer: Model([answer("b", peers=(), count=1)], faults=Faults(links=links)),
+    )
+    exercise = Exercise(
+        name="60/stream",
+        base=Streamer,
+        methods=("on_numbered",),
+        source="a lecture",
+        tests=(test,),
+        checks=(check,),
+    )
+    feedback = check_exercise(exercise, StreamerAnswer)
+    assert feedback.ok == (links == "reliable")
+    assert feedback.ok or "idempotent" in str(feedback)
+
+
+@pytest.mark.parametrize(
+    ("faults", "taken"),
+    [
+        (Faults(), ["fire", "duplicate", "drop", "kill", "restart"]),
+        (Faults(links="reliable", failures="crash-stop"), ["fire", "kill"]),
+        (Faults(links="fifo", failures="none"), ["fire"]),
+    ],
+)
+def test_a_puzzle_has_only_the_models_faults(faults, taken):
+    scene = Scene(lambda _: stream(faults), IN_ORDER, ("a", "b", "c"), 0, {}, [])
+    run = Rehearsal(scene, Streamer)
+    run.take(run.step_for(run.offered(timers=True)[0]))
+    for action in ("duplicate", "drop"):
+        run.take(run.step_for(run.offered(timers=False)[0], action))
+    run.follow([Step("kill", "b"), Step("restart", "b")])
+    assert [step.action for step in run.steps] == taken
 
 
 class Hop(Message):

@@ -212,6 +212,8 @@ def _scenes(
 ) -> Iterator[tuple[Scene, list[Step]]]:
     """Yield the steps of a trace with each of a model's goals, if the model has its nodes."""
     model, seed = model_for(answer), trace.meta.get("seed") or 0
+    if model.faults.delay_max_ms is not None:  # a player could fire any timer too early
+        return
     names = (*trace.meta["servers"], *trace.meta["clients"])
     servers, clients = model.cluster(seed)
     nodes = [node for node in (*servers, *clients) if node.id in names]

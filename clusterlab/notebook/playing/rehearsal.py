@@ -16,6 +16,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.check.search.budgets import timer_budgets, timer_kind
 from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Send, Timer
 from clusterlab.core.result import Violation
@@ -187,6 +188,7 @@ class Rehearsal:
         model = scene.model_for(answer)
         self.sim = sim = _SceneSimulation(scene, model)
         self._bounds, self._is_fifo = model.bounds, sim.network_model == "fifo"
+        self.faults = model.faults
         self.own_nodes = [node.id for node in sim.trace.nodes if isinstance(node, answer)]
         self.steps: list[Step] = []
         self.starts: list[int] = []
@@ -246,8 +248,18 @@ class Rehearsal:
         """Return the step that acts on a message, or fires a timer."""
         return _step(action if pending.src else "fire", pending.dst, pending.src, pending.payload)
 
+    def allows(self, action: str, node: NodeId) -> bool:
+        """Whether the model's links and failures allow an action on a node or a message to it."""
+        if action in ("kill", "restart"):
+            return self.faults.allows(Kill if action == "kill" else Restart)
+        if action == "drop" and self.sim.health(node) == "dead":
+            return True
+        return action not in ("drop", "duplicate") or self.faults.link_model == "fair-loss"
+
     def move_for(self, step: Step) -> Move | None:
         """Return the move that is most like a step, or None if the step doesn't apply."""
+        if not self.allows(step.action, step.node):
+            return None
         if step.action in ("kill", "restart"):
             applies = (self.sim.health(step.node) == "dead") == (step.action == "restart")
             return Move(step.action, step.node) if applies else None
