@@ -1,7 +1,8 @@
 """Every search keeps the links, failures and timing that a model declares."""
 
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, product
+from random import Random
 
 import pytest
 
@@ -23,6 +24,7 @@ from clusterlab import (
     fuzz_model,
     volatile,
 )
+from clusterlab.check.search.zones import NO_EVENTS, between
 from clusterlab.exercises import Exercise, ModelCheck, UnitTest, has
 from clusterlab.fuzz.fuzzer import run_seed
 from clusterlab.fuzz.shrinker.pipeline import shrink_run
@@ -265,6 +267,40 @@ def test_a_timeout_must_cover_every_hop(hops, spare_ms):
     assert report.ok == (spare_ms >= 0)
     assert explore(replace(model, bounds=Bounds(after=report.path))).verdict == report.verdict
     assert not explore(replace(model, faults=Faults(reliable=True))).ok
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_zones_allow_exactly_the_orders_that_some_delays_produce(seed):
+    """Five events, each caused by the start or by an earlier event, with every integer delay."""
+    random, events = Random(seed), range(5)
+    causes = [random.choice((None, None, *range(event))) for event in events]
+    windows = [sorted(random.choices(range(4), k=2)) for _ in events]
+
+    def caused_by(cause):
+        return [event for event in events if causes[event] == cause]
+
+    def zone_orders(zone, order):
+        if not zone.events:
+            yield order
+        for event in filter(zone.can_be_next, zone.events):
+            added = [(new, between(*windows[new])) for new in caused_by(event)]
+            yield from zone_orders(zone.after(event, (), added), (*order, event))
+
+    def timed_orders(delays, due, order):
+        if not due:
+            yield order
+        for event in [event for event in due if due[event] == min(due.values())]:
+            rest = {other: at for other, at in due.items() if other != event}
+            rest |= {new: due[event] + delays[new] for new in caused_by(event)}
+            yield from timed_orders(delays, rest, (*order, event))
+
+    expected = {
+        order
+        for delays in product(*(range(low, high + 1) for low, high in windows))
+        for order in timed_orders(delays, {event: delays[event] for event in caused_by(None)}, ())
+    }
+    start = NO_EVENTS.after(None, (), [(e, between(*windows[e])) for e in caused_by(None)])
+    assert set(zone_orders(start, ())) == expected
 
 
 class Flooded(Message):

@@ -281,7 +281,7 @@ def shrink_run(
 
     Returns:
         A short counterexample for a safety property, or a shrunk fault schedule for a liveness
-            property, a bound on delay or a `Program`. Both have `story` and `save` methods.
+            property or a `Program`. Both have `story` and `save` methods.
     """
     require_model(model)
     property_name = _violated_property(run, None)
@@ -316,9 +316,7 @@ def shrink_run(
 
 
 def _is_timed(model: Model, name: str) -> bool:
-    return model.faults.delay_max_ms is not None or any(
-        isinstance(prop, TimedInvariant) for prop in model.properties if prop.name == name
-    )
+    return any(isinstance(prop, TimedInvariant) for prop in model.properties if prop.name == name)
 
 
 def _is_liveness(model: Model, name: str) -> bool:
