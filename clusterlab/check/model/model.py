@@ -14,7 +14,7 @@ from clusterlab.check.properties import PredicateResult, Property, always, valid
 from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.network import Network
+from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 
@@ -156,8 +156,10 @@ def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     check_crashable_count(model.faults, names[: len(servers)])
     is_restricted = model.faults.link_model != "fair-loss" or model.faults.delay_max_ms is not None
     if model.network is not None and is_restricted:
+        switch = Switch(model.network)
         for src, dst in permutations(names, 2):
-            check_link(model.faults, model.network._between(src, dst))
+            _, link = switch.link(src, dst)
+            check_link(model.faults, link)
 
 
 def resolve_properties(properties: PropertyLike | Iterable[PropertyLike]) -> tuple[Property, ...]:
