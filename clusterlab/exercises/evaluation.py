@@ -5,7 +5,7 @@ process in a browser (`in_place.py`), and a process with a proxy of the answer i
 """
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -268,7 +268,8 @@ def _run_unit_tests(exercise: Exercise, answer: Answer) -> Feedback | None:
 def _may_duplicate(exercise: Exercise) -> bool:
     """Whether messages may be duplicated, which only reliable links in every model rule out."""
     searches = [check for check in exercise.checks if isinstance(check, ModelCheck | FuzzCheck)]
-    models = (check.model_for(exercise.base) for check in searches)
+    # A check reports it later if its function returns something other than a model.
+    models: Iterator[object] = (check.model_for(exercise.base) for check in searches)
     return not searches or not all(
         isinstance(model, Model) and model.faults.link_model != "fair-loss" for model in models
     )
