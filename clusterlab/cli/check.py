@@ -27,12 +27,6 @@ if TYPE_CHECKING:
 
 SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
 
-DEFAULT_SECONDS, DEFAULT_SEEDS = 60.0, 200
-"""The default duration and number of seeds.
-
-If neither --seconds nor --seeds is given, fuzzing continues until it has reached both defaults.
-"""
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
@@ -52,15 +46,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--seconds",
         type=float,
-        default=DEFAULT_SECONDS,
         metavar="S",
-        help="how long to run (default: 60 s, and at least 200 seeds without the deep search)",
+        help="run for about S seconds, instead of doing the same work on every machine",
     )
     parser.add_argument(
         "--seeds",
         type=int,
         metavar="N",
-        help="run exactly N consecutive seeds instead of running for a fixed time",
+        help="run exactly N consecutive seeds, without the deep search",
     )
     # An abbreviation of --seeds, which is easy to mistake for the other commands' --seed.
     parser.add_argument("--seed", "--see", type=int, help=argparse.SUPPRESS)
@@ -73,7 +66,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--runs",
         type=int,
         metavar="N",
-        help="limit the deep search to N fuzz runs, which gives the same result on every machine",
+        help="start the deep search with N fuzz runs (default: 50 to 500, by the cost of a run)",
     )
     parser.add_argument(
         "--first-seed", type=int, default=0, metavar="K", help="the seed to start from (default: 0)"
@@ -145,13 +138,12 @@ def run(options: argparse.Namespace) -> int:
     if options.save is not None:
         with explain_write_errors("traces", options.save, alternative="a folder"):
             options.save.mkdir(parents=True, exist_ok=True)
-    is_default_time = options.seconds is DEFAULT_SECONDS
-    if options.runs is not None and not is_default_time:
+    if options.runs is not None and options.seconds is not None:
         raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
     if (exit_code := _check_as_answer(options)) is not None:
         return exit_code
     console = Console(quiet=options.json, highlight=False)
-    report, options.variants, lab = search(options, DEFAULT_SEEDS if is_default_time else 0)
+    report, options.variants, lab = search(options)
     is_brief = is_deep(options) and bool(targets.user_class(options.what)) and not options.pairs
     text, color = _verdict(report, lab, is_brief=is_brief)
     if options.pairs:
@@ -159,6 +151,9 @@ def run(options: argparse.Namespace) -> int:
     is_ok = report.ok and not (lab and lab.is_violation)
     trace = lab.result.trace if lab else report.trace
     headline, _, rest = text.partition("\n")
+    assumptions = list(dict.fromkeys(model.faults.assumptions() for model in report.fuzzed))
+    if not (lab and lab.is_violation):  # an exercise's check has a model of its own
+        rest = f"Assuming {'; or '.join(assumptions)}.\n{rest}".rstrip()
     # Let the terminal wrap long lines, so that commands in the report can still be copied.
     console.print(f"[{color}]{escape(headline)}[/]\n{escape(rest)}", soft_wrap=True)
     saved = None
@@ -183,7 +178,7 @@ def run(options: argparse.Namespace) -> int:
         console.print(f"The trace of the counterexample is in {saved}", markup=False)
     if options.json:
         result = {**report.as_json(), "trace": None if saved is None else str(saved)}
-        result |= {"ok": is_ok, "variants": options.variants}
+        result |= {"ok": is_ok, "variants": options.variants, "assumptions": assumptions}
         if lab is not None:
             result["lab"] = {"exercise": lab.exercise, "explanation": lab.result.explanation}
         sys.stdout.write(json.dumps(result, indent=2) + "\n")

@@ -3,6 +3,7 @@
 import argparse
 import sys
 from collections.abc import Callable
+from copy import copy
 from dataclasses import replace
 from math import inf
 from typing import NamedTuple
@@ -12,11 +13,14 @@ from clusterlab.check.search.report import ProgressReporter
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
+from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.own_lines import following_own_lines
-from clusterlab.fuzz.report import FuzzReport, with_variants
+from clusterlab.fuzz.report import FuzzReport, Progress, with_variants
 
 VARIANTS_SHARE, LABS_SHARE = 0.55, 0.15
 """The shares of a time limit for a target's variants and for the checks of the labs."""
+SEEDS_PER_RUN, SEEDS_MIN = 2, 200
+"""By default, plain fuzzing runs this many seeds for each run that the deep search would have."""
 
 
 class Searched(NamedTuple):
@@ -29,40 +33,44 @@ class Searched(NamedTuple):
 
 
 @following_own_lines()
-def search(options: argparse.Namespace, seeds_min: int) -> Searched:
+def search(options: argparse.Namespace) -> Searched:
     """Search the models, then their variants, and then run the labs' checks, until one fails."""
     reporter = ProgressReporter(True)
 
     def show(activity: str) -> None:
-        limit = "" if options.runs else f" of about {options.seconds:.0f}"
+        limit = "" if options.seconds is None else f" of about {options.seconds:.0f}"
         reporter.update(f"{reporter.seconds:.0f}{limit} s: {activity}, no violation so far")
 
     try:
-        return _search_all(options, seeds_min, show)
+        return _search_all(options, show)
     finally:
         reporter.finish()
 
 
-def _search_all(
-    options: argparse.Namespace, seeds_min: int, show: Callable[[str], None]
-) -> Searched:
+def _search_all(options: argparse.Namespace, show: Callable[[str], None]) -> Searched:
     selection = options.what, options.like, options.nodes
     models = targets.find_models(*selection, variants=options.variants)
     variants = () if options.variants else targets.find_variants(*selection)
     cls = None if options.variants else targets.user_class(options.what)
     has_lab = cls is not None and is_deep(options) and bool(exercises_about(cls))
+    if options.seconds is None and options.runs is None and options.seeds is None:
+        options, runs = copy(options), default_runs(models, variants)
+        if is_deep(options):
+            options.runs = runs
+        else:
+            options.seeds = max(SEEDS_MIN, SEEDS_PER_RUN * runs)
     variants_share = VARIANTS_SHARE if variants else 0.0
     labs_share = LABS_SHARE if has_lab else 0.0
-    report = _search(options, models, 1 - variants_share - labs_share, seeds_min, show)
+    report = _search(options, models, 1 - variants_share - labs_share, show)
     if variants and not _is_over(report):
-        more = _search(options, variants, variants_share, 0, show, is_first=False)
+        more = _search(options, variants, variants_share, show, is_first=False)
         if more.violation is not None:
             return Searched(more, is_of_variants=True)
         report = with_variants(report, more)
     if cls is None or not has_lab or _is_over(report):
         return Searched(report, options.variants)
     try:
-        seconds = options.seconds * labs_share if options.runs is None else inf
+        seconds = inf if options.seconds is None else options.seconds * labs_share
         return Searched(report, lab=lab_finding(cls, seconds, show))
     except KeyboardInterrupt:
         return Searched(replace(report, interrupted=True))
@@ -92,21 +100,26 @@ def _search(
     options: argparse.Namespace,
     models: tuple[Model, ...],
     share: float,
-    seeds_min: int,
     show: Callable[[str], None],
     *,
     is_first: bool = True,
 ) -> FuzzReport:
-    """Run the deep search or plain fuzzing, for a share of the time."""
+    """Run the deep search or plain fuzzing, for a share of the time if that is limited."""
+    seconds = None if options.seconds is None else options.seconds * share
+
+    def show_runs(progress: Progress) -> None:
+        count = f", run {progress.seeds:,} of {progress.seeds_max:,}" if progress.seeds_max else ""
+        show(f"{'injecting faults' if is_first else 'trying variants'}{count}")
+
     if is_deep(options):
         return combined_search.deep_search(
             models,
             options.runs,
-            seconds=options.seconds * share if options.runs is None else None,
+            seconds=seconds,
             first_seed=options.first_seed,
             model_check=is_first,
             workers=options.workers,
-            progress=lambda _: show("injecting faults" if is_first else "trying variants"),
+            progress=show_runs,
             check_determinism=is_first,
         )
     if not is_first:
@@ -115,8 +128,7 @@ def _search(
     return fuzzer.fuzz_model(
         models,
         None if count is None else range(first, first + count),
-        seconds=options.seconds * share,
-        seeds_min=seeds_min,
+        seconds=seconds or 0.0,
         first_seed=first,
         workers=options.workers,
         address=options.address,

@@ -109,11 +109,14 @@ def deep_search(
     crashes_share = CRASHES_SHARE if any(map(may_crash_in_steps, given)) else 0.0
     fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
     fuzzing_share -= broadcasts_share + restarts_share + crashes_share
-    if all(model.faults.link_model != "fair-loss" for model in given):
+    has_situations = any(model.faults.link_model == "fair-loss" for model in given)
+    if not has_situations:
         fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
     fuzzing_s = (seconds or 0.0) * fuzzing_share
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
-    builder = ReportBuilder(runs, fuzzing_s, given, progress)
+    further_phases = has_situations, broadcasts_share, restarts_share, crashes_share
+    total = runs and runs + sum(map(bool, further_phases)) * (runs // 2)
+    builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
     def record_result(result: SeedResult) -> None:
         seeds.record_result(result)
@@ -128,9 +131,10 @@ def deep_search(
         nonlocal report
         results: list[SeedResult] = []
         count, limit_s = runs and runs // 2, (seconds or 0.0) * share
+        done = report.seeds + len(passed)
         more = run(
             choose_seeds(given, count, limit_s, first_seed),
-            ReportBuilder(count, limit_s, given, progress),
+            ReportBuilder(count, limit_s, given, _counting_all(progress, done, total)),
             record_result=results.append,
             check_determinism=False,
         )
@@ -167,6 +171,13 @@ def deep_search(
     if crashes_share and not is_over():
         report.crash_runs = len(run_more(crash_seeds, crashes_share))
     return report
+
+
+def _counting_all(progress: ProgressHook, done: int, total: int | None) -> ProgressHook:
+    """Make a function see the runs of all phases, of which `done` came before this phase."""
+    if total is None or not callable(progress):
+        return progress
+    return lambda phase: progress(phase._replace(seeds=done + phase.seeds, seeds_max=total))
 
 
 def _check_limits(runs: int | None, seconds: float | None) -> None:

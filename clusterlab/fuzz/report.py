@@ -471,8 +471,8 @@ def in_brief(report: FuzzReport) -> str:
         )
     return (
         f"No property was violated in {runs} with faults, and every line of your methods ran.\n"
-        "That is evidence, but no proof. Raise --seconds for more runs of the same length, or pass "
-        "--pairs for the statistics."
+        f"That is evidence, but no proof. Pass --runs {2 * report.seeds} for twice as many runs of "
+        "the same length, or --pairs for the statistics."
     )
 
 

@@ -3,13 +3,17 @@
 import json
 import multiprocessing
 import socket
+from itertools import count
+from unittest.mock import Mock
 
 import pytest
 
 from clusterlab import Trace, cli
 from clusterlab.check.invariants import raft
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
+from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.scenario import play_scenario
+from clusterlab.fuzz.targets import find_models
 
 ALONE = ["--workers", "1"]
 
@@ -71,6 +75,22 @@ def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
     assert found.violation is not None
     assert len(found.path) == 2
     assert Trace.load(scenario.with_suffix(".jsonl")).digest() == found.trace.digest()
+
+
+def test_the_default_check_does_the_same_work_however_fast_time_passes(command, monkeypatch):
+    monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MAX", 4)
+    monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MIN", 1)
+    hours = count(step=3_600)
+    monkeypatch.setattr("clusterlab.fuzz.guided.search.time", Mock(monotonic=lambda: next(hours)))
+    output = command("check", "tests.fuzz.test_step_crashes:RELAYED", *ALONE)
+    assert "Ran 4 seeds" in output
+    assert "Assuming reliable links, crash-stop (a), asynchronous." in output
+    assert "Crashes in steps: 2 more runs" in output
+
+
+def test_a_model_with_longer_runs_gets_fewer_of_them(monkeypatch):
+    monkeypatch.setattr("clusterlab.fuzz.effort.TRIAL_SEEDS", range(1))
+    assert default_runs(find_models("raft")) < default_runs(find_models("two-phase-commit"))
 
 
 def test_json_output_contains_only_the_report(capsys):

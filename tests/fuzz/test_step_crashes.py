@@ -67,6 +67,7 @@ def broadcast(cls, *, at_start):
 
 
 AT_START, LATER = broadcast(BestEffort, at_start=True), broadcast(BestEffort, at_start=False)
+RELAYED = broadcast(Relaying, at_start=True)
 
 
 @pytest.mark.parametrize("name", ["AT_START", "LATER"])
