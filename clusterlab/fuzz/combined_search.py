@@ -104,18 +104,12 @@ def deep_search(
     _check_limits(runs, seconds)
     model_check = model_check and not any(map(runs_programs, given))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
-    broadcasts_share = BROADCASTS_SHARE if any(map(may_stall_broadcasts, given)) else 0.0
-    restarts_share = RESTARTS_SHARE if any(map(may_outlast_restart, given)) else 0.0
-    crashes_share = CRASHES_SHARE if any(map(may_crash_in_steps, given)) else 0.0
-    fuzzing_share = FUZZING_SHARE if model_check else 1 - SITUATIONS_SHARE
-    fuzzing_share -= broadcasts_share + restarts_share + crashes_share
-    has_situations = any(model.faults.link_model == "fair-loss" for model in given)
-    if not has_situations:
-        fuzzing_share += SITUATIONS_SHARE  # those runs lose messages, so there will be none
-    fuzzing_s = (seconds or 0.0) * fuzzing_share
+    shares = _further_shares(given)
+    situations_share, broadcasts_share, restarts_share, crashes_share = shares
+    fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
+    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares))
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
-    further_phases = has_situations, broadcasts_share, restarts_share, crashes_share
-    total = runs and runs + sum(map(bool, further_phases)) * (runs // 2)
+    total = runs and runs + sum(map(bool, shares)) * (runs // 2)
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
     def record_result(result: SeedResult) -> None:
@@ -153,7 +147,7 @@ def deep_search(
         return report.violation is not None or report.interrupted
 
     if not is_over():
-        situations = run_more(situation_seeds, SITUATIONS_SHARE)
+        situations = run_more(situation_seeds, situations_share)
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
@@ -163,14 +157,23 @@ def deep_search(
         except KeyboardInterrupt:
             report.interrupted = True
     if broadcasts_share and not is_over():
-        broadcasts = run_more(broadcast_seeds, broadcasts_share)
-        report.broadcast_runs = len(broadcasts)
+        report.broadcast_runs = len(run_more(broadcast_seeds, broadcasts_share))
     if restarts_share and not is_over():
-        restarts = run_more(restart_seeds, restarts_share)
-        report.restart_runs = len(restarts)
+        report.restart_runs = len(run_more(restart_seeds, restarts_share))
     if crashes_share and not is_over():
         report.crash_runs = len(run_more(crash_seeds, crashes_share))
     return report
+
+
+def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float]:
+    """Return each further phase's share of a time limit, which is 0 if no model suits it."""
+    may_lose = any(model.faults.link_model == "fair-loss" for model in models)
+    return (
+        SITUATIONS_SHARE if may_lose else 0.0,
+        BROADCASTS_SHARE if any(map(may_stall_broadcasts, models)) else 0.0,
+        RESTARTS_SHARE if any(map(may_outlast_restart, models)) else 0.0,
+        CRASHES_SHARE if any(map(may_crash_in_steps, models)) else 0.0,
+    )
 
 
 def _counting_all(progress: ProgressHook, done: int, total: int | None) -> ProgressHook:

@@ -34,6 +34,7 @@ from clusterlab.core.history import History
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.program_host import first_program_host
 from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.sim.recording import Recording
 
 CRASHES, RESTARTS, LOST_DISKS, CORRUPTION = "crashes", "restarts", "disk loss", "disk corruption"
 PAUSES, JUMPS, DRIFT, PARTITIONS = "pauses", "clock jumps", "clock drift", "partitions"
@@ -128,7 +129,7 @@ def allowed_faults(
 
 
 def measure_coverage(
-    allowed: frozenset[FaultKind], trace: Trace, history: History, fault_counts: Collection[str]
+    allowed: frozenset[FaultKind], trace: Recording, history: History, fault_counts: Collection[str]
 ) -> RunCoverage:
     """Read a run's coverage from its trace. `fault_counts` is the trace's `fault_counts()`."""
     counted = {LOSS: "message lost", DUPLICATES: "message duplicated", DELAYS: "message reordered"}
@@ -144,7 +145,7 @@ def measure_coverage(
     )
 
 
-def _has_busy_crash(trace: Trace) -> bool:
+def _has_busy_crash(trace: Recording) -> bool:
     """Whether a node crashed in a step, or a message or timer was due before the next restart."""
     if len(trace.nodes) == 1:
         return True  # it has no exchange of messages that a crash could miss
