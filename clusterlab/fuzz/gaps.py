@@ -146,17 +146,15 @@ def measure_coverage(
 
 
 def _has_busy_crash(trace: Recording) -> bool:
-    """Whether a node crashed in a step, or a message or timer was due before the next restart."""
+    """Whether some node went on to send or save something between a crash and the next restart."""
     if len(trace.nodes) == 1:
         return True  # it has no exchange of messages that a crash could miss
     kills = trace.rare_events({"kill"}, 0)
     is_after_crash = False
-    for _, kind, _, _, content in trace.outline(kills[0].seq) if kills else ():
-        if kind == "kill" and content.get("effects") is not None:
-            return True
+    for _, kind, *_ in trace.outline(kills[0].seq) if kills else ():
         if kind in ("kill", "start"):
             is_after_crash = kind == "kill"
-        elif is_after_crash and kind in ("deliver", "fire", "drop"):
+        elif is_after_crash and kind in ("send", "save"):
             return True
     return False
 
