@@ -22,12 +22,22 @@ from clusterlab.exercises.exercise import (
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.source.stubs import reference_class
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, after_searches
+from clusterlab.experiments.clocks.causality import (
+    COUNTS_TELL,
+    EFFECTS_ARE_LATER,
+    EFFECTS_HAVE_MORE,
+)
 from clusterlab.replay.explaining.disclosure import built_in_exercises, full_name
 
 NEED_THEIR_LAB = ("13/counter", "13/set", "20/levels")
 """Exercises whose answers may rely on the lab's cluster: on whole states, or on its own keys."""
-ONLY_DIFFERENCES = (UNIT_TEST_FAILED, PROMISED_COVERS_ACCEPTED.name)
-"""The failures that show no damage. That invariant only says in which field a promise is stored."""
+ONLY_DIFFERENCES = (
+    UNIT_TEST_FAILED,
+    PROMISED_COVERS_ACCEPTED.name,  # it only says in which field a promise is stored
+    # These also order the receipts of writes, although a store needs to order only the writes.
+    *(prop.name for prop in (EFFECTS_ARE_LATER, EFFECTS_HAVE_MORE, COUNTS_TELL)),
+)
+"""The failures that show no damage."""
 
 
 class LabFinding(NamedTuple):

@@ -30,6 +30,21 @@ def test_a_receipt_may_only_take_the_maximum(clock):
     assert fuzz_model(clock_model(clock, 3), range(2)).ok
 
 
+@pytest.mark.parametrize("clock", ["LamportMaximum", "VectorMaximum"])
+def test_such_a_clock_only_differs_from_the_lab(clock, command):
+    output = command("check", f"{__name__}:{clock}", "--runs", "2", "--workers", "1")
+    assert "DIFFERS FROM THE LAB" in output
+
+
+def test_a_vector_clock_that_counts_for_others_loses_concurrent_writes():
+    class CountsForAll(VectorStore):
+        def receive_timestamp(self, counts):
+            self.counts = {name: max(own, counts[name]) + 1 for name, own in self.counts.items()}
+
+    report = fuzz_model(clock_model(CountsForAll, 3), range(3))
+    assert report.property == "ConcurrentWritesAreKept"
+
+
 @pytest.mark.parametrize("base", [LamportMaximum, VectorMaximum, HybridMaximum])
 @pytest.mark.parametrize("method", ["tick", "receive_timestamp"])
 def test_a_clock_that_skips_a_rule_fails(base, method):

@@ -2,9 +2,10 @@
 
 from dataclasses import replace
 from functools import partial
+from itertools import permutations
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState, with_clock
+from clusterlab.check.global_state import GlobalState, NodeView, with_clock
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -34,15 +35,32 @@ def CLOCK_CONDITION(state: GlobalState) -> PredicateResult:
     """
     for view in state.having("kept", "tick", "current_timestamp", "is_superseded"):
         for written in (version for versions in view.kept.values() for version in versions):
-            writer = with_clock(view, 0)  # a wall clock may jump back at any time
-            writer.tick()
-            following = type(written)(written.key, None, writer.current_timestamp(), writer.id)
-            if not writer.is_superseded(written, following):
+            following = _next_write(view, written.key)
+            if not with_clock(view, 0).is_superseded(written, following):
                 return (
-                    f"{writer.id} has seen a write with timestamp {written.time}, but its next "
+                    f"{view.id} has seen a write with timestamp {written.time}, but its next "
                     f"write could get timestamp {following.time}, which doesn't supersede it"
                 )
     return True
+
+
+@always("ConcurrentWritesAreKept")
+def CONCURRENT_WRITES_ARE_KEPT(state: GlobalState) -> PredicateResult:
+    """With vector clocks, of two replicas' next writes, neither supersedes the other."""
+    writes = [(view, _next_write(view, "x")) for view in state.having("kept")]
+    for (view, one), (_, other) in permutations(writes, 2):
+        if with_clock(view, 0).is_superseded(one, other):
+            return (
+                f"if {one.writer} and {other.writer} wrote now, the writes would be concurrent, "
+                f"but timestamp {other.time} would supersede {one.time}"
+            )
+    return True
+
+
+def _next_write(view: NodeView, key: str) -> Written:
+    writer = with_clock(view, 0)  # a wall clock may jump back at any time
+    writer.tick()
+    return Written(key, None, writer.current_timestamp(), writer.id)
 
 
 @eventually("KeepsTheSame", within_ms=CONVERGENCE_MS)
@@ -80,10 +98,11 @@ def clock_model(node: type[Any], size: int) -> Model:
     puts = tuple(
         (server.id, Put("x", f"{n} of {server.id}")) for n in range(6) for server in servers
     )
+    siblings = (CONCURRENT_WRITES_ARE_KEPT,) if issubclass(node, VectorStore) else ()
     return Model(
         partial(node.group, size),
         invoke=puts,
-        properties=(CLOCK_CONDITION, REPLICAS_CONVERGE),
+        properties=(CLOCK_CONDITION, *siblings, REPLICAS_CONVERGE),
         faults=Faults(reliable=True),
     )
 
