@@ -101,12 +101,15 @@ def diagnose_shrunk(
         tolerated = model.faults.tolerated_failures
         before, after = shrunk.original_faults, len(shrunk.schedule)
         heals = f"The network heals at {model.faults.fault_phase_ms:.0f} ms"
+        servers = "all servers are up"
+        if model.faults.failure_model == "crash-stop":
+            servers = "crashed servers stay down"
+        elif tolerated:
+            servers = f"at most {pluralize(tolerated, 'server')} may stay down"
         faults = [
             f"Faults in seed {run.seed} (shrunk from {before} to {after}):",
             *_fault_lines(shrunk.schedule),
-            f"{heals}, and at most {pluralize(tolerated, 'server')} may stay down."
-            if tolerated
-            else f"{heals}, and all servers are up.",
+            f"{heals}, and {servers}.",
         ]
         if runs_programs(model):
             return replace(_diagnose_program(model, run, shrunk, faults[:-1]), command=command)

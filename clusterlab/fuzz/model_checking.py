@@ -228,11 +228,9 @@ def _title(servers: int, bounds: Bounds) -> str:
         "server": servers,
         "client": bounds.clients or 0,
         "timer": bounds.timers,
-        "restart": bounds.crashes,
     }
-    return ", ".join(
-        pluralize(count, noun) for noun, count in counts.items() if isinstance(count, int)
-    )
+    parts = [pluralize(count, noun) for noun, count in counts.items() if isinstance(count, int)]
+    return ", ".join([*parts, f"{bounds.crashes} {'crash' if bounds.crashes == 1 else 'crashes'}"])
 
 
 def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:

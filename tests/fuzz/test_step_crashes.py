@@ -76,6 +76,7 @@ def test_a_crash_in_the_middle_of_a_broadcast_is_found_and_replayed(name, comman
     assert (report.property, is_crash_seed(report.seed)) == ("Agreement", True)
     output = command("debug", f"{__name__}:{name}", "--seed", str(report.seed), code=FAILED)
     assert "Agreement" in output
+    assert "crashed servers stay down" in " ".join(output.split())
 
 
 @pytest.mark.parametrize("at_start", [True, False])
