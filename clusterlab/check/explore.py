@@ -27,7 +27,9 @@ What the model includes
   to their delays (see `search/synchronous.py`).
 - Choices and time: the checker tries every option of `choose()`. Reading `now_ms` requires
   `ticks`, which adds a shared clock that advances by one tick per move.
-- Startup: all nodes start before the first move.
+- Startup: all nodes start before the first move. On reliable or FIFO links, a node can crash
+  partway through `on_start`, and a path then begins with that start. On fair-loss links, message
+  loss stands in for such a crash.
 
 >>> from clusterlab.check.properties import always
 >>> from clusterlab.core.node import Message, volatile
@@ -79,6 +81,7 @@ from clusterlab.check.search.graph_builder import GRAPH_STATES_MAX, build_state_
 from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import BoundedClock, StepTable
+from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.prepared import (
     PreparedSearch,
     PreparedState,
@@ -250,6 +253,7 @@ def _explore(
     check_determinism: bool,
     keep_graph: bool,
     allow_vacuous: bool,
+    one_order: bool = False,
 ) -> Report:
     bounds = model.bounds
     if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
@@ -271,6 +275,8 @@ def _explore(
     else:
         tables = SynchronousTables(step_table, rules, budgets, ghosts, delay_max_ms)
         search_class = SynchronousSearch
+    if one_order:
+        search_class = OneOrderSearch
     evaluator = PropertyEvaluator(
         tables, properties, _prune_with_down_max(model, servers), bounds.goal
     )
@@ -302,6 +308,18 @@ def _explore(
     if keep_graph:
         report.graph = build_state_graph(search, report.path)
     return report
+
+
+def explore_one_order(model: Model) -> Report:
+    """Look for a violation in one order of steps (see `search/one_order.py`)."""
+    return _explore(
+        model,
+        progress=False,
+        check_determinism=False,
+        keep_graph=False,
+        allow_vacuous=True,
+        one_order=True,
+    )
 
 
 def explore_from(start: PreparedState, model: Model, invoke: Iterable[Invocation] = ()) -> Report:
@@ -391,6 +409,8 @@ def _rules_and_budgets(
     rules = ModelRules(
         network, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, possible_partitions
     )
+    if faults.link_model != "fair-loss":
+        rules = rules._replace(start_crashes=min(bounds.crashes, faults.down_max or size))
     return rules, Budgets(
         {kind: n for kind, n in limits.items() if n is not None},
         len(possible_partitions),

@@ -151,9 +151,10 @@ def deep_search(
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
+    unexplored: tuple[str, ...] = ()
     if model_check and not is_over():
         try:
-            _check_models(report, given, rare)
+            unexplored = _check_models(report, given, rare)
         except KeyboardInterrupt:
             report.interrupted = True
     if broadcasts_share and not is_over():
@@ -162,6 +163,8 @@ def deep_search(
         report.restart_runs = len(run_more(restart_seeds, restarts_share))
     if crashes_share and not is_over():
         report.crash_runs = len(run_more(crash_seeds, crashes_share))
+    if report.violation is None:
+        report.not_covered += unexplored
     return report
 
 
@@ -192,13 +195,14 @@ def _check_limits(runs: int | None, seconds: float | None) -> None:
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
 
 
-def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates) -> None:
-    """Add the results of model checks from the initial state and from prepared states."""
+def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates) -> tuple[str, ...]:
+    """Add the results of the model checks to the report, and return what they left out."""
     states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
-    report.models, report.counterexample = check_models(models, states)
+    report.models, report.counterexample, unexplored = check_models(models, states)
     if report.counterexample is None:
         moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
-        lines, report.counterexample = check_prepared_states(models, moments, states // 2)
+        lines, report.counterexample, _ = check_prepared_states(models, moments, states // 2)
         report.models += lines
     if report.counterexample is not None:
         report.not_covered = ()
+    return unexplored

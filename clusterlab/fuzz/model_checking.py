@@ -4,6 +4,10 @@ The automatic bounds are tried in order of size. The first ones leave out the cl
 elections alone can be searched exhaustively. Each search gets an equal share of the states that are
 left, so the total effort is fixed and the result is the same on every machine.
 
+On reliable or FIFO links, further searches add one crash at a time, up to the number of servers
+that may crash. They have states of their own. Those that try one order of the steps are cheap and
+come first. Those that try all orders come last, and only if the search with one crash finished.
+
 Those searches start from the initial state. Others start from the rarest states of the fuzz runs.
 """
 
@@ -13,7 +17,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
-from clusterlab.check.explore import explore
+from clusterlab.check.explore import explore, explore_one_order
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -53,6 +57,7 @@ class ModelChecks(NamedTuple):
     lines: tuple[str, ...] = ()
     """A summary of each model, or the reason why there are none."""
     counterexample: Report | None = None
+    not_covered: tuple[str, ...] = ()
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
@@ -62,30 +67,81 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     model = _safety_model(smallest, servers, clients)
     has_own_bounds = smallest.bounds != Bounds()
     wanted = [smallest.bounds] if has_own_bounds else _automatic_bounds(model.faults, len(clients))
-    all_bounds, lines = [], []
+    all_bounds = []
     for bounds in (_within_assumptions(bounds, smallest.faults) for bounds in wanted):
         if bounds not in all_bounds:
             all_bounds.append(bounds)
+    further = [] if has_own_bounds else _with_more_crashes(all_bounds, model.faults, servers)
+    further_states, is_finished = states_max // 2, False
+    quick = _check_more_crashes(model, further, further_states, one_order=True)
+    if quick.counterexample is not None:
+        return quick
+    lines = list(quick.lines)
     for position, bounds in enumerate(all_bounds):
         share = max(1, states_max // (len(all_bounds) - position))
         title = "the model's own bounds" if has_own_bounds else _title(len(servers), bounds)
         if assumption := _timing_assumption(smallest.faults):
             title += f" (time stands still, because of `{assumption}`)"
         try:
-            report = _explore(model, bounds, share)
-            if report.verdict == "violated" and bounds.clients not in (None, len(clients)):
-                _confirm(model, bounds, report)
+            report = _search(model, bounds, share)
         except ScenarioError as error:
             lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
             states_max -= share
             continue
-        if report.interrupted:
-            raise KeyboardInterrupt
         lines.append(f"{title}: {_outcome(report)}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
+        if bounds.crashes:
+            is_finished = report.verdict == "holds"
         states_max -= min(report.states, share)
+    if further and not is_finished:
+        return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(further[0]))
+    checks = _check_more_crashes(model, further, further_states, one_order=False)
+    return checks._replace(lines=(*lines, *checks.lines))
+
+
+def _with_more_crashes(
+    all_bounds: Sequence[Bounds], faults: Faults, servers: Sequence[Node]
+) -> list[Bounds]:
+    """Extend the largest bounds that have a crash to each higher number that the faults allow."""
+    with_crash = [bounds for bounds in all_bounds if bounds.crashes]
+    if faults.link_model == "fair-loss" or not with_crash:
+        return []
+    if isinstance(faults.crashable, int):
+        count = faults.crashable
+    else:
+        count = sum(faults.crashable is None or node.id in faults.crashable for node in servers)
+    count = min(count, faults.down_max or count)
+    return [replace(with_crash[-1], crashes=crashes) for crashes in range(2, count + 1)]
+
+
+def _check_more_crashes(
+    model: Model, all_bounds: Sequence[Bounds], states_max: int, *, one_order: bool
+) -> ModelChecks:
+    """Search with more and more crashes, until a search doesn't finish."""
+    lines = []
+    for bounds in all_bounds:
+        title = _title(len(model.servers()), bounds) + (", one order of steps" if one_order else "")
+        try:
+            report = _search(model, bounds, max(1, states_max), one_order=one_order)
+        except ScenarioError as error:
+            lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
+            return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(bounds))
+        lines.append(f"{title}: {_outcome(report)}")
+        if report.verdict == "violated":
+            return ModelChecks(tuple(lines), report)
+        if report.verdict != "holds":
+            return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(bounds))
+        states_max -= report.states
     return ModelChecks(tuple(lines))
+
+
+def _unfinished_crashes(bounds: Bounds) -> tuple[str]:
+    gap = (
+        f"some runs with {bounds.crashes} or more crashes, because the model checker didn't get "
+        f"that far. To search further, use `explore` with Bounds(crashes={bounds.crashes})"
+    )
+    return (gap,)
 
 
 class RareStates:
@@ -233,10 +289,22 @@ def _title(servers: int, bounds: Bounds) -> str:
     return ", ".join([*parts, f"{bounds.crashes} {'crash' if bounds.crashes == 1 else 'crashes'}"])
 
 
-def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:
+def _search(model: Model, bounds: Bounds, states_max: int, *, one_order: bool = False) -> Report:
+    """Explore some bounds, and confirm a counterexample that leaves out clients."""
+    report = _explore(model, bounds, states_max, one_order=one_order)
+    if report.interrupted:
+        raise KeyboardInterrupt
+    if report.verdict == "violated" and bounds.clients not in (None, len(model.cluster()[1])):
+        _confirm(model, bounds, report)
+    return report
+
+
+def _explore(model: Model, bounds: Bounds, states_max: int, *, one_order: bool = False) -> Report:
     limit = _call_limit(max(HANDLER_CALL_LIMIT_MIN, states_max), bounds.constraint)
     states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
+    if one_order:
+        return explore_one_order(model)
     return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
 
 

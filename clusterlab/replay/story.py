@@ -160,7 +160,7 @@ class _Explainer:
     # --- selecting steps ---
 
     def _find_steps(self) -> dict[int, _Step]:
-        """Return every step by sequence number, except for each node's initial start."""
+        """Return every step by sequence number, except for initial starts without a crash."""
         known: dict[NodeId, dict[str, Any]] = defaultdict(dict)
         steps: dict[int, _Step] = {}
         for event in self.trace:
@@ -177,7 +177,7 @@ class _Explainer:
                 before, after = dict(known[event.node]), dict(known[event.node])
                 _apply_saves(after, outputs)
                 known[event.node] = after
-            if event.kind != "start":
+            if event.kind != "start" or any(item.kind == "kill" for item in outputs):
                 steps[event.seq] = _Step(event, outputs, before, after, node_pair)
         return steps
 

@@ -183,7 +183,7 @@ def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
 )
 def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds):
     model = Model(greeters, properties=NOT_BOTH, faults=faults, bounds=bounds)
-    lines, violation = check_models([model], 1000)
+    lines, violation, _ = check_models([model], 1000)
     assert violation is None
     assert "time stands still" in lines[0]
     assert "no violation in all" in lines[0]
@@ -221,7 +221,7 @@ def test_reading_the_clock_is_no_violation_in_a_synchronous_model():
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.model_checking.HANDLER_CALL_LIMIT_MIN", 50)
-    lines, _ = check_models([Model(partial(greeters, options=10**9))], 100)
+    lines, *_ = check_models([Model(partial(greeters, options=10**9))], 100)
     assert all("handler calls" in line for line in lines)
 
 

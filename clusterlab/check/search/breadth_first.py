@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.search.counterexample import ScriptedSimulation
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.moves import ImpossibleMoveError, Move
+from clusterlab.check.search.moves import ImpossibleMoveError, Move, crashes_among
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressReporter, Report, VerdictName
 from clusterlab.check.search.tables import TransitionTables
@@ -37,6 +37,10 @@ class SearchLimits(NamedTuple):
 def _matches_move(expected: Move | str, move: Move) -> bool:
     """Return whether `expected`, a `Move` or its printed form, refers to this move."""
     return expected in (move, str(move), move._replace(choices=()))
+
+
+def _begins_with(prefix: Sequence[Move | str], moves: Sequence[Move]) -> bool:
+    return len(prefix) >= len(moves) and all(map(_matches_move, prefix, moves))
 
 
 # The search runs in one process. Splitting it across two processes halved the memory per process
@@ -265,7 +269,7 @@ class Search:
                 "A node violates `constraint` as soon as it starts. Use a wider `constraint`."
             )
         if prefix:
-            followed = self._follow_prefix(*initial_states[0], prefix)
+            followed = self._follow_prefix(initial_states, prefix)
             if isinstance(followed, Report):
                 return followed
             initial_states = [followed]
@@ -277,15 +281,20 @@ class Search:
         return list(self.visited)
 
     def _follow_prefix(
-        self, start_moves: tuple[Move, ...], state: int, prefix: Sequence[Move | str]
+        self, initial_states: Sequence[tuple[tuple[Move, ...], int]], prefix: Sequence[Move | str]
     ) -> tuple[tuple[Move, ...], int] | Report:
         """Run the `after` moves without using any budget. Return a Report on a violation."""
         tables = self.tables
+        start_moves, state = max(
+            (start for start in initial_states if _begins_with(prefix, crashes_among(start[0]))),
+            key=lambda start: len(crashes_among(start[0])),
+        )
+        state += tables.budgets.start - tables.unpack(state)[tables.node_count + 1]
         rules = tables.rules
         all_nodes = frozenset(tables.step_table.ids)
         unrestricted = rules._replace(allows_crashes=True, restarts="either", crashable=all_nodes)
         tables.rules, tables.budgets.is_exempt = unrestricted, True
-        for expected in prefix:
+        for expected in prefix[len(crashes_among(start_moves)) :]:
             tables.violating_steps.clear()
             successors = list(tables.successors(tables.unpack(state)))
             match = next(
@@ -412,7 +421,7 @@ class Search:
             verdict,
             name,
             explanation,
-            () if run is None else run[1],
+            () if run is None else (*crashes_among(run[0]), *run[1]),
             None if run is None else self.trace_of(*run, name),
             states=len(self.visited),
             transitions=self.transitions,

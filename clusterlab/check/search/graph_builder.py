@@ -39,7 +39,7 @@ def build_state_graph(search: Search, path: Sequence[Move]) -> StateGraph:
                 moves.setdefault(target, []).append(str(move))
         edges += [GraphEdge(index, target, tuple(labels)) for target, labels in moves.items()]
     tables.violating_steps[:] = violating_steps
-    run = path[len(search.prefix) :]
+    run = [move for move in path if move.kind != "start"][len(search.prefix) :]
     return StateGraph(
         tuple(
             _graph_state(search, state, depth)

@@ -1,5 +1,6 @@
 """Moves: the transitions that make up a run in the model checker."""
 
+from collections.abc import Iterable
 from typing import Literal, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
@@ -89,6 +90,11 @@ class ImpossibleMoveError(ScenarioError):
             f"Move {len(self.earlier) + 1} in `after` ({self.move!s}) is not possible. The "
             f"possible moves at that point are: {'; '.join(map(str, self.possible)) or 'none'}."
         )
+
+
+def crashes_among(moves: Iterable[Move]) -> tuple[Move, ...]:
+    """Return the moves in which a node crashes partway through its step."""
+    return tuple(move for move in moves if move.effects is not None)
 
 
 def timer_move(node: NodeId, timer: Timer) -> Move:

@@ -5,7 +5,7 @@ the next one due. A message takes some time, but less than `Faults.delay_max_ms`
 time. Crashes, restarts, partitions and client operations can happen at any moment.
 """
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from math import inf
 from operator import getitem
 from typing import NamedTuple
@@ -184,7 +184,7 @@ class SynchronousSearch(Search):
             if prune is not None and prune.evaluate(fields) is True:
                 self.pruned += 1
                 continue
-            for _, new in tables.successors(fields):
+            for _, new in self._successors(fields):
                 self.transitions += 1
                 if new not in self.visited:
                     self.visited[new] = state
@@ -193,3 +193,6 @@ class SynchronousSearch(Search):
                 violating_step = violating_step or (state, *tables.violating_steps[0])
                 tables.violating_steps.clear()
         return violating_step
+
+    def _successors(self, fields: Fields) -> Iterable[tuple[Move, int]]:
+        return self.tables.successors(fields)

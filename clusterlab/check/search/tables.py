@@ -17,7 +17,7 @@ from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost
 from clusterlab.check.search.budgets import Budgets, Timers, describe_budget, timer_kind
 from clusterlab.check.search.inboxes import EMPTY_INBOX, NetworkModel
-from clusterlab.check.search.moves import Move
+from clusterlab.check.search.moves import Move, crashes_among
 from clusterlab.check.search.node_steps import NodeNote, StepOutcome, StepTable
 from clusterlab.check.search.rows import (
     Cell,
@@ -59,6 +59,8 @@ class ModelRules(NamedTuple):
     """Whether the model allows any crashes."""
     partitions: tuple[frozenset[int], ...] = ()
     """The possible partitions, each given as the side that doesn't contain the first node."""
+    start_crashes: int = 0
+    """How many nodes may crash partway through their first `on_start`."""
 
 
 class TransitionTables:
@@ -397,7 +399,8 @@ class TransitionTables:
     ) -> list[tuple[tuple[Move, ...], int]]:
         """Return the initial states with their start moves.
 
-        There is one initial state for each combination of choices.
+        There is one initial state for each combination of choices and of crashes in `on_start`.
+        Those without a crash come first.
         """
         cells = [
             self.intern_cell(
@@ -419,9 +422,19 @@ class TransitionTables:
             for moves, state in states:
                 fields = self.unpack(state)
                 cell = self.cells[i][fields[i]]
-                for outcome in self.step_table.steps(i, cell.local, None):
-                    for _, delta, field_deltas in self._to_enabled_move(i, cell, cell, outcome, 0):
-                        new = state + delta + sum(table[fields[j]] for j, table in field_deltas)
-                        next_states.append(((*moves, outcome.move), new))
+                may_crash = len(crashes_among(moves)) < self.rules.start_crashes
+                budget = fields[self.node_count + 1]
+                for move, delta, field_deltas in self._start_moves(i, cell, budget, may_crash):
+                    new = state + delta + sum(table[fields[j]] for j, table in field_deltas)
+                    next_states.append(((*moves, move), new))
             states = next_states
-        return states
+        return sorted(states, key=lambda start: len(crashes_among(start[0])))
+
+    def _start_moves(
+        self, i: int, cell: Cell, budget: int, may_crash: bool
+    ) -> Iterator[EnabledMove]:
+        if may_crash:
+            yield from self._step_moves(i, cell, cell, None, budget, ())
+            return
+        for outcome in self.step_table.steps(i, cell.local, None):
+            yield from self._to_enabled_move(i, cell, cell, outcome, 0)

@@ -1,0 +1,28 @@
+"""A search that tries crashes in every step, but only one order of the steps.
+
+The orders of deliveries multiply the states so much that a full search rarely gets to the end of a
+run with several crashes. This search does. Its counterexamples are real, but it proves nothing.
+"""
+
+from collections.abc import Iterable
+
+from clusterlab.check.search.moves import Move
+from clusterlab.check.search.rows import Fields
+from clusterlab.check.search.synchronous import SynchronousSearch
+
+PRIORITIES = {"drop": 0, "deliver": 1, "invoke": 2, "restart": 3, "fire": 4}
+
+
+class OneOrderSearch(SynchronousSearch):
+    """Takes the first possible step, with all its choices and crashes. It works on any tables."""
+
+    def _successors(self, fields: Fields) -> Iterable[tuple[Move, int]]:
+        steps = [step for step in self.tables.successors(fields) if step[0].kind in PRIORITIES]
+        if not steps:
+            return ()
+        first = min((move for move, _ in steps), key=lambda move: PRIORITIES[move.kind])
+        return [(move, new) for move, new in steps if _event(move) == _event(first)]
+
+
+def _event(move: Move) -> Move:
+    return move._replace(choices=(), effects=None)
