@@ -151,12 +151,7 @@ def deep_search(
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
-    unexplored: tuple[str, ...] = ()
-    if model_check and not is_over():
-        try:
-            unexplored = _check_models(report, given, rare)
-        except KeyboardInterrupt:
-            report.interrupted = True
+    unexplored = _check_models(report, given, rare) if model_check and not is_over() else ()
     if broadcasts_share and not is_over():
         report.broadcast_runs = len(run_more(broadcast_seeds, broadcasts_share))
     if restarts_share and not is_over():
@@ -198,11 +193,15 @@ def _check_limits(runs: int | None, seconds: float | None) -> None:
 def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates) -> tuple[str, ...]:
     """Add the results of the model checks to the report, and return what they left out."""
     states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
-    report.models, report.counterexample, unexplored = check_models(models, states)
-    if report.counterexample is None:
-        moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
-        lines, report.counterexample, _ = check_prepared_states(models, moments, states // 2)
-        report.models += lines
+    try:
+        report.models, report.counterexample, unexplored = check_models(models, states)
+        if report.counterexample is None:
+            moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
+            lines, report.counterexample, _ = check_prepared_states(models, moments, states // 2)
+            report.models += lines
+    except KeyboardInterrupt:
+        report.interrupted = True
+        return ()
     if report.counterexample is not None:
         report.not_covered = ()
     return unexplored

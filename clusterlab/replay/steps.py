@@ -38,7 +38,7 @@ class RecordedStep:
     """One input to a node (a message, a timer, a crash or a restart), and its consequences."""
 
     number: int
-    """The position in the run, counting from 1. The nodes' initial starts have the number 0."""
+    """The position in the run, counting from 1. An initial start without a crash has 0."""
     event: AnyEvent
     before: Node = field(repr=False)
     """The node as the handler found it. After a restart, this is the state loaded from disk."""
@@ -188,9 +188,10 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
         if event.kind == "start" and event.cause in by_seq:
             current = by_seq[event.cause]  # the handler that a restart runs
         else:
-            count += event.kind != "start"
+            is_numbered = event.kind != "start" or any(e.kind == "kill" for e in outputs[event.seq])
+            count += is_numbered
             before = tracker.node if event.kind == "restart" else latest[name]
-            current = RecordedStep(0 if event.kind == "start" else count, event, before, before)
+            current = RecordedStep(count if is_numbered else 0, event, before, before)
             current.origin = (
                 previous.get(name) if event.kind == "restart" else _sender(trace, event, by_seq)
             )

@@ -93,6 +93,7 @@ def test_a_crash_in_on_start_is_found_and_replayed(links, delay_max_ms):
     assert str(report.path[0]) == "n1 starts, and n1 crashes after 1 of its effects"
     assert not replay(report.trace, report.nodes).disagreements
     assert "crashes after 1 of this step's effects" in report.story().lines()[0]
+    assert "1. n1 starts" in str(report.diagnose())
     after = [str(move) for move in report.path]
     again = explore(replace(model, bounds=Bounds(crashes=1, after=after, depth_max=0)))
     assert (again.verdict, again.path) == ("violated", report.path)
