@@ -76,7 +76,7 @@ def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(ma
         }
     )
     assert grades(mac, "07/hedge", "store") == {"Ann Lee": "4", "Ben": "0", "Cem": "0"}
-    assert (mac.folder / "graded/Ben.html").read_text().count("uses too much memory") == 2
+    assert (mac.folder / "graded/private/Ben.html").read_text().count("uses too much memory") == 2
     report = (mac.folder / "graded/Cem.html").read_text()
     assert "Your code blocks" in report or "tried to sleep" in report  # depends on Python's version
 
