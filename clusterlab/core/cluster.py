@@ -18,7 +18,7 @@ from inspect import getattr_static
 from io import IOBase
 from numbers import Real
 from string import digits
-from typing import Any, ClassVar, Literal, Protocol, Self, TypeAlias, cast
+from typing import Any, ClassVar, Literal, Self, TypeAlias, cast
 
 from clusterlab.core import faults, reconfiguration, routing
 from clusterlab.core.arguments import example, start_from, type_problem
@@ -41,6 +41,7 @@ from clusterlab.core.naming.guesses import Guess, guesses
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.pacing import Demand, Pacing
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace import Trace
@@ -65,41 +66,6 @@ DEFAULT_CLIENT: NodeId = "c1"
 ANY_SERVER: NodeId = ""
 """The default of `at`. It isn't None, so that `at=cluster.leader()` fails without a leader."""
 OPERATION_LIMIT_MS = 10_000
-
-
-class Pacing(Protocol):
-    """How a view controls the clock of a simulated or live cluster."""
-
-    is_paused: bool
-    """Whether the clock is held until the learner resumes it. Waiting cells then say so."""
-    speed: float
-    """The ratio of cluster time to real time. Change it only while the clock is held."""
-    error: Exception | None
-    """The exception that has stopped the clock, if any."""
-    is_resting: bool
-    """Whether the cluster has just been rewound. Nothing may move its clock until `wake`."""
-
-    @property
-    def is_held(self) -> bool:
-        """Whether the clock moves only through `move_to`."""
-
-    def hold(self) -> None:
-        """Stop the clock, and finish the steps that are due."""
-
-    def release(self) -> None:
-        """Let the clock run by itself."""
-
-    def wake(self) -> None:
-        """End the rest after a rewind, and let the clock go on as it did before."""
-
-    def next_due_ms(self) -> float:
-        """Return when the next timer or message may be due, or infinity if there is none."""
-
-    def move_to(self, at_ms: float) -> None:
-        """Move the held clock forward, and run the steps that are then due."""
-
-    def count_events(self) -> int:
-        """Return the length of the trace, which doesn't end in the middle of a step."""
 
 
 _LATER = "invoke(...), which waits for the result, or run(1000) and then history[-1].value"
@@ -215,6 +181,8 @@ class BaseCluster(ABC):
         self._recovered_at = 0  # the length of the trace at the last call of `recover`
         self._awaited: list[Message] = []  # the operations for which `invoke` is waiting
         self._rewinds: tuple[Place, ...] = ()  # the places to which the cluster has gone back
+        self.demand = Demand()
+        """:meta private:"""
         self.last_statuses: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
         self.trace = self._trace_class(
             engine=self.engine,
@@ -375,11 +343,15 @@ class BaseCluster(ABC):
     def mark(self) -> Mark:
         """Note the present moment, so that `rewind` can go back to exactly this point.
 
+        From now on, the clock moves only while a call such as `run` or `put` waits for it, so each
+        future lasts as long as you run it. Press Resume in a view to let it run by itself again.
+
         Raises:
             ScenarioError: This cluster can't be rewound.
         """
         with self.between_rewinds():
             self._check_keeps_past()
+            self.demand.require(is_required=True)
             return Mark(weakref.ref(self), len(self._rewinds), self._present_place())
 
     @example("rewind(moment), after moment = cluster.mark()")
@@ -387,8 +359,9 @@ class BaseCluster(ABC):
         """Go back to an earlier moment, and continue from there.
 
         Everything after that moment is discarded, including faults, operations and new nodes. The
-        cluster gets a new `trace`, so keep the old one if you want to compare the two runs. After
-        an error, nothing has changed, and after an interrupt, either everything or nothing has.
+        cluster gets a new `trace`, so keep the old one if you want to compare the two runs. The
+        clock then moves only on demand, as it does after `mark`. After an error, nothing has
+        changed, and after an interrupt, either everything or nothing has.
 
         Args:
             moment: The result of `mark()`, which you can use many times, or a cluster time in ms.
@@ -402,11 +375,18 @@ class BaseCluster(ABC):
         with self._rewind_lock:
             self._check_may_rewind()
             if not isinstance(moment, Mark):
-                self._go_back(self._place_of_time(moment, keep_actions))
+                place = self._place_of_time(moment, keep_actions)
             elif keep_actions is None:
-                self._go_back(moment.place_in(self, self._rewinds))
+                place = moment.place_in(self, self._rewinds)
             else:
                 raise ScenarioError("A mark is exact already, so remove keep_actions.")
+            was_required, rewinds = self.demand.is_required, self._rewinds
+            try:
+                self.demand.require(is_required=True)
+                self._go_back(place)
+            finally:
+                if self._rewinds is rewinds:
+                    self.demand.require(is_required=was_required)
 
     def rewind_to_event(self, count: int, at_ms: float) -> None:
         """Keep the first `count` events, and get as close to `at_ms` as the next event allows.

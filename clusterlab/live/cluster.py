@@ -226,7 +226,7 @@ class LiveCluster(BaseCluster):
         start_s = time.monotonic()
         self._supervisor.start_servers(nodes)
         self._clock = self.processes.clock
-        self.pacer = LivePacer(self.processes, self._collector, self._pacer_lock)
+        self.pacer = LivePacer(self.processes, self._collector, self.demand, self._pacer_lock)
         subject = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
         self._progress(f"{subject} up ({time.monotonic() - start_s:.1f} s).")
 
@@ -312,7 +312,8 @@ class LiveCluster(BaseCluster):
     def now_ms(self) -> float:
         """The cluster time in ms: the real time since startup, multiplied by `speed`.
 
-        It stands still while a view has paused the cluster, and when the cluster has stopped.
+        It stands still while a view has paused the cluster, between the calls that wait after
+        `mark` or `rewind`, and when the cluster has stopped.
         """
         return self._clock.now_ms() if self._end_ms is None else self._end_ms
 
@@ -342,22 +343,21 @@ class LiveCluster(BaseCluster):
                 raise wait.timeout_error(limit_ms)
 
     def _wait(self, condition: Callable[[], bool], end_ms: float, wait: Wait) -> bool:
-        while True:
+        def is_met() -> bool:
             self.check_running()
             self._raise_failure()
-            if condition():
-                return True
-            left_s = self._clock.seconds(end_ms - self.now_ms)
-            if left_s <= 0:
-                return False
-            self._wait_for_clock(wait)
-            with self._ticked:
-                self._ticked.wait(0.05 if self._clock.is_held else min(left_s, 0.05))
+            return condition()
 
-    def _wait_for_clock(self, wait: Wait) -> None:
-        wait.poll()
-        if self.pacer is not None:
-            self.pacer.wake()
+        if is_met():  # without starting a clock that stands still
+            return True
+        with self.demand.waiting(end_ms):
+            while (left_s := self._clock.seconds(end_ms - self.now_ms)) > 0:
+                wait.poll()
+                with self._ticked:
+                    self._ticked.wait(0.05 if self._clock.is_held else min(left_s, 0.05))
+                if is_met():
+                    return True
+        return False
 
     # --- going back in time; see `rewind.py` ---
 
@@ -418,9 +418,7 @@ class LiveCluster(BaseCluster):
                 self._injector.forget_kills_after(snapshot.now_ms)
             finally:
                 self.pacer.hold()  # it learns when the next steps are due
-                if self._trace is trace:  # what the caller does next happens at that very moment
-                    self.pacer.rest(was_held=was_held)
-                elif not was_held:
+                if not was_held:
                     self.pacer.release()
 
     # --- recording ---
@@ -593,7 +591,7 @@ class LiveCluster(BaseCluster):
         self._raise_failure()
         end_ms = self.now_ms + limit_ms
         process = self.processes.of(node)
-        with waiting_for(self, node, limit_ms) as wait:
+        with waiting_for(self, node, limit_ms) as wait, self.demand.waiting():
             if self._supervisor.health[node] != "dead":
                 call = self.processes.invoke(process, node, operation, end_ms)
                 while self._clock.seconds(self.now_ms - end_ms) < 0.5:
@@ -604,7 +602,7 @@ class LiveCluster(BaseCluster):
                         break
                     self.check_running()
                     self._raise_failure()
-                    self._wait_for_clock(wait)
+                    wait.poll()
             # No result will arrive, but waiting can still raise an error that explains the failure.
             self._wait(lambda: False, end_ms, wait)
         return None

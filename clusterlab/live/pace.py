@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterable
 
 from clusterlab._runtime.locks import RLock
-from clusterlab._runtime.waiting import after_this_cell
+from clusterlab.core.pacing import Demand
 from clusterlab.live.clocks import RUNNING
 from clusterlab.live.collect import Collector
 from clusterlab.live.host import Agenda
@@ -30,51 +30,46 @@ AGENDA_S = 0.05
 class LivePacer:
     """The `Pacing` of a live cluster."""
 
-    def __init__(self, processes: Processes, collector: Collector, lock: RLock) -> None:
-        self._processes, self._collector = processes, collector
+    def __init__(
+        self, processes: Processes, collector: Collector, demand: Demand, lock: RLock
+    ) -> None:
+        self._processes, self._collector, self._demand = processes, collector, demand
         self._lock = lock
         self._due_ms: dict[HostName, float] = {}
         self._asked_all_s = -math.inf
         self._behind: dict[int, Reply] = {}
         """The latest call to each incarnation that is too slow to wait for."""
         self._has_stopped = False
-        self.is_resting = self._runs_when_awake = False
+        self.is_held = False
         self.error: Exception | None = None  # an exception crashes only its own node
         self.is_paused, self.speed = False, processes.clock.speed
-
-    @property
-    def is_held(self) -> bool:
-        """Whether the clock stands still."""
-        return self._processes.clock.is_held
+        demand.on_change = self._follow_demand
 
     def hold(self) -> None:
         """Stop the clock, and let the processes finish the steps that are due."""
         with self._lock:
-            self._set(self._processes.clock.now_ms())
-            self._ask(self._running())
+            self.is_held = True
+            self._stop_clock()
 
     def release(self) -> None:
-        """Let the clock run by itself."""
+        """See `Pacing.release`."""
         with self._lock:
-            self.is_resting = self._runs_when_awake = False
-            self._set(RUNNING)
-            for process in self._running():
-                process.handle.catch_up.remote()  # it has to work out how long to sleep
+            self.is_held = False
+            self._follow_demand()
 
-    def rest(self, *, was_held: bool) -> None:
-        """Leave the held clock where it is until `wake`."""
-        self.is_resting = True
-        self._runs_when_awake |= not was_held
-        after_this_cell(self.wake)
-
-    def wake(self) -> None:
-        """End the rest after a rewind, and let the clock go on as it did before."""
-        if not self.is_resting:
-            return  # without waiting for a view's step
+    def _follow_demand(self) -> None:
         with self._lock:
-            if self._runs_when_awake:
-                self.release()
-            self.is_resting = False
+            if self.is_held or self._demand.is_resting:
+                if not self._processes.clock.is_held:
+                    self._stop_clock()
+            elif self._processes.clock.is_held:
+                self._set(RUNNING)
+                for process in self._running():
+                    process.handle.catch_up.remote()  # it has to work out how long to sleep
+
+    def _stop_clock(self) -> None:
+        self._set(self._processes.clock.now_ms())
+        self._ask(self._running())
 
     def next_due_ms(self) -> float:
         """Return when the next timer or message is due, or infinity if there is none."""
@@ -86,8 +81,9 @@ class LivePacer:
             return min((self._due_ms.get(name, math.inf) for name in prompt), default=math.inf)
 
     def move_to(self, at_ms: float) -> None:
-        """Move the held clock forward, and run the steps that are then due."""
+        """See `Pacing.move_to`."""
         with self._lock:
+            at_ms = min(at_ms, self._demand.limit_ms())
             if at_ms > self._processes.clock.now_ms():  # a trace has whole microseconds
                 self._set(math.floor(at_ms * 1000 + 1) / 1000)
             now_ms = self._processes.clock.now_ms()
@@ -100,7 +96,7 @@ class LivePacer:
     def stop(self) -> None:
         """Leave the processes alone from now on, because another cluster may reuse them."""
         with self._lock:
-            self._has_stopped = True
+            self._has_stopped, self._demand.on_change = True, None
 
     def _running(self) -> list[Process]:
         if self._has_stopped or not self._processes.connection.is_open:

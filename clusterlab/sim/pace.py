@@ -9,7 +9,7 @@ from typing import Any, Protocol
 
 from clusterlab._runtime.background import BackgroundTask, cooperative_sleep
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab._runtime.waiting import after_this_cell, ipython_shell
+from clusterlab.core.pacing import Demand
 from clusterlab.sim.host import DUE_MS
 from clusterlab.sim.rewind import Engine
 
@@ -89,6 +89,8 @@ class Pacer:
 class _Paced(Engine, Protocol):
     """The parts of `Simulation` that playback needs."""
 
+    demand: Demand
+
     @property
     def is_idle(self) -> bool: ...
 
@@ -100,13 +102,13 @@ class SimulationPacer(Pacer):
 
     def __init__(self, simulation: _Paced, speed: float) -> None:
         self._simulation = weakref.ref(simulation)
-        self.is_held = self.is_paused = self.is_resting = False
+        self.is_held = self.is_paused = False
         super().__init__(self._play, simulation.lock, speed)
 
     def _play(self, ms: float) -> bool:
         simulation = self._simulation()
-        if simulation is not None and not (self.is_held or self.is_resting or simulation.is_idle):
-            simulation.advance_to(simulation.exact_now_ms + ms)
+        if simulation is not None and not (self.is_held or simulation.is_idle):
+            _advance_on_demand(simulation, simulation.exact_now_ms + ms)
         return simulation is not None
 
     def hold(self) -> None:
@@ -115,17 +117,8 @@ class SimulationPacer(Pacer):
         self.move_to(0.0)
 
     def release(self) -> None:
-        """Let the clock run by itself."""
+        """See `Pacing.release`."""
         self.is_held = False
-
-    def rest(self) -> None:
-        """In a notebook, stop the clock until `wake`. A script's `play` goes on."""
-        self.is_resting = ipython_shell() is not None
-        after_this_cell(self.wake)
-
-    def wake(self) -> None:
-        """End the rest after a rewind, and let the clock go on as it did before."""
-        self.is_resting = False
 
     def next_due_ms(self) -> float:
         """Return when the next timer or message may be due, or infinity if there is none."""
@@ -135,15 +128,26 @@ class SimulationPacer(Pacer):
             return heap[0][DUE_MS] if heap else math.inf
 
     def move_to(self, at_ms: float) -> None:
-        """Move the clock forward, and run the steps that are then due."""
+        """See `Pacing.move_to`."""
         if (simulation := self._simulation()) is not None:
-            self._attempt(lambda: simulation.advance_to(max(at_ms, simulation.exact_now_ms)))
+            self._attempt(lambda: _advance_on_demand(simulation, at_ms))
 
     def count_events(self) -> int:
         """Return the length of the trace, which doesn't end in the middle of a step."""
         with self._lock:
             simulation = self._simulation()
             return 0 if simulation is None else len(simulation.trace)
+
+
+def _advance_on_demand(simulation: _Paced, at_ms: float) -> None:
+    """Advance to a time, but end at the same event as a waiting call would without playback."""
+    at_ms, heap = max(at_ms, simulation.exact_now_ms), simulation.queue.heap
+    while (limit_ms := simulation.demand.limit_ms()) >= simulation.exact_now_ms:
+        end_ms = min(at_ms, limit_ms)
+        if not (simulation.demand.is_required and heap and heap[0][DUE_MS] <= end_ms):
+            simulation.advance_to(end_ms)
+            return
+        simulation.advance(end_ms, once=True)
 
 
 class SlowMotion:

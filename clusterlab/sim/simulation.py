@@ -84,6 +84,7 @@ _KEPT_BY_REWIND = frozenset(
     (
         "_awaited",
         "_client_factory",
+        "demand",
         "lock",
         "_rewind_lock",
         "starting_nodes",
@@ -139,6 +140,8 @@ class Simulation(BaseCluster):
     _idle_events_max = math.inf
     _used_at_count = 0
     """The length of the trace when playback last started or was waited for."""
+    _is_in_condition = False
+    """Whether the thread that has the lock is checking a condition, which may itself wait."""
     last_note_seq = -1
     """The latest `note`, `invoke` or `return` event, which saves monitors a search for new ones.
 
@@ -242,7 +245,7 @@ class Simulation(BaseCluster):
 
     def _run_to(self, until_ms: float) -> None:
         with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
-            if self._wait_during_playback(lambda: self.exact_now_ms >= until_ms, wait):
+            if self._wait_during_playback(lambda: False, until_ms, wait) is not None:
                 return
         if self.slow_motion is not None:
             for stop_ms in self.slow_motion.stops(self.exact_now_ms, until_ms):
@@ -287,7 +290,8 @@ class Simulation(BaseCluster):
     def _run_until_true(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
         """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
         end = self.exact_now_ms + limit_ms
-        is_met = False
+        if (is_met := self._wait_during_playback(condition, end, wait)) is not None:
+            return is_met
 
         def is_done() -> bool:
             nonlocal is_met
@@ -295,8 +299,6 @@ class Simulation(BaseCluster):
                 is_met = condition()
                 return is_met or self.exact_now_ms >= end
 
-        if self._wait_during_playback(is_done, wait):
-            return is_met
         self.check_running()
         is_over = is_done()
         stops = self.slow_motion.stops(self.exact_now_ms, end) if self.slow_motion else (end,)
@@ -358,9 +360,7 @@ class Simulation(BaseCluster):
         state["_used_at_count"] = len(copy.records)
         vars(self).update(state)  # in one go, because of interrupts and readers without the lock
         if self.pacer is not None and self.pacer.failed:  # the error is now in the future
-            self.play(self.pacer.speed)
-        if self.pacer is not None:
-            self.pacer.rest()
+            self.start_pacer(self.pacer.speed)
 
     def _repeated_until(self, place: Place, checkpoints: tuple[Checkpoint, ...]) -> "Simulation":
         """Return a new simulation that has repeated this run, from the last checkpoint if any."""
@@ -441,12 +441,20 @@ class Simulation(BaseCluster):
         Raises:
             ScenarioError: The speed is not greater than 0.
         """
-        self.check_running()
         speed = self.speed if speed is None else speed
         if speed <= 0:
             raise ScenarioError(
                 f"play({speed}) needs a speed above 0. To stop playback, call halt()."
             )
+        self.start_pacer(speed)
+        self.demand.require(is_required=False)
+
+    def start_pacer(self, speed: float) -> None:
+        """Like `play`, but a clock that moves only on demand stays that way.
+
+        :meta private:
+        """
+        self.check_running()
         with self.lock:  # a cell and a click may both be here
             self.halt()
             self._used_at_count = len(self.records)
@@ -482,27 +490,46 @@ class Simulation(BaseCluster):
             self.halt()
         self._run_stop_callbacks()
 
-    def _wait_during_playback(self, is_done: Callable[[], bool], wait: Wait) -> bool:
-        """During playback, wait until `is_done()` is true. Return False if playback isn't running.
+    def _wait_during_playback(
+        self, condition: Callable[[], bool], end_ms: float, wait: Wait
+    ) -> bool | None:
+        """During playback, wait for a condition, and return whether it held by `end_ms`.
 
-        If an event raises an exception, playback stops and the exception is raised here.
+        Return None if playback isn't running, so that the caller has to advance the time. If an
+        event raises an exception, playback stops and the exception is raised here.
         """
+        is_met = False
+
+        def is_done() -> bool:
+            nonlocal is_met
+            with self.lock:
+                try:
+                    self._is_in_condition = True
+                    is_met = is_met or condition()
+                finally:
+                    self._is_in_condition = False
+                return is_met or self.exact_now_ms >= end_ms
+
+        def is_over() -> bool:
+            with suppress(Exception):  # the caller's own thread gets the same error
+                is_done()
+                return is_met
+            return True
 
         def poll() -> None:
             self._used_at_count = len(self.records)
             wait.poll()
-            if (pacer := self.pacer) is not None:
-                pacer.wake()
 
         ended = None
         while True:
             with self.lock:  # a change of speed replaces the pacer
-                pace = self.pacer
+                pace = None if self._is_in_condition else self.pacer
             if pace is None or pace is ended:
-                return False
+                return None
             try:
-                if pace.wait(is_done, poll):
-                    return True
+                with self.demand.waiting(end_ms, is_over):
+                    if pace.wait(is_done, poll):
+                        return is_met
             except Exception:
                 if self.pacer is pace and pace.failed:
                     self.halt()

@@ -30,7 +30,7 @@ TITLE, NODE, CRASH, OPINION, ATTACK, END = range(6)
 @pytest.fixture(autouse=True)
 def no_playback(monkeypatch):
     """Keep an attack's cluster from running in the background."""
-    monkeypatch.setattr(Simulation, "play", lambda *_: None)
+    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)
 
 
 @cache

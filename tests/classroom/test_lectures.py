@@ -42,7 +42,7 @@ def slides_of(name):
 def give(monkeypatch):
     """A function that starts a lecture in a room, and returns the lecturer's private page."""
     monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
-    monkeypatch.setattr(Simulation, "play", lambda *_: None)
+    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)
     started = []
 
     def start(name, room=None, slides=None):

@@ -102,7 +102,7 @@ def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
 @pytest.mark.parametrize(("option", "speed"), [("", 0.2), ("--speed 0.5", 0.5)])
 def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatch, option, speed):
     speeds = []
-    monkeypatch.setattr(Simulation, "play", lambda cluster, *_: speeds.append(cluster.speed))
+    monkeypatch.setattr(Simulation, "start_pacer", lambda cluster, *_: speeds.append(cluster.speed))
     output = typed(f"share kubernetes-without-etcd {option}")
     duration_s = run_experiment("kubernetes-without-etcd", quiet=True).duration_ms / 1000
     assert f"takes about {duration_s / speed / 60:,.0f} minutes" in output
@@ -113,7 +113,7 @@ def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatc
 @pytest.mark.parametrize(("may", "allowed"), [("look", []), ("vote", ["act"])])
 def test_guests_can_act_at_the_end_unless_they_may_only_look(typed, monkeypatch, may, allowed):
     granted = []
-    monkeypatch.setattr(Simulation, "play", lambda *_: None)  # its thread would hold up the script
+    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)  # its thread would hold up the script
     monkeypatch.setattr(Room, "let", lambda _, permission: granted.append(permission))
     output = typed(f"share raft-failover --engine sim --speed 100 --may {may}")
     assert granted == allowed

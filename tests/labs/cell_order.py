@@ -49,7 +49,7 @@ def quicken():
         except TypeError:  # an option that cannot be a key
             return run(name, **options)
 
-    Simulation.play = lambda *_: None
+    Simulation.start_pacer = lambda *_: None
     clusterlab.run_experiment = run_experiment
 
 quicken()

@@ -18,7 +18,7 @@ def test_no_read_shows_a_state_that_the_cluster_never_had():
         assert RandomActions(cluster, seed=1).run(30)["rewind"]
 
 
-def test_faults_after_a_rewind_land_at_its_moment_and_waiting_starts_the_clock():
+def test_faults_after_a_rewind_land_at_its_moment_and_only_waiting_moves_the_clock():
     with ledgers("live") as cluster:
         cluster.invoke("n1", Append(1))
         moment = cluster.mark()
@@ -29,7 +29,11 @@ def test_faults_after_a_rewind_land_at_its_moment_and_waiting_starts_the_clock()
         cluster.restart("n2")
         assert cluster.now_ms == pytest.approx(at_ms, abs=1)
         cluster.run(50)
-        assert cluster.now_ms >= at_ms + 50
+        end_ms = cluster.now_ms
+        assert end_ms >= at_ms + 50
+        cluster.kill("n2")
+        cluster.restart("n2")
+        assert cluster.now_ms == end_ms
 
 
 def test_a_failed_rewind_leaves_the_old_run_and_no_rewind_leaves_files(tmp_path, monkeypatch):

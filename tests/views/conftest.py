@@ -40,7 +40,7 @@ class IdleNode(Node):
 class FakeCluster(Simulation):
     """A cluster that never runs. Tests write its trace, and it records the faults that it gets."""
 
-    play = None  # type: ignore[assignment]
+    start_pacer = None  # type: ignore[assignment]
 
     def __init__(self) -> None:
         super().__init__([IdleNode(name) for name in FIVE])

@@ -6,7 +6,6 @@ import re
 import threading
 
 import pytest
-from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab import Cluster, Message, Network, Node, Put, Raft, Timer, volatile
 from clusterlab._runtime import waiting
@@ -216,39 +215,6 @@ def test_the_view_says_what_going_back_has_discarded(watched, engine):
         r"1 completed operation \(Buy\(1, 'Ada'\)\). c1 hadn't joined yet.",
         past["discarded"]["text"],
     )
-
-
-@pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("wakes", ["the cell ends", "a click"])
-def test_a_playing_view_leaves_the_clock_to_a_cell_that_has_rewound(
-    watched, engine, wakes, request
-):
-    request.addfinalizer(InteractiveShell.clear_instance)
-    shell = InteractiveShell.instance()
-    view = watched(Raft.group(3), engine)
-    cluster, leader, before = view.cluster, view.cluster.leader(), view.cluster.mark()
-    then_ms = cluster.now_ms
-    view.do("release_clock")
-
-    def let_time_pass():
-        for _ in range(3):
-            view.tick()
-            if engine == "sim":
-                cluster.pacer._play(10)
-
-    for _ in range(2):
-        let_time_pass()
-        cluster.rewind(before)
-        for fault in (cluster.kill, cluster.restart):
-            let_time_pass()
-            fault(leader)
-            assert cluster.pacer.is_resting
-        times = [event.at_ms for event in cluster.trace.of("kill", "restart")]
-        assert times == pytest.approx([then_ms] * 2, abs=0.01)
-
-    shell.run_cell("pass") if wakes == "the cell ends" else view.do("kill", node=leader)
-    let_time_pass()
-    assert cluster.now_ms > then_ms + 0.01
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -112,7 +112,10 @@ def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterV
         pytest.param(lambda cluster, _: cluster.run(3000), id="run"),
         pytest.param(lambda cluster, _: cluster.put("x", 1), id="operation"),
         pytest.param(lambda cluster, _: cluster.kill("n1"), id="fault"),
-        pytest.param(lambda cluster, _: cluster.rewind(cluster.now_ms), id="rewind"),
+        pytest.param(
+            lambda cluster, _: cluster.rewind_to_event(len(cluster.trace), cluster.now_ms),
+            id="rewind",
+        ),
         pytest.param(lambda _, view: view.feed.command({"do": "speed", "speed": 20}), id="button"),
     ],
 )

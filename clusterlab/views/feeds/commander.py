@@ -5,11 +5,12 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol, runtime_checkable
 
-from clusterlab.core.cluster import BaseCluster, Pacing
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import NodeId
+from clusterlab.core.pacing import Pacing
 from clusterlab.views.feeds.command_queues import CommandQueues
 from clusterlab.views.feeds.commands import COMMANDS, Command, UndoStack
 from clusterlab.views.feeds.example_request import next_request
@@ -30,7 +31,7 @@ class Playable(Protocol):
     def is_idle(self) -> bool:
         """Whether it has stopped because nobody was using it."""
 
-    def play(self, speed: float | None = None) -> None:
+    def start_pacer(self, speed: float) -> None:
         """Let time pass in the background, with a new pacer."""
 
 
@@ -217,7 +218,7 @@ def _working_pacer(cluster: BaseCluster, speed: float) -> Pacing | None:
     """Return the cluster's pacer. A simulation that has stopped playing first starts again."""
     pacer = cluster.pacer
     if isinstance(cluster, Playable) and (pacer is None or pacer.error or cluster.is_idle):
-        cluster.play(speed)
+        cluster.start_pacer(speed)
     return cluster.pacer
 
 

@@ -348,7 +348,7 @@ class Feed:
         playback, pacer = self._describe_playback(), self.cluster.pacer
         trace, now_ms, at = self._trace, self.cluster.now_ms, time.monotonic()
         quiet_s = KEEPALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
-        if pacer is not None and pacer.is_held:
+        if pacer is not None and (pacer.is_held or self.cluster.demand.is_resting):
             end = self._length = min(pacer.count_events(), len(trace))
         else:
             end = self._end_of_finished_steps(now_ms)

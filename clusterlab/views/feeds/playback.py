@@ -2,7 +2,7 @@
 
 What a view shows is therefore what a click acts on. The same code drives both engines, through
 their `Pacing`. It only ever moves the clock forward, and `captions.py` chooses what to stop for.
-After a cell's rewind, the clock rests until that cell waits or ends, or until a click.
+In any state, a clock that moves only on `Demand` looks paused while no call waits for it.
 
 | from | when | to |
 |---|---|---|
@@ -26,8 +26,9 @@ from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster, Pacing
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import Message
+from clusterlab.core.pacing import Pacing
 from clusterlab.replay.figures import label_of
 from clusterlab.views.feeds.captions import Captions
 from clusterlab.views.feeds.stepping import StepFinder
@@ -102,9 +103,11 @@ class Playback:
         captions, caption = self._captions, None
         if captions and (current := captions.current) and captions.trace is self._cluster.trace:
             caption = captions.moments.with_evidence(current.chapter.seq, current.chapter.text)
+        is_resting = self._cluster.demand.is_resting
         return {
-            "paused": pacer.is_paused,
-            "slow": self.state in (State.SLOW, State.LAGGING),
+            "paused": pacer.is_paused or is_resting,
+            "resting": is_resting and not pacer.is_paused,
+            "slow": self.state in (State.SLOW, State.LAGGING) and not is_resting,
             "speed": pacer.speed,
             "caption": caption,
         }
@@ -133,10 +136,7 @@ class Playback:
     def expect_moments(self, request: Message | None = None) -> None:
         """Prepare for the consequences of a click or a cell, even if they have played before."""
         with self._lock:
-            if (pacer := self._cluster.pacer) is None:
-                return
-            pacer.wake()
-            if not (captions := self._sync(pacer)):
+            if (pacer := self._cluster.pacer) is None or not (captions := self._sync(pacer)):
                 return
             captions.play_again()
             self._lag_s = 0.0
@@ -146,9 +146,11 @@ class Playback:
                 self._become_alert(pacer)
 
     def pause(self, pacer: Pacing, *, is_paused: bool) -> None:
-        """Stop the cluster, or let it continue."""
+        """Stop the cluster, or let it continue: until a waiting call ends, or else for good."""
         with self._lock:
-            pacer.wake()
+            if not is_paused and self._cluster.demand.is_resting:
+                self.expect_moments()
+                self._cluster.demand.require(is_required=False)
             captions = self._sync(pacer)
             if is_paused:
                 pacer.hold()  # even a held clock may have steps that are due
@@ -182,31 +184,35 @@ class Playback:
         """Pause, and go to the next step that matters. If there is none, return the reason."""
         with self._lock, self._cluster.between_rewinds():
             self.pause(pacer, is_paused=True)
-            if (captions := self._captions) is None:
-                return "The view has been closed"
+            with self._cluster.demand.waiting():
+                return self._step(pacer)
+
+    def _step(self, pacer: Pacing) -> str:
+        if (captions := self._captions) is None:
+            return "The view has been closed"
+        self._read(pacer, captions)
+        if captions.waiting:
+            self._show_next(pacer, captions)
+            return ""
+        captions.clear()
+        finder = StepFinder(captions.moments.drawings, captions.count)
+        from_ms, end_s = self._cluster.now_ms, self.clock() + BEHIND_S_MAX
+        while captions.current is None:
+            if (due_ms := pacer.next_due_ms()) == math.inf:
+                return "No message is in flight, and no timer is set"
+            if finder.has_given_up or self.clock() > end_s:
+                passed = f"{self._cluster.now_ms - from_ms:,.0f} ms"
+                return f"Only routine messages, such as heartbeats, for {passed}"
+            pacer.move_to(due_ms)
             self._read(pacer, captions)
             if captions.waiting:
                 self._show_next(pacer, captions)
-                return ""
-            captions.clear()
-            finder = StepFinder(captions.moments.drawings, captions.count)
-            from_ms, end_s = self._cluster.now_ms, self.clock() + BEHIND_S_MAX
-            while captions.current is None:
-                if (due_ms := pacer.next_due_ms()) == math.inf:
-                    return "No message is in flight, and no timer is set"
-                if finder.has_given_up or self.clock() > end_s:
-                    passed = f"{self._cluster.now_ms - from_ms:,.0f} ms"
-                    return f"Only routine messages, such as heartbeats, for {passed}"
-                pacer.move_to(due_ms)
-                self._read(pacer, captions)
-                if captions.waiting:
-                    self._show_next(pacer, captions)
-                elif chapter := finder.find(captions.count):
-                    captions.current, self._until_ms = Moment("step", chapter), -math.inf
-            # Let the step's messages leave their sender, so that the learner can click them.
-            head_start_ms = 0.3 * (captions.moments.typical_delay_ms or 0)
-            self._creep(pacer, self._cluster.now_ms + head_start_ms)
-            return ""
+            elif chapter := finder.find(captions.count):
+                captions.current, self._until_ms = Moment("step", chapter), -math.inf
+        # Let the step's messages leave their sender, so that the learner can click them.
+        head_start_ms = 0.3 * (captions.moments.typical_delay_ms or 0)
+        self._creep(pacer, self._cluster.now_ms + head_start_ms)
+        return ""
 
     @contextmanager
     def standing_still(self, limit_s: float = BEHIND_S_MAX) -> Iterator[None]:
@@ -224,7 +230,8 @@ class Playback:
             with self._lock:
                 self._commands_until_s = [s for s in self._commands_until_s if s is not until_s]
                 if (pacer := self._cluster.pacer) is not None:
-                    pacer.hold()  # a new request or an early timeout is due now
+                    with self._cluster.demand.waiting(self._cluster.now_ms):
+                        pacer.hold()  # a new request or an early timeout is due now
                     self.expect_moments()
                     self._enter(pacer, self.state)
 
@@ -249,12 +256,12 @@ class Playback:
             self._lock.release()
 
     def _tick(self, pacer: Pacing) -> None:
-        if pacer.is_resting or self._is_commanded or not (captions := self._sync(pacer)):
+        if self._is_commanded or not (captions := self._sync(pacer)):
             self._ticked_s = self.clock()
             return
         is_up_to_date, at_s = self._read(pacer, captions), self.clock()
         passed_s, self._ticked_s = at_s - self._ticked_s, at_s
-        if self.state is State.PAUSED:
+        if self.state is State.PAUSED or self._cluster.demand.is_resting:
             if captions.waiting and captions.current is None:
                 self._show_next(pacer, captions)
         elif not self._is_watched or self.state is State.RUNNING:
@@ -384,6 +391,8 @@ class Playback:
             pacer.move_to(due_ms)
             if not self._read(pacer, captions) or captions.waiting or self.clock() > end_s:
                 return False
+            if self._cluster.now_ms >= self._cluster.demand.limit_ms():
+                return True
         self._creep(pacer, target_ms)
         return True
 

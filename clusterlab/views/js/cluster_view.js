@@ -286,6 +286,8 @@ export class ClusterView {
   get notice() {
     if (this.failure) return `${this.canContinue ? "The simulation has paused. " : ""}${this.failure}`;
     if (this.live && this.isIdle) return "The simulation has paused to save memory, because nobody was using it.";
+    if (this.controlsClock && this.playback.resting && !this.isInPast)
+      return "After mark or rewind, time passes only while your code waits. Resume lets it run by itself.";
     if (this.live && this.history.isFull)
       return "The trace is full, so it leaves out messages, timers and saves from here on. Start a new cluster to see them.";
     if (this.live || !this.past.live) return "";
