@@ -1,7 +1,6 @@
 from .base import Check as Check
 from .base import Experiment as Experiment
 from .base import Outcome as Outcome
-from .base import Prediction as Prediction
 from .base import RunContext as RunContext
 from .catalog import compare as compare
 from .catalog import known as known

@@ -43,8 +43,6 @@ RUN_COMPLETED = "the run completed"
 """The name of the check that fails if a handler raises an exception or a wait times out."""
 
 
-Prediction = Question
-"""An alias for `Question`, used for the question that is asked before a run."""
 Say: TypeAlias = Callable[[str], None]
 """A callback that receives progress messages, one line at a time."""
 
@@ -210,7 +208,7 @@ class Experiment(ABC):
 
     name: str
     question: str
-    prediction: Prediction
+    prediction: Question
     source: str
     group: Sequence[Node] = ()
     """The servers, if they are the same in every run. Empty for experiments on real servers."""

@@ -10,10 +10,11 @@ from rich.markup import escape
 from rich.table import Table
 
 from clusterlab._runtime.prompts import ask_number
-from clusterlab.experiments.base import Outcome, Prediction
+from clusterlab.experiments.base import Outcome
+from clusterlab.experiments.question import Question
 
 
-def ask_question(console: Console, prediction: Prediction) -> None:
+def ask_question(console: Console, prediction: Question) -> None:
     """Print the question and its options. In an interactive terminal, wait for a prediction."""
     console.print(f"Make a prediction: {escape(prediction.question)}")
     for number, option in enumerate(prediction.options, 1):

@@ -165,20 +165,6 @@ class ClusterView(ResponsiveWidget):
             newest_views[id(cluster)] = self
         self.on_msg(self._receive)
 
-    @classmethod
-    def watch(
-        cls, cluster: BaseCluster, speed: float = 1.0, layout: LayoutName = "ring"
-    ) -> ClusterView:
-        """Create a view of a running cluster. New code should call `clusterlab.watch`."""
-        return cls(cluster.trace, cluster, speed, layout=layout)
-
-    @classmethod
-    def show(
-        cls, trace: Trace, finding: ViolationDisplay | None = None, layout: LayoutName = "ring"
-    ) -> ClusterView:
-        """Create a view of a recorded run. New code should call `clusterlab.show`."""
-        return cls(trace, finding=finding, layout=layout)
-
     def _set_trace(self, trace: Trace) -> None:
         """Start showing `trace`, and discard everything computed from the previous trace."""
         with self._lock:
