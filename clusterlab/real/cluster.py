@@ -137,7 +137,6 @@ class ServerCluster(BaseCluster):
         except BaseException:
             self.stop()
             raise
-        self.startup_s = time.monotonic() - self._start_s
 
     # --- hooks that each system implements ---
 
@@ -266,10 +265,6 @@ class ServerCluster(BaseCluster):
         """Return the node's health: `up`, `paused` or `dead`."""
         check_name(node, self.servers + self.clients)
         return self._runners[node].health if node in self._runners else self._health[node]
-
-    def memory_mib(self) -> dict[NodeId, float]:
-        """Return each member's memory use in MiB."""
-        return self.members.memory_mib()
 
     def server_pids(self) -> dict[NodeId, int]:
         """Return the process ID of each running server.

@@ -19,7 +19,6 @@ from clusterlab._runtime import cleanup_process, process_table, temporary
 from clusterlab._runtime.process_table import attempt
 from clusterlab.core.node import NodeId
 
-MIB = 1 << 20
 PREFIX = "clusterlab-real-"
 ENVIRONMENT = {"PATH": os.defpath, "LC_ALL": "C", "TZ": "UTC"}
 """A server's environment variables, apart from its own HOME and TMPDIR."""
@@ -147,10 +146,6 @@ class Members:
         shutil.rmtree(self.folder[name])
         self.folder[name].mkdir()
 
-    def memory_mib(self) -> dict[NodeId, float]:
-        """Return each member's memory use in MiB. On Linux, shared pages are split evenly (PSS)."""
-        return {name: sum(map(_memory, self.processes(name))) / MIB for name in self.folder}
-
     def stop(self) -> None:
         """Kill all processes and remove the directories."""
         self._temporary.remove()
@@ -162,13 +157,6 @@ class Members:
     def _signal(processes: Iterable[psutil.Process], number: int) -> None:
         for process in processes:
             attempt(process.send_signal, number)
-
-
-def _memory(process: psutil.Process) -> int:
-    if full := attempt(process.memory_full_info):
-        return getattr(full, "pss", full.uss)
-    basic = attempt(process.memory_info)  # on macOS, only root may inspect another process's pages
-    return basic.rss if basic else 0
 
 
 # --- finding the process that owns a local socket ---

@@ -279,19 +279,6 @@ class ValkeyCluster(ServerCluster):
         """Send any command to one server, bypassing network faults, as in `ask("m1", "INFO")`."""
         return self._admin_connections[name].ask(*command)
 
-    def master_of(self, key: str) -> NodeId | None:
-        """Return the master that owns a key's slot.
-
-        If several masters claim the slot, return the master with the latest epoch.
-        """
-        slot = int(self.ask(self.servers[0], "CLUSTER", "KEYSLOT", key))
-        owners = [
-            name
-            for name in self.servers
-            if any(a <= slot <= b for a, b in self.status(name).get("slots", ()))
-        ]
-        return max(owners, key=lambda name: self.status(name)["epoch"], default=None)
-
     def key_of(self, master: NodeId) -> str:
         """Return a key that `master` owns.
 

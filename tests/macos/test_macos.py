@@ -97,7 +97,7 @@ print(job.popen.returncode)
 
 
 @pytest.mark.long
-def test_servers_are_found_measured_and_killed_through_a_symlink(mac):
+def test_servers_are_found_and_killed_through_a_symlink(mac):
     program = """
 import os, socket, subprocess, sys
 from clusterlab._runtime.cleanup_process import working_in
@@ -114,7 +114,6 @@ with socket.create_server(("127.0.0.1", 0)) as server:
     members.start("n1", [sys.executable, "-S", "-c", call])
     connection, (_, theirs) = server.accept()
     assert members.connection_owner(theirs, port) == "n1"
-    assert members.memory_mib()["n1"] > 1
     (process,) = members.processes("n1")
     members.kill("n1")
     assert not is_alive(process.pid)

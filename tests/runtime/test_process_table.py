@@ -129,13 +129,12 @@ def test_the_time_limit_applies_to_an_unreadable_worker(tmp_path, hide):
     assert monitor.exceeded == Limit.WALL
 
 
-def test_an_unreadable_server_can_be_measured_and_killed(hide):
+def test_an_unreadable_server_can_be_killed(hide):
     members = Members(["n1"])
     try:
         members.start("n1", [sys.executable, "-S", "-c", "import signal; signal.pause()"])
         (server,) = members.processes("n1")
         hide(server.pid)
-        assert members.memory_mib() == {"n1": 0}
         members.kill("n1")
         assert members.has_exited("n1")
     finally:
