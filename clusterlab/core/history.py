@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from itertools import pairwise
 from typing import Any, cast
 
 from clusterlab.core.naming.guesses import guesses
@@ -284,18 +283,6 @@ class History:
         for op in self.ok():
             counts[op.client] += op.invoked_ms >= since_ms
         return counts
-
-    def longest_gap_ms(self, client: NodeId | None = None, since_ms: float = 0) -> float:
-        """Return the longest time between two consecutive successful operations.
-
-        This is the longest outage that has ended, or 0 if fewer than two operations succeeded.
-
-        Args:
-            client: Consider only this client. The default is all clients together.
-            since_ms: Ignore gaps that ended before this time.
-        """
-        times = sorted(op.returned_ms or 0.0 for op in self.ok() if client in (None, op.client))
-        return max((end - start for start, end in pairwise(times) if end >= since_ms), default=0.0)
 
     def __repr__(self) -> str:
         counts = dict.fromkeys(("ok", "fail", "info"), 0)

@@ -49,14 +49,11 @@ def test_recover_undoes_all_faults_and_starts_a_new_experiment(cluster):
     assert cluster.ensure(Kill("n3")).node == "n3"
 
 
-def test_a_history_measures_an_outage(cluster):
+def test_a_history_counts_acknowledged_operations(cluster):
     cluster.partition(["n1"], ["n2"], ["n3"])
     cluster.run(1000)
     assert cluster.history.acknowledged(since_ms=1000) == {"c": 0}
     cluster.heal()
     cluster.finish(3000)
-    assert cluster.history.longest_gap_ms("c") > 1000
-    assert cluster.history.longest_gap_ms(since_ms=4500) < 100
-    assert cluster.history.longest_gap_ms("someone else") == 0
     assert cluster.history.acknowledged() == {"c": len(cluster.history.ok())}
     assert lost_writes(cluster) == []

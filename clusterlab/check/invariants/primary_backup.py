@@ -28,7 +28,7 @@ from clusterlab.check.preconditions import (
     HAS_SUCCESSFUL_OPERATION,
     NotePrecondition,
 )
-from clusterlab.check.properties import Ghost, PredicateResult, Property, always
+from clusterlab.check.properties import Ghost, PredicateResult, always
 from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId
@@ -223,10 +223,3 @@ def LEASES_DISJOINT(state: GlobalState) -> PredicateResult:
                 f"{second[0]} to {second[1]} ms"
             )
     return True
-
-
-SAFETY: tuple[Property, ...] = (
-    *(ONE_PRIMARY, ONE_WRITER_PER_EPOCH, EPOCHS_GROW, ACKED_IS_KEPT),
-    *(FENCING, GRANTS_GROW, LEASES_DISJOINT),
-)
-"""All invariants in this module. Omit any that your protocol doesn't guarantee."""

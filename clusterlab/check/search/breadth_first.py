@@ -428,7 +428,6 @@ class Search:
             transitions=self.transitions,
             depth=self.depth,
             seconds=self.progress.seconds,
-            handler_calls=self.tables.step_table.handler_calls,
             not_covered=(*not_covered, *self.tables.describe_exclusions(self.pruned)),
             unreached=tuple(name for name in self.evaluator.reached if name not in reached),
             reached=reached,

@@ -134,7 +134,6 @@ class StepTable:
         self.states: list[list[LocalState]] = [[] for _ in nodes]
         self.ordered_timers: list[list[tuple[Timer, ...]]] = [[] for _ in nodes]
         self.messages: list[Envelope] = []
-        self.handler_calls = 0
         self.was_clock_read = False
         self.steps_outside_constraint = 0
         self.reordered_fields: set[str] | None = set()
@@ -271,7 +270,6 @@ class StepTable:
         now = local.clock * self.clock.tick_ms
 
         def run(env: CheckerEnv) -> Any:
-            self.handler_calls += 1
             try:
                 return step(local.node, event, env)
             except NodeError as error:

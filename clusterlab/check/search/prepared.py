@@ -104,7 +104,6 @@ class PreparedSteps(StepTable):
                 result = step(local.node, self.event(trigger), Env(local.clock))
             except NodeError as error:
                 result = error
-        self.handler_calls += max(count, 1)
         self._elapsed_ms = count * FIRING_MS
         yield (), result
 

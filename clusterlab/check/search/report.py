@@ -128,8 +128,6 @@ class Report(Result):
     depth: int = 0
     """The number of moves from an initial state to the deepest state explored."""
     seconds: float = 0.0
-    handler_calls: int = 0
-    """The number of times a handler ran. All other steps came from the cache."""
     not_covered: tuple[str, ...] = ()
     """Behavior that the search didn't cover because of its limits and budgets."""
     unreached: tuple[str, ...] = ()
