@@ -12,7 +12,7 @@ from clusterlab.check.search.dead_ends import DeadEnds
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import ScenarioError, is_built_in
 from clusterlab.core.result import Violation
 from clusterlab.core.values import canonical_key
 
@@ -23,10 +23,6 @@ def _id_table(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
     """Return a table that assigns the same small integer to all fields with equal keys."""
     numbers: dict[Hashable, int] = {}
     return LazyTable(lambda field: numbers.setdefault(key(field), len(numbers)))
-
-
-def _is_built_in(predicate: object) -> bool:
-    return str(getattr(predicate, "__module__", "")).startswith("clusterlab.")
 
 
 class CachedPredicate:
@@ -214,7 +210,7 @@ class PropertyEvaluator:
             one.prop.name
             for one in self._all_predicates
             if one.reads_undeclared_messages
-            or (one.prop.messages and not _is_built_in(one.prop.predicate))
+            or (one.prop.messages and not is_built_in(one.prop.predicate))
         )
 
     def check_symmetric(self, fields: Fields, images: Iterable[Fields]) -> None:

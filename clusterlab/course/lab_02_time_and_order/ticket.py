@@ -8,7 +8,6 @@
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from clusterlab.core.display.narration import Point
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import NodeError
 from clusterlab.core.network import Network
@@ -51,6 +50,8 @@ class TicketGame(OperatorGame):
         writes: The writes so far.
         merges: The syncs so far, as their receivers saw them.
     """
+
+    _points_at_deciding_move = True
 
     def __init__(self, store: type[ClockStore], goal: str, names: tuple[str, ...] = NAMES) -> None:
         self._office_class: type[Office] = type(store.__name__, (Office, store), {})
@@ -128,12 +129,6 @@ class TicketGame(OperatorGame):
             self.writes.append(Turn(name, new, before, office.versions))
             self._transcript.append((name, f"write {self._stamped(*new)}", kept))
         return []
-
-    def _make(self, command: Message) -> None:
-        start = len(self.trace)
-        super()._make(command)
-        if verdict := self.failure or self.achievement():
-            self.trace.point = start, Point("What decided the puzzle?", verdict)
 
     def _situation(self) -> str:
         return f"You have {len(self._names)} writes: {', then '.join(self._names)}."

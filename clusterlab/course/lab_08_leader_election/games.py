@@ -7,7 +7,6 @@ from itertools import combinations
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.narration import Point
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ScenarioError
@@ -68,6 +67,7 @@ class ElectionGame(OperatorGame):
     _names: tuple[NodeId, ...]
     _warm_up_ms: int
     _settle_ms: int
+    _points_at_deciding_move = True
 
     def __init__(self, moves: int, description: str = "Make two leaders.") -> None:
         self._moves_max = moves
@@ -127,12 +127,6 @@ class ElectionGame(OperatorGame):
             f"{note.node} became the leader after {note.at_ms - self._since_ms:,.0f} ms."
             for note in elected
         ]
-
-    def _make(self, command: Message) -> None:
-        start = len(self.trace)
-        super()._make(command)
-        if verdict := self.failure or self.achievement():
-            self.trace.point = start, Point("What decided the puzzle?", verdict)
 
     def _harm(self) -> str:
         return self._defeat() if len(self.moves) == self._moves_max and not self._is_won() else ""

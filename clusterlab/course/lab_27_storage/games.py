@@ -4,7 +4,6 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import combinations
 from typing import Any
 
-from clusterlab.core.display.narration import Point
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
@@ -53,6 +52,7 @@ class FileGame(OperatorGame):
     """Six chunk servers in three racks, and one file of four chunks."""
 
     _help: str
+    _points_at_deciding_move = True
 
     def __init__(self, description: str, repair_ms: int = SLOW_REPAIR_MS) -> None:
         self._repair_ms = repair_ms
@@ -79,12 +79,6 @@ class FileGame(OperatorGame):
         self._sim = MonitoredSimulation(nodes, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         self._sim.run(2 * DELAY_MS)
         return self._sim
-
-    def _make(self, command: Message) -> None:
-        start = len(self.trace)
-        super()._make(command)
-        if verdict := self.failure or self.achievement():
-            self.trace.point = start, Point("What decided the puzzle?", verdict)
 
     def _store(self, chunk: str, servers: Iterable[NodeId]) -> None:
         for server in servers:

@@ -9,7 +9,6 @@ from collections import Counter
 from typing import Any, Literal
 
 from clusterlab.core.display import draw
-from clusterlab.core.display.narration import Point
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke
@@ -140,6 +139,8 @@ class Mailing(OperatorGame):
         faults: The commands that make `w1` fail, of which the player may use one. If a pause is the
             only one, the duplicate has to come from `w1`.
     """
+
+    _points_at_deciding_move = True
 
     def __init__(
         self,
@@ -345,12 +346,6 @@ class Mailing(OperatorGame):
             return f"Your sink held: it recognized the duplicate and skipped it. {self._tally()}"
         offset = self._offset_at_fault
         return f"w2 took over at offset {offset}, just where w1 had stopped. {self._tally()}"
-
-    def _make(self, command: Message) -> None:
-        start = len(self.trace)
-        super()._make(command)
-        if verdict := self.failure or self.achievement():
-            self.trace.point = start, Point("What decided the puzzle?", verdict)
 
     def _situation(self) -> str:
         return f"The workers commit {self._commit} the work."

@@ -8,6 +8,7 @@ from abc import abstractmethod
 from collections.abc import Iterable
 from typing import Any
 
+from clusterlab.core.display.narration import Point
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, NodeId
@@ -30,6 +31,8 @@ class OperatorGame(Game[Message]):
     """
 
     layout = "auto"
+    _points_at_deciding_move = False
+    """Whether the move that ends the game becomes the trace's `point`."""
 
     def __init__(self, description: str) -> None:
         self.failure = ""
@@ -140,12 +143,14 @@ class OperatorGame(Game[Message]):
             self._make(command)
 
     def _make(self, command: Message) -> None:
-        self._since_ms = self._sim.now_ms
+        self._since_ms, start = self._sim.now_ms, len(self.trace)
         self.moves = [*self.moves, command]
         self._effects = self._carry_out(command)
         self.failure = self._harm()
         self.reached = not self.failure and bool(self.achievement())
         self.outcome = " ".join([self._last_command(), *self._effects, self.failure]).strip()
+        if self._points_at_deciding_move and (verdict := self.failure or self.achievement()):
+            self.trace.point = start, Point("What decided the puzzle?", verdict)
 
     def _last_command(self) -> str:
         return f"You ran “{sentence(self.moves[-1])}”." if self.moves else ""
