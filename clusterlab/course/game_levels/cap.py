@@ -312,10 +312,10 @@ LOST_UPDATE = Level(
 
 
 def numbered_replicas(
-    size: int, r: int, w: int, server: type[QuorumStore] = QuorumStore, *, repairs: bool = False
+    size: int, r: int, w: int, server: type[QuorumStore] = QuorumStore
 ) -> list[Node]:
     """Create replicas, of which Ada uses n1 and Bob uses n3."""
-    replicas = server.group(size, n=size, r=r, w=w, read_repair=repairs)
+    replicas = server.group(size, n=size, r=r, w=w, read_repair=False)
     return [*replicas, *customers(ada="n1", bob="n3")]
 
 

@@ -198,7 +198,6 @@ def shrink_to_counterexample(
     model: Model,
     run: SeedRun,
     *,
-    name: str | None = None,
     smaller: NodeFactory | None = None,
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
@@ -209,9 +208,7 @@ def shrink_to_counterexample(
 
     Args:
         model: The model that was fuzzed.
-        run: The failing run.
-        name: If the run violated several properties, the name of the property whose violation to
-            preserve. The default is the first property that was violated.
+        run: The failing run. If it violated several properties, the first one counts.
         smaller: A function that creates a smaller cluster for the final search, such as `lambda:
             Raft.group(3)`.
         search_s: The time limit for the final exhaustive search, in seconds. 0 skips it.
@@ -228,7 +225,7 @@ def shrink_to_counterexample(
             Use `shrink_run` for liveness violations.
     """
     require_model(model)
-    property_name = _violated_property(run, name)
+    property_name = _violated_property(run)
     if _is_liveness(model, property_name):
         raise ScenarioError(
             f"{property_name} is a liveness property, so no single event violates it. Use "
@@ -292,7 +289,7 @@ def shrink_run(
             property or a `Program`. Both have `story` and `save` methods.
     """
     require_model(model)
-    property_name = _violated_property(run, None)
+    property_name = _violated_property(run)
     if runs_programs(model):
         rerun = ProgramShrinker(model, run, property_name, on_progress).shrink(steps_max, shrink_s)
     elif _is_liveness(model, property_name) or _is_timed(model, property_name):
@@ -331,16 +328,13 @@ def _is_liveness(model: Model, name: str) -> bool:
     return any(prop.kind == "eventually" for prop in model.properties if prop.name == name)
 
 
-def _violated_property(run: SeedRun, name: str | None) -> str:
-    violated = [violation.property for violation in run.violations]
-    if not violated or (name is not None and name not in violated):
+def _violated_property(run: SeedRun) -> str:
+    if not run.violations:
         raise ScenarioError(
-            f"Seed {run.seed} violates {', '.join(violated) or 'no property'}. Pass a run that "
-            "violates"
-            + (f" {name}." if name else " one.")
-            + f" If it did before, the run isn't deterministic. {SET_ORDER_HINT}"
+            f"Seed {run.seed} violates no property. Pass a run that violates one. If it did "
+            f"before, the run isn't deterministic. {SET_ORDER_HINT}"
         )
-    return name or violated[0]
+    return run.violations[0].property
 
 
 def _shrink_faults(

@@ -18,9 +18,9 @@ SHARDING = Stage(9, "sharding", "Sharding", sharded, builds_on_log=True)
 TRANSACTIONS = Stage(10, "transactions", "Transactions", TRANSACTING, builds_on_log=True)
 
 
-def _write_every_shard(run: Run, value: str = "x") -> None:
+def _write_every_shard(run: Run) -> None:
     for key in ONE_KEY_PER_SHARD:
-        run.call(Put(key, value))
+        run.call(Put(key, "x"))
 
 
 def _first_keys(run: Run, group: str) -> list[str]:
