@@ -113,7 +113,9 @@ def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatc
 @pytest.mark.parametrize(("may", "allowed"), [("look", []), ("vote", ["act"])])
 def test_guests_can_act_at_the_end_unless_they_may_only_look(typed, monkeypatch, may, allowed):
     granted = []
-    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)  # its thread would hold up the script
+    monkeypatch.setattr(
+        Simulation, "start_pacer", lambda *_: None
+    )  # its thread would hold up the script
     monkeypatch.setattr(Room, "let", lambda _, permission: granted.append(permission))
     output = typed(f"share raft-failover --engine sim --speed 100 --may {may}")
     assert granted == allowed

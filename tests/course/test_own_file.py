@@ -1,9 +1,12 @@
 """The last part of lab 33, from the new `my_raft.py` to the shop and the term project."""
 
 import ast
+import inspect
 import json
+import re
 import shutil
 import threading
+import tomllib
 from pathlib import Path
 
 import cloudpickle
@@ -12,10 +15,12 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab import Buy, Cluster
 from clusterlab.cli import USAGE, main
+from clusterlab.core.files.edits import apply_edits
 from clusterlab.course.lab_33_your_own_raft import assembly
 from clusterlab.course.lab_33_your_own_raft.finale import check_my_raft, load_my_raft, write_my_raft
 from clusterlab.course.lab_33_your_own_raft.gaps import GAPS
 from clusterlab.course.shop import count_tickets
+from clusterlab.exercises import catalog
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.workspace import progress
 from tests.labs.notebooks import path_of
@@ -227,6 +232,42 @@ def test_other_correct_rules_pass_and_missing_answers_are_marked_as_ours():
 def test_a_later_mistake_in_a_method_from_the_labs_is_named(method, old, new):
     FILE.write_text(FINISHED.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
     assert method in check_my_raft().mistake
+
+
+def verdict_with(source):
+    """Check the finished file with the members of a class from a lab in place of its own."""
+    members, end = source.partition("\n")[2], "\n\nclass Command("
+    text = FINISHED.read_text(encoding="utf-8").replace(end, f"\n{members}{end}")
+    FILE.write_text(text, encoding="utf-8")
+    return check_my_raft()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("save_lab")
+@pytest.mark.parametrize("exercise", assembly.EXERCISES)
+def test_the_file_and_the_labs_agree_about_every_known_answer(exercise):
+    right, mistakes = catalog.answers(exercise)
+    module = inspect.getmodule(right[0])
+    sources = {cls.__name__: inspect.getsource(cls) for cls in module.RIGHT[exercise]}
+    listed = tomllib.loads(Path(module.__file__).with_suffix(".toml").read_text(encoding="utf-8"))
+    for name, source in sources.items():
+        entries = listed.get("correct", {}).get(name, ())
+        variants = [edits for one in entries for edits in (one["edits"], *one.get("variants", ()))]
+        for edited in (apply_edits(source, edits) for edits in ([], *variants)):
+            assert verdict_with(edited).ok or "self.replicate" in edited  # only `Raft` has that
+    for wrong, feedback, change in mistakes:
+        verdict = verdict_with(apply_edits(sources[wrong.__name__], change.edits))
+        # In the file, deleting committed entries and storing them again makes no difference.
+        assert verdict.ok == ("tries to delete committed" in feedback), feedback
+        assert verdict.ok or verdict.exercise.startswith("The methods from labs"), feedback
+
+
+@pytest.mark.usefixtures("save_lab")
+@pytest.mark.parametrize("field", ["current_term", "voted_for", "log"])
+def test_a_field_that_is_no_longer_saved_is_named(field):
+    text = FINISHED.read_text(encoding="utf-8")
+    FILE.write_text(re.sub(rf"(\b{field}: .*)durable", r"\1volatile", text), encoding="utf-8")
+    assert f"`{field}` isn't saved to disk" in check_my_raft().mistake
 
 
 def test_an_answer_moves_with_its_helpers_unless_it_needs_our_class(save_lab, capsys):

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from clusterlab.core.effects import Deliver, Effect, Event, Fire, Note, Send
-from clusterlab.core.node import Node, restart
+from clusterlab.core.node import Node, Timer, restart
 from clusterlab.exercises.assertions import Assertion, format_value, has, sends_no, sets
 from clusterlab.exercises.exercise import Answer
-from clusterlab.exercises.unit_tests import EventDescriptions, UnitTest, prepared_node
+from clusterlab.exercises.unit_tests import Crash, EventDescriptions, UnitTest, prepared_node
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,
     FOLLOWER,
@@ -24,6 +24,11 @@ from clusterlab.protocols.raft.messages import (
     VoteReply,
 )
 
+
+class AdvanceCommitIndex(Timer):
+    """Stands for a call of the method, in a server that has no replies to handle yet."""
+
+
 COMMANDS: tuple[Any, ...] = ("a", "b", "c")
 LOG = tuple(map(Entry, (2, 4, 6), COMMANDS))
 """No term equals an index, so that a test notices if the two are swapped."""
@@ -33,13 +38,15 @@ HEARTBEAT = Fire(HeartbeatDue())
 EVENTS: EventDescriptions = {
     ElectionTimeout: "an election timeout",
     HeartbeatDue: "the heartbeat timer",
+    AdvanceCommitIndex: "a call of `advance_commit_index`",
+    Crash: "a restart",
     RequestVote: "{m} from {src}",
     VoteReply: "{m} from {src}",
     AppendReply: "{m} from {src}",
     AppendEntries: lambda m: (
         f"an AppendEntries of term {m.term} that commits {m.leader_commit}"
         if m.leader_commit
-        else repr(m)
+        else format_value(m)
     ),
 }
 
@@ -49,31 +56,36 @@ def without(server: Answer, *methods: str) -> Answer:
     return type(server.__name__, (server,), dict.fromkeys(methods, lambda *_: None))
 
 
-class _Given(NamedTuple):
+class Given(NamedTuple):
     """The server with which a test begins."""
 
     description: str
     node: Callable[[Answer], Node]
 
-    def test(self, mistake: str, events: Sequence[Event], *assertions: Assertion) -> UnitTest:
+    def test(
+        self, mistake: str, events: Sequence[Event | Crash], *assertions: Assertion
+    ) -> UnitTest:
+        """Return a test that finds this mistake."""
         return UnitTest(mistake, self.node, (*events,), assertions, "", EVENTS, self.description)
 
 
-def _follower(size: int = 3, *, idle: Sequence[str] = (), entries_max: int = 256) -> _Given:
+def follower(size: int = 3, *, idle: Sequence[str] = (), entries_max: int = 256) -> Given:
+    """Return a follower with `LOG`, in which the `idle` methods do nothing."""
+
     def node(server: Answer) -> Node:
         first = without(server, *idle).group(size, entries_max=entries_max)[0]
         return restart(first, {"current_term": 7, "log": LOG})
 
-    return _Given(f"n1 (1 of {size} servers) is in term 7, with entries of terms 2, 4 and 6", node)
+    return Given(f"n1 (1 of {size} servers) is in term 7, with entries of terms 2, 4 and 6", node)
 
 
-def _leader(next_index: int, match_index: int, entries_max: int = 256) -> _Given:
-    return _Given(
+def _leader(next_index: int, match_index: int, entries_max: int = 256) -> Given:
+    return Given(
         f"n1 leads term 8, with entries of terms 2, 4, 6 and 8, and entries_max={entries_max}. "
         f"For n2, next_index is {next_index} and match_index is {match_index}",
         prepared_node(
-            _follower(entries_max=entries_max).node,
-            (TIMES_OUT, _vote("n3")),
+            follower(entries_max=entries_max).node,
+            (TIMES_OUT, vote("n3")),
             commit_index=1,
             next_index={"n2": next_index, "n3": 4},
             match_index={"n2": match_index, "n3": 0},
@@ -81,7 +93,8 @@ def _leader(next_index: int, match_index: int, entries_max: int = 256) -> _Given
     )
 
 
-def _vote(voter: str, term: int = 8, *, granted: bool = True) -> Event:
+def vote(voter: str, term: int = 8, *, granted: bool = True) -> Event:
+    """Return the arrival of a voter's reply."""
     return Deliver(voter, VoteReply(term, granted))
 
 
@@ -89,7 +102,7 @@ def _reply(match_index: int, term: int = 8, *, success: bool = True) -> Deliver:
     return Deliver("n2", AppendReply(term, success, match_index))
 
 
-def _sends(dst: str, kind: str, **fields: Any) -> Assertion:
+def sends_one(dst: str, kind: str, **fields: Any) -> Assertion:
     """Require that the node sends exactly one message to `dst`, with these fields among others."""
 
     def assertion(node: Node, effects: Sequence[Effect]) -> str:
@@ -110,27 +123,29 @@ def _sends(dst: str, kind: str, **fields: Any) -> Assertion:
 
 
 def _starting_an_election() -> Iterator[UnitTest]:
-    test, once = _follower().test, [TIMES_OUT]
+    test, once = follower().test, [TIMES_OUT]
     yield test("Your candidate doesn't move to the next term", once, has(current_term=8))
     yield test("Your server doesn't become a candidate", once, has(role=CANDIDATE))
     yield test("Your candidate doesn't record its vote for itself", once, has(voted_for="n1"))
     yield test("Your candidate doesn't count its own vote", once, has(votes={"n1"}))
     yield test("Your candidate doesn't reset its election timer", once, sets("ElectionTimeout"))
-    everyone = [_sends(peer, "RequestVote") for peer in ("n2", "n3")]
+    everyone = [sends_one(peer, "RequestVote") for peer in ("n2", "n3")]
     yield test("Your candidate doesn't ask each of its peers once", once, *everyone)
     yield test("Your candidate asks itself for a vote", once, _sends_nothing_to_itself)
-    yield test("Your request doesn't carry the new term", once, _sends("n2", "RequestVote", term=8))
+    yield test(
+        "Your request doesn't carry the new term", once, sends_one("n2", "RequestVote", term=8)
+    )
     mistake = "Your request doesn't describe the last entry in the log"
-    yield test(mistake, once, _sends("n2", "RequestVote", last_log_index=3, last_log_term=6))
-    new = _Given("n1 has an empty log", lambda server: server.group(3)[0])
-    yield new.test(mistake, once, _sends("n2", "RequestVote", last_log_index=0, last_log_term=0))
+    yield test(mistake, once, sends_one("n2", "RequestVote", last_log_index=3, last_log_term=6))
+    new = Given("n1 has an empty log", lambda server: server.group(3)[0])
+    yield new.test(mistake, once, sends_one("n2", "RequestVote", last_log_index=0, last_log_term=0))
     follows = [Deliver("n2", AppendEntries(7)), TIMES_OUT]
     yield test("Your candidate still knows the old term's leader", follows, has(leader_id=None))
-    failed = _Given(
+    failed = Given(
         "n1 has got the votes of n1 and n2 in term 8, which is too few",
-        prepared_node(_follower(5).node, once, votes={"n1", "n2"}),
+        prepared_node(follower(5).node, once, votes={"n1", "n2"}),
     )
-    again = has(current_term=9), _sends("n5", "RequestVote", term=9)
+    again = has(current_term=9), sends_one("n5", "RequestVote", term=9)
     yield failed.test("Your candidate doesn't start a new election if one fails", once, *again)
     yield failed.test("Your candidate keeps the votes of an earlier term", once, has(votes={"n1"}))
 
@@ -143,41 +158,41 @@ def _sends_nothing_to_itself(node: Node, effects: Sequence[Effect]) -> str:
 def _counting_votes() -> Iterator[UnitTest]:
     idle = ["advance_commit_index"]  # it needs the next gap's match_index
     for size in (3, 5, 4, 2, 1, 6):
-        test = _follower(size, idle=idle).test
-        events = [TIMES_OUT, *(_vote(f"n{number}") for number in range(2, size // 2 + 2))]
+        test = follower(size, idle=idle).test
+        events = [TIMES_OUT, *(vote(f"n{number}") for number in range(2, size // 2 + 2))]
         if size > 1:
             yield test("Your candidate wins without a majority", events[:-1], has(role=CANDIDATE))
         yield test(
             "Your candidate doesn't win although it has a majority", events, has(role=LEADER)
         )
         yield test("Your winner doesn't call `become_leader`", events, sets("HeartbeatDue"))
-    test, waits = _follower(idle=idle).test, has(role=CANDIDATE)
-    refusal = _vote("n2", granted=False)
+    test, waits = follower(idle=idle).test, has(role=CANDIDATE)
+    refusal = vote("n2", granted=False)
     yield test("Your candidate counts a refusal as a vote", [TIMES_OUT, refusal], waits)
-    events = [TIMES_OUT, TIMES_OUT, _vote("n2")]
+    events = [TIMES_OUT, TIMES_OUT, vote("n2")]
     yield test("Your candidate counts a vote from an earlier term", events, waits)
-    events = [TIMES_OUT, _vote("n2"), _vote("n3")]
+    events = [TIMES_OUT, vote("n2"), vote("n3")]
     yield test("Your leader takes office again at a late vote", events, has(log=LEADERS_LOG))
-    events = [TIMES_OUT, Deliver("n3", AppendEntries(8)), _vote("n2")]
+    events = [TIMES_OUT, Deliver("n3", AppendEntries(8)), vote("n2")]
     yield test("Your server counts votes after it has stepped down", events, has(role=FOLLOWER))
-    test = _follower(5, idle=idle).test
-    events = [TIMES_OUT, _vote("n2"), _vote("n2")]
+    test = follower(5, idle=idle).test
+    events = [TIMES_OUT, vote("n2"), vote("n2")]
     yield test("Your candidate counts one server's vote twice", events, waits)
-    events = [TIMES_OUT, refusal, _vote("n3")]
+    events = [TIMES_OUT, refusal, vote("n3")]
     yield test("Your candidate counts a refusal as a vote", events, waits)
-    events = [TIMES_OUT, TIMES_OUT, _vote("n2"), _vote("n3", 9)]
+    events = [TIMES_OUT, TIMES_OUT, vote("n2"), vote("n3", 9)]
     yield test("Your candidate counts a vote from an earlier term", events, waits)
 
 
 def _sending_entries() -> Iterator[UnitTest]:
-    new, wins = _follower(idle=["send_entries", "advance_commit_index"]), [TIMES_OUT, _vote("n2")]
+    new, wins = follower(idle=["send_entries", "advance_commit_index"]), [TIMES_OUT, vote("n2")]
     next_index, match_index = (
         has(next_index={"n2": 4, "n3": 4}),
         has(match_index={"n2": 0, "n3": 0}),
     )
     yield new.test("Your next_index doesn't start just after the last entry", wins, next_index)
     yield new.test("Your match_index doesn't start at 0 for each peer", wins, match_index)
-    former = _Given(
+    former = Given(
         f"{new.description}. It has been the leader before",
         prepared_node(new.node, (), next_index={"n2": 3, "n3": 1}, match_index={"n2": 2, "n3": 0}),
     )
@@ -198,12 +213,12 @@ def _sending_entries() -> Iterator[UnitTest]:
             "Your message doesn't carry the commit index": {"leader_commit": 1},
         }
         for mistake, fields in expected.items():
-            yield test(mistake, [HEARTBEAT], _sends("n2", "AppendEntries", **fields))
+            yield test(mistake, [HEARTBEAT], sends_one("n2", "AppendEntries", **fields))
         unchanged = has(match_index={"n2": 0, "n3": 0})
         yield test("Your leader counts entries that it has only sent", [HEARTBEAT], unchanged)
-    empty = _sends("n2", "AppendEntries", prev_log_index=4, entries=(), leader_commit=1)
+    empty = sends_one("n2", "AppendEntries", prev_log_index=4, entries=(), leader_commit=1)
     yield _leader(5, 4).test("Your leader sends no proper heartbeat", [HEARTBEAT], empty)
-    two = _sends("n2", "AppendEntries", entries=LEADERS_LOG[1:3])
+    two = sends_one("n2", "AppendEntries", entries=LEADERS_LOG[1:3])
     yield _leader(2, 0, 2).test("Your message doesn't stop at entries_max", [HEARTBEAT], two)
 
 
@@ -212,7 +227,7 @@ def _handling_replies() -> Iterator[UnitTest]:
         return has(match_index={"n2": index, "n3": 0})
 
     def resumes_after(index: int) -> Assertion:
-        return _sends("n2", "AppendEntries", prev_log_index=index)
+        return sends_one("n2", "AppendEntries", prev_log_index=index)
 
     test = _leader(4, 0).test
     mistake = "Your leader doesn't take match_index from the reply"
@@ -233,7 +248,7 @@ def _handling_replies() -> Iterator[UnitTest]:
     rejection = _reply(1, success=False)
     yield test("Your leader counts a failure as a match", [rejection], matched(0))
     yield test(
-        "Your leader doesn't retry after a failure", [rejection], _sends("n2", "AppendEntries")
+        "Your leader doesn't retry after a failure", [rejection], sends_one("n2", "AppendEntries")
     )
     mistake = "Your leader doesn't go back to just after the index in the failed reply"
     yield test(mistake, [rejection], resumes_after(1))
@@ -251,7 +266,7 @@ def _handling_replies() -> Iterator[UnitTest]:
 
 
 def _applying() -> Iterator[UnitTest]:
-    def given(*commands: Any) -> _Given:
+    def given(*commands: Any) -> Given:
         def node(server: Answer) -> Node:
             class Replica(server):  # type: ignore[misc]
                 def apply(self, command: Any) -> None:
@@ -260,7 +275,7 @@ def _applying() -> Iterator[UnitTest]:
             log = tuple(Entry(1, command) for command in commands)
             return restart(Replica.group(3)[0], {"current_term": 1, "log": log})
 
-        return _Given(f"n1 is a follower, and its log has the commands {[*commands]}", node)
+        return Given(f"n1 is a follower, and its log has the commands {[*commands]}", node)
 
     def commits(*indexes: int) -> list[Deliver]:
         return [Deliver("n2", AppendEntries(1, index, 1, (), index)) for index in indexes]
@@ -286,68 +301,6 @@ def _applying() -> Iterator[UnitTest]:
     yield given(0, "").test(
         "Your server takes an empty command for a no-op", commits(2), applies(0, "")
     )
-
-
-def rules_from_labs() -> Iterator[UnitTest]:
-    """Yield a few tests of each method from labs 15 and 16, which check them more thoroughly.
-
-    They need none of the gaps, whose own tests rely on these methods.
-    """
-
-    def asks(candidate: str, term: int = 8, index: int = 3, last_term: int = 6) -> Deliver:
-        return Deliver(candidate, RequestVote(term, index, last_term))
-
-    def appends(prev: int, prev_term: int, *entries: Entry) -> Deliver:
-        return Deliver("n2", AppendEntries(8, prev, prev_term, entries))
-
-    def leader(size: int, *matches: int) -> _Given:
-        def node(server: Answer) -> Node:
-            class Replica(server):  # type: ignore[misc]
-                def on_heartbeat_due(self, _: HeartbeatDue) -> None:
-                    self.advance_commit_index()
-
-            return restart(Replica.group(size)[0], {"current_term": 8, "log": LEADERS_LOG})
-
-        match_index = {f"n{number}": match for number, match in enumerate(matches, 2)}
-        return _Given(
-            f"n1 leads term 8, with entries of terms 2, 4, 6 and 8. match_index is {match_index}",
-            prepared_node(node, (), role=LEADER, match_index=match_index),
-        )
-
-    test = _follower().test
-    grants, refuses = (_sends("n3", "VoteReply", granted=answer) for answer in (True, False))
-    mistake = "`handle_higher_term` doesn't enter the new term as a follower"
-    deposed = leader(3, 0, 0).test
-    yield deposed(mistake, [_vote("n2", 9)], has(current_term=9, role=FOLLOWER))
-    mistake = "`handle_higher_term` leaves a former leader without an election timer"
-    yield deposed(mistake, [_vote("n2", 9)], sets("ElectionTimeout"))
-    mistake = "`handle_higher_term` keeps the vote of an earlier term"
-    yield test(mistake, [asks("n2"), _vote("n2", 9)], has(voted_for=None))
-    yield test("`on_request_vote` votes twice in one term", [asks("n2"), asks("n3")], refuses)
-    yield test("`on_request_vote` votes in an earlier term", [asks("n3", 6)], refuses)
-    mistake = "`on_request_vote` and `is_up_to_date` refuse a candidate whose log is the same"
-    yield test(mistake, [asks("n3")], grants)
-    mistake = "`on_request_vote` doesn't reset the election timer when it grants a vote"
-    yield test(mistake, [asks("n3")], sets("ElectionTimeout"))
-    mistake = "`is_up_to_date` doesn't compare the last terms first, and then the lengths"
-    for index, term, answer in ((1, 7, grants), (4, 6, grants), (4, 5, refuses), (2, 6, refuses)):
-        yield test(mistake, [asks("n3", 8, index, term)], answer)
-    mistake = "`has_entry` doesn't say whether the log has an entry of that index and term"
-    for index, term, has_it in ((0, 0, True), (3, 6, True), (3, 5, False), (4, 6, False)):
-        yield test(mistake, [appends(index, term)], _sends("n2", "AppendReply", success=has_it))
-    mistake = "`merge_entries` deletes entries although none conflicts"
-    for late in (appends(1, 2, LOG[1]), appends(1, 2)):
-        yield test(mistake, [late], has(log=LOG))
-    mistake = "`merge_entries` doesn't append the missing entries"
-    yield test(mistake, [appends(2, 4, *LEADERS_LOG[2:])], has(log=LEADERS_LOG))
-    mistake = "`merge_entries` doesn't replace a conflicting entry and all that follow it"
-    yield test(mistake, [appends(1, 2, Entry(8))], has(log=(LOG[0], Entry(8))))
-    for mistake, given, index in (
-        ("doesn't commit an entry that a majority has, counting the leader", leader(3, 4, 0), 4),
-        ("commits an entry that only a minority has", leader(5, 4, 0, 0, 0), 0),
-        ("commits an entry of an earlier term by counting its copies", leader(3, 3, 0), 0),
-    ):
-        yield given.test(f"`advance_commit_index` {mistake}", [HEARTBEAT], has(commit_index=index))
 
 
 class Gap(NamedTuple):

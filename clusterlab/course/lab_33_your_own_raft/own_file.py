@@ -14,7 +14,8 @@ from clusterlab.core.errors import ClusterlabError, error_location
 from clusterlab.core.files.text import explain_write_errors, read_text
 from clusterlab.core.node import Node
 from clusterlab.course.lab_33_your_own_raft.assembly import Part, _imports, saved_parts
-from clusterlab.course.lab_33_your_own_raft.gaps import GAPS, Gap, rules_from_labs, without
+from clusterlab.course.lab_33_your_own_raft.gaps import GAPS, Gap, without
+from clusterlab.course.lab_33_your_own_raft.lab_rules import rules_from_labs
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.evaluation import describe_impure_call, describe_timeout
 from clusterlab.exercises.exercise import Answer
