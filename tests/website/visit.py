@@ -22,7 +22,7 @@ from playwright.sync_api import BrowserContext, Locator, Page, ViewportSize, exp
 from clusterlab._runtime.background import NO_PROCESSES
 from tests.browser import ARGUMENTS, find_browser, one_playwright
 from tests.labs.jupyter import run_all
-from tests.labs.notebooks import critical_path_example
+from tests.labs.notebooks import critical_path_example, path_of
 from tests.labs.shop_steps import buy_tickets
 from tests.website import board, game, lite, navigation, practice
 from tests.website.backup_page import STORED
@@ -117,6 +117,14 @@ TYPE_WHILE_SAVING = """async () => {
     return save.apply(contents, args);
   };
   await context.save();
+}"""
+FINALE = "my-labs/33_your_own_raft"
+EDIT_FILE = """async ([path, text]) => {
+  const editor = await jupyterapp.commands.execute("docmanager:open", { path });
+  await editor.context.ready;
+  editor.context.model.sharedModel.setSource(text);
+  await editor.context.save();
+  editor.dispose();
 }"""
 ADD_RECORD = """from clusterlab.workspace import progress as saved
 print("records found:", len(saved.every("passed")))
@@ -328,6 +336,27 @@ def check_finale(page: Page, address: str) -> None:
     page.locator(".clusterlab-shop").wait_for(timeout=LIMIT_MS)
     buy_tickets(cells.nth(2), Path())
     report("the finale sells a ticket with the learner's method", started)
+
+
+def check_own_file(page: Page, address: str) -> None:
+    """Write `my_raft.py`, fill its gaps in the editor, and buy a ticket from it."""
+    page.goto(f"{address}/run/lab/index.html?path={FINALE}/33_your_own_raft.ipynb")
+    open_lab(page, "33_your_own_raft")
+    started = time.monotonic()
+    imports = "from clusterlab.course.lab_33_your_own_raft.finale import *\n"
+    cell = run_in_new_cell(page, f"{imports}write_my_raft()\ncheck_my_raft()")
+    expect(cell).to_contain_text("Write start_election", timeout=LIMIT_MS)
+    finished = path_of("solutions", "33").with_name("my_raft.py").read_text(encoding="utf-8")
+    page.evaluate(EDIT_FILE, [f"{FINALE}/my_raft.py", finished])
+    cell = run_in_new_cell(page, "check_my_raft()")
+    expect(cell).to_contain_text("All gaps are filled", timeout=LIMIT_MS)
+    started = report("the finished file passes", started)
+    cells = json.loads(path_of("labs", "33").read_text(encoding="utf-8"))["cells"]
+    (code,) = (text for one in cells if "own_shop = " in (text := "".join(one["source"])))
+    cell = run_in_new_cell(page, code)
+    cell.locator(".clusterlab-shop").wait_for(timeout=LIMIT_MS)
+    buy_tickets(cell, Path())
+    report("the shop sells a ticket on that file", started)
 
 
 def check_graphs(page: Page, address: str) -> None:
@@ -563,7 +592,7 @@ def visit(site: Path, labs: Sequence[str]) -> None:
         check_two_tabs,
         check_interview,
     ]
-    checks += [check_hints, check_finale, check_graphs]
+    checks += [check_hints, check_finale, check_own_file, check_graphs]
     checks += [check_full_disk, check_without_service_worker, check_blocked_storage]
     whole_labs = [partial(run_whole_lab, lab=lab) for lab in labs]
     run_checks(site, whole_labs or checks, keep_going=bool(labs))
@@ -590,7 +619,7 @@ def smoke_test(site: Path) -> None:
 def extra_test(site: Path) -> None:
     """Run the slow checks that `smoke_test` leaves out, and the whole of lab 00."""
     lab_00 = partial(run_whole_lab, lab="00_start_here")
-    run_checks(site, [*EXTRA_CHECKS, check_recovery, check_graphs, lab_00])
+    run_checks(site, [*EXTRA_CHECKS, check_recovery, check_graphs, check_own_file, lab_00])
     run_checks(site, [check_restore])  # in a new browser
 
 
