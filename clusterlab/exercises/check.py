@@ -25,6 +25,7 @@ from clusterlab.exercises.hints import with_help
 from clusterlab.exercises.parts import verdict_for_student, verdict_on_part
 from clusterlab.exercises.running.loop_limit import HandlerTimeout, limiting_loops
 from clusterlab.exercises.running.packed_nodes import unpack
+from clusterlab.exercises.source.fingerprint import fingerprint
 from clusterlab.exercises.source.grader_warning import warning_about_course, warning_in_notebook
 from clusterlab.exercises.source.stubs import is_empty
 from clusterlab.workspace import progress
@@ -62,7 +63,8 @@ def check(name: str | Exercise | Quiz, answer: Any) -> Any:
     if not isinstance(feedback, Feedback) or feedback.interrupted:
         return feedback
     if feedback.ok:
-        progress.add_record("passed", name)
+        code = fingerprint(exercise, answer) if isinstance(exercise, Exercise) else None
+        progress.add_record("passed", name, code)
         feedback = replace(
             feedback, warning=warning_about_course(name) or warning_in_notebook(name)
         )

@@ -147,7 +147,8 @@ def add_record(kind: Kind, name: str, value: Any = None) -> None:
             interview question, the points scored and the points possible. For an incident, the
             steps taken so far. For a problem, whether it was solved. For the self-test, the names
             of the questions that were answered correctly. For a level, the fewest `moves` that
-            broke it, and whether it was `fixed`. For `labeled`, the history's name.
+            broke it, and whether it was `fixed`. For `labeled`, the history's name. For an
+            exercise, the answer's `fingerprint`.
     """
     if kind in CHOICES:
         value = option_name(name, value) or value

@@ -11,6 +11,7 @@ from http.client import HTTPConnection
 
 import cloudpickle
 import pytest
+from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab import Buy, Cluster, Raft, fuzz_model, show_process
 from clusterlab.core.errors import OperationUnknown
@@ -23,13 +24,16 @@ from clusterlab.course.lab_33_your_own_raft.finale import (
 )
 from clusterlab.course.lab_33_your_own_raft.page import Counter, Sales
 from clusterlab.course.shop import count_tickets
+from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.source.fingerprint import fingerprint
 from clusterlab.protocols.ticket_shop import AvailableShop, two_offices
 from clusterlab.workspace import progress
 from tests.labs.notebooks import path_of
 
 METHODS = ("handle_higher_term", "on_request_vote", "is_up_to_date")
 METHODS += ("has_entry", "merge_entries", "advance_commit_index")
+STEP_DOWN = "class MyFollower(Raft):"
 
 
 @pytest.fixture
@@ -69,6 +73,46 @@ def sells_tickets(server):
         first = shop.invoke("west", Buy(7, "Ada"))
         shop.kill(shop.leader())
         return first and not shop.invoke("east", Buy(7, "Bob"))
+
+
+@pytest.mark.parametrize(
+    ("edits", "is_checked"),
+    [
+        pytest.param([], False, id="same"),
+        pytest.param([(STEP_DOWN, f"# mine\n\n{STEP_DOWN}")], False, id="comment"),
+        pytest.param([("self.current_term = term", "self.current_term += 1")], True, id="code"),
+        pytest.param([(STEP_DOWN, f"{STEP_DOWN}\n    heartbeat_ms: int = 9")], True, id="field"),
+    ],
+)
+def test_an_answer_that_has_passed_in_its_lab_is_checked_again_only_after_a_change(
+    workspace, monkeypatch, request, edits, is_checked
+):
+    def passes(exercise, _):
+        checked.append(exercise.name)
+        return Feedback(exercise.name, True, "")
+
+    request.addfinalizer(InteractiveShell.clear_instance)
+    shell, checked = InteractiveShell.instance(), []
+    monkeypatch.setattr("clusterlab.exercises.check._verdict_on", passes)
+    cells = json.loads(workspace("15").read_text(encoding="utf-8"))["cells"]
+    for cell in (cell["source"] for cell in cells if cell["cell_type"] == "code"):
+        imports = re.findall(r"(?m)^from \S+ import (?:\([^)]*\)|.*)", cell)
+        is_answer = re.search(r"class My\w+\(Raft\)|check_exercise\(", cell)
+        shell.run_cell(cell if is_answer else "\n".join(imports)).raise_error()
+    assert checked == [*assembly.EXERCISES[:3]]
+    checked.clear()
+    workspace("15", *edits)
+    assert yours(my_raft()) == [*METHODS[:3]]
+    assert set(checked) & {"15/step-down"} == ({"15/step-down"} if is_checked else set())
+    assert is_checked or not checked
+
+
+def test_an_answer_that_uses_a_function_of_its_notebook_has_no_fingerprint():
+    class Helped(Raft):
+        def handle_higher_term(self, term):
+            yours(term)
+
+    assert fingerprint(find_exercise("15/step-down"), Helped) is None
 
 
 @pytest.mark.extra

@@ -27,7 +27,9 @@ from clusterlab.exercises.source.answer_code import (
     find_attempts,
     parse_cell,
 )
+from clusterlab.exercises.source.fingerprint import fingerprint
 from clusterlab.protocols.raft import Raft
+from clusterlab.workspace import progress
 from clusterlab.workspace.my_labs import existing_workspace, labs_folder
 
 EXERCISES = (
@@ -68,9 +70,10 @@ class Part(NamedTuple):
 def my_raft() -> type[Raft]:
     """Return a Raft class with your methods from labs 15 and 16, and print whose each method is.
 
-    The answers are read from your saved notebooks, and checked again. If a lab's copy has no answer
-    that passes, your other notebooks are tried, such as the one that `--fresh` kept. For an
-    exercise whose answer is missing or fails, the class keeps the methods of `Raft`.
+    The answers are read from your saved notebooks, and checked unless the same code has passed
+    before. If a lab's copy has no answer that passes, your other notebooks are tried, such as the
+    one that `--fresh` kept. For an exercise whose answer is missing or fails, the class keeps the
+    methods of `Raft`.
     """
     parts = []
     for part in saved_parts():
@@ -170,7 +173,7 @@ def _part_in(path: Path, exercise: Exercise) -> Part:
         additions = _additions(answer)  # now, because running a class adds caches to it
         if unwritten(exercise, answer):
             reasons.append(UNFINISHED)
-        elif _passes(name, answer):
+        elif _has_passed_before(exercise, answer) or _passes(name, answer):
             return Part(exercise, answer, additions=additions, source=attempt.source, cells=cells)
         elif _is_starting_code(attempt.source, cells, path, name):
             reasons.append(UNFINISHED)
@@ -184,6 +187,12 @@ def _is_starting_code(source: Source, cells: dict[str, str], path: Path, name: s
     labs = labs_folder().glob(f"{name.partition('/')[0]}_*/*.ipynb")
     given = {text for lab in labs if not lab.samefile(path) for text in _code_cells(lab).values()}
     return all(cells[cell] in given for cell, _ in source.sources if cell in cells)
+
+
+def _has_passed_before(exercise: Exercise, answer: type[Raft]) -> bool:
+    code = fingerprint(exercise, answer)
+    passes = ((name, value) for _, name, value in progress.records_of("passed"))
+    return code is not None and (exercise.name, code) in passes
 
 
 def _passes(name: str, answer: type[Raft]) -> bool:
