@@ -567,7 +567,7 @@ def as_trace(run: object) -> Trace:
         return trace
     advice = "Pass `cluster.trace`."
     if isinstance(run, dict | list | tuple):
-        advice = "Make one call for each run. `charts.latency` and `charts.goodput` compare runs."
+        advice = "Make one call for each run. `charts.availability` compares a dict of runs."
     elif isinstance(run, str | Path):
         advice = f"To open a saved trace, pass `Trace.load({str(run)!r})`."
     raise TraceError(f"This takes one cluster or trace, not a {type(run).__name__}. {advice}")

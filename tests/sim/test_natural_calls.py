@@ -71,7 +71,7 @@ def test_every_fault_refuses_a_missing_leader():
         (Raft.group, lambda c: c.add_server("n6"), "Membership.group"),
         (Raft.group, lambda c: c.add_server(Raft.group(6)[-1]), "Membership.group"),
         (Raft.group, lambda c: c.invoke("n1", AddServer("n2")), "Membership.group"),
-        (Raft.group, lambda c: charts.availability({"a": c}), "one call for each run"),
+        (Raft.group, lambda c: charts.roles({"a": c}), "one call for each run"),
         (Membership.group, lambda c: c.invoke("n1", AddServer("n9")), "add_server('n9')"),
         (Membership.group, lambda c: c.submit("n1", AddLearner("n8")), "no server 'n8'"),
         (paxos_cluster, lambda c: c.put("x", 1), "invoke('p1', Propose(value))"),

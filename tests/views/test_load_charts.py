@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusterlab import Trace, charts
+from clusterlab import Client, Cluster, Raft, Trace, charts, counting_writes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.server import FailsFast
@@ -108,3 +108,50 @@ def test_a_crash_after_a_long_idle_period_is_still_visible() -> None:
         sim.run(5_000)
         offered, _ = charts.goodput(sim.trace).data
         assert max(offered.x) < 20
+
+
+@pytest.fixture(scope="module")
+def futures() -> dict[str, Trace]:
+    """Two futures of a leader's crash, in which one client waits for each response."""
+    with Cluster(Raft.group(3), engine="sim", seed=1) as cluster:
+        leader, found = cluster.run_until_leader(), {}
+        writes = counting_writes("x")
+        cluster.add_client(Client("c", servers=cluster.servers, workload=writes, retry_ms=100))
+        cluster.run(540)
+        before = cluster.mark()
+        for name in ("wait", "cut"):
+            cluster.rewind(before)
+            cluster.kill(leader)
+            if name == "cut":
+                cluster.partition(["n1"], ["n2"], ["n3"])
+            cluster.run(2400)
+            found[name] = cluster.trace
+    return found
+
+
+def test_availability_gives_each_future_a_row_with_its_own_outage(futures) -> None:
+    chart = charts.availability(futures)
+    alone = {name: charts.availability(run).summary for name, run in futures.items()}
+    for name, summary in alone.items():
+        assert f"{name}: {summary.removeprefix('Availability: ').rstrip('.')}" in chart.summary
+    assert ["at least" in summary for summary in alone.values()] == [False, True]
+    assert chart.layout.yaxis.categoryarray == ("wait", "cut")
+    short, long = (shape.x1 - shape.x0 for shape in chart.layout.shapes)
+    assert (short < 1, long > 2.3) == (True, True)
+    assert [round((shape.y0 + shape.y1) / 2) for shape in chart.layout.shapes] == [0, 1]
+    by_client = charts.availability(futures, by_client=True)
+    assert by_client.layout.yaxis.categoryarray == ("wait, c", "cut, c")
+
+
+def test_goodput_reaches_the_end_of_a_run_and_falls_to_zero_in_an_outage(futures) -> None:
+    recovers, _, stays_down, _ = charts.goodput(futures).data
+    assert min(recovers.x[-1], stays_down.x[-1]) > 2.8
+    assert recovers.y[-1] == pytest.approx(recovers.y[0], rel=0.25)
+    assert stays_down.y[0] > 0 == stays_down.y[-1]
+
+
+@pytest.mark.parametrize("chart", [charts.goodput, charts.latency, charts.latency_distribution])
+def test_a_summary_names_an_outage_that_its_statistics_miss(futures, chart) -> None:
+    recovers, stays_down = chart(futures).summary.split("; cut: ")
+    assert "none succeeded" not in recovers
+    assert "none succeeded in the last 2," in stays_down

@@ -3,7 +3,8 @@
 Each function returns a Plotly figure that displays itself in a notebook. The subtitle states the
 main result and also serves as the chart's alt text.
 
-The following charts take one trace. Their x axis is cluster time in seconds.
+The following charts take one trace. Their x axis is cluster time in seconds. `availability`
+also compares a dict of traces, such as several futures of one moment.
 
 | Function | Shows |
 |---|---|

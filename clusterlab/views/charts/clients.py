@@ -2,12 +2,11 @@
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from clusterlab.core.display.reprs import format_call
 from clusterlab.core.history import Operation, Outcome
-from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
 from clusterlab.core.trace import Trace
 from clusterlab.histories.staleness import MissingWrites, missing_writes
@@ -18,11 +17,13 @@ from clusterlab.views.charts.parts import (
     GAP_FILL,
     Chart,
     Gap,
+    Runs,
     escape_text,
     figure_of,
     gaps,
     history_of,
     initial_range,
+    named_traces,
     seconds,
 )
 from clusterlab.views.damage import lost_nouns, lost_operations
@@ -80,7 +81,7 @@ def operations(trace: Trace) -> Chart:
 
 
 def availability(
-    trace: Trace,
+    trace: Runs,
     gap_ms: float = 150.0,
     since_ms: float = 0.0,
     until_ms: float = math.inf,
@@ -99,7 +100,7 @@ def availability(
     the chart zooms in on that part.
 
     Args:
-        trace: The run to plot.
+        trace: The run to plot, or a dict of runs by name. Each run then has a row of its own.
         gap_ms: A period counts as an outage if clients wait for longer than this and no operation
             succeeds.
         since_ms: The start of the time range to show, in cluster time.
@@ -110,38 +111,27 @@ def availability(
     Raises:
         ScenarioError: The trace has no client operations.
     """
-    trace = trace_snapshot(trace)
-    history = history_of(trace)
-    end_ms = min(until_ms, trace.events[-1].at_ms)
-
-    def outages_of(client: NodeId | None) -> list[_Outage]:
-        return _clip(gaps(trace, gap_ms, client=client), since_ms, end_ms, trace)
-
-    acknowledged = [op for op in history.ok() if since_ms <= (op.returned_ms or 0.0) <= end_ms]
-    labels = [op.client if by_client else type(op.call).__name__ for op in acknowledged]
-    rows = list(dict.fromkeys(labels))
-    if by_client:
-        long = {client: outages_of(client) for client in sorted({op.client for op in history})}
-        long = {client: found for client, found in long.items() if found or client in labels}
-        rows = list(long)
-        summary = "; ".join(f"{name}: {_describe(found, gap_ms)}" for name, found in long.items())
-        strips = [(found, row - 0.3, row + 0.3) for row, found in enumerate(long.values())]
-    else:
-        summary = _describe(outages_of(None), gap_ms)
-        strips = [(outages_of(None), -0.5, max(1, len(rows)) - 0.5)]
-    lost, (one_lost, many_lost) = lost_operations(trace), lost_nouns(trace)
-    marks = list(zip(acknowledged, labels, strict=True))
-    lost_marks = [(op, label) for op, label in marks if op.invoke_seq in lost]
-    summary = summary or _describe((), gap_ms)
-    if lost_marks:
-        summary += f"; {len(lost_marks):,} {many_lost if len(lost_marks) > 1 else one_lost}"
-    figure = figure_of("Availability", summary, "", trace)
-    kept_marks = [(op, label) for op, label in marks if op.invoke_seq not in lost]
+    runs = named_traces(trace) if isinstance(trace, Mapping) else {"": trace_snapshot(trace)}
+    strips = [
+        strip
+        for name, run in runs.items()
+        for strip in _strips(name, run, gap_ms, (since_ms, until_ms), by_client=by_client)
+    ]
+    summary = "; ".join(
+        f"{strip.name}: " * bool(strip.name) + _describe(strip.outages, gap_ms) for strip in strips
+    ) or _describe((), gap_ms)
+    first = next(iter(runs.values()))
+    one_lost, many_lost = lost_nouns(first)
+    if lost := [mark for strip in strips for mark in strip.lost]:
+        summary += f"; {len(lost):,} {many_lost if len(lost) > 1 else one_lost}"
+    figure = figure_of("Availability", summary, "", first if len(runs) == 1 else None)
     tick = {"color": SUCCESS, "symbol": "line-ns-open", "size": 30, "line": {"width": 1.5}}
-    _add_marks(figure, "acknowledged operation", kept_marks, tick)
-    if lost_marks:
-        _add_marks(figure, one_lost, lost_marks, {"color": LOST_RED, "symbol": "x", "size": 11})
-    if unserved := [escape_text(row) for row in rows if row not in labels]:
+    kept = [mark for strip in strips for mark in strip.kept]
+    _add_marks(figure, "acknowledged operation", kept, tick)
+    if lost:
+        _add_marks(figure, one_lost, lost, {"color": LOST_RED, "symbol": "x", "size": 11})
+    rows, served = [row for one in strips for row in one.rows], {row for _, row in (*kept, *lost)}
+    if unserved := [escape_text(row) for row in rows if row not in served]:
         # Plotly omits a row without data, but a client that was never served must have one.
         figure.add_scatter(x=[None] * len(unserved), y=unserved, showlegend=False)
     figure.update_yaxes(
@@ -151,13 +141,50 @@ def availability(
         range=[-0.5, max(1, len(rows)) - 0.1],
         showgrid=False,
     )
-    figure.layout.height += (60 if by_client else 50) * max(1, len(rows)) - 170
+    is_named = by_client or "" not in runs
+    figure.layout.height += (60 if is_named else 50) * max(1, len(rows)) - 170
+    shown = since_ms, min(until_ms, max(run[-1].at_ms for run in runs.values()))
     if (since_ms, until_ms) == (0.0, math.inf):
-        since_ms, end_ms = initial_range(trace)
-    figure.update_xaxes(range=[seconds(since_ms), seconds(end_ms)], showgrid=False, zeroline=False)
-    for found, bottom, top in strips:
-        _mark_gaps(figure, found, (since_ms, end_ms), (bottom, top))
+        starts, ends = zip(*map(initial_range, runs.values()), strict=True)
+        shown = min(starts), max(ends)
+    figure.update_xaxes(range=[*map(seconds, shown)], showgrid=False, zeroline=False)
+    for row, strip in enumerate(strips):
+        heights = (row - 0.3, row + 0.3) if is_named else (-0.5, max(1, len(rows)) - 0.5)
+        _mark_gaps(figure, strip.outages, shown, heights)
     return figure
+
+
+class _Strip(NamedTuple):
+    """The rows of an availability chart that share their outages. If it has a name, it has one."""
+
+    name: str
+    rows: list[str]
+    kept: list[tuple[Operation, str]]
+    """The acknowledged operations that haven't been lost, each with its row."""
+    lost: list[tuple[Operation, str]]
+    outages: list[_Outage]
+
+
+def _strips(
+    run: str, trace: Trace, gap_ms: float, range_ms: tuple[float, float], *, by_client: bool
+) -> Iterator[_Strip]:
+    """Yield a strip for a run, or for each of its clients that has something to show."""
+    history, lost = history_of(trace), lost_operations(trace)
+    since_ms, end_ms = range_ms[0], min(range_ms[1], trace[-1].at_ms)
+    acknowledged = [op for op in history.ok() if since_ms <= (op.returned_ms or 0.0) <= end_ms]
+    for client in sorted({op.client for op in history}) if by_client else [None]:
+        name = ", ".join(filter(None, (run, client)))
+        own = (op for op in acknowledged if client in (None, op.client))
+        marks = [(op, name or type(op.call).__name__) for op in own]
+        found = _clip(gaps(trace, gap_ms, client=client), since_ms, end_ms, trace)
+        if marks or found or not by_client:
+            yield _Strip(
+                name,
+                [name] if name else [*dict.fromkeys(row for _, row in marks)],
+                [(op, row) for op, row in marks if op.invoke_seq not in lost],
+                [(op, row) for op, row in marks if op.invoke_seq in lost],
+                found,
+            )
 
 
 def _add_marks(

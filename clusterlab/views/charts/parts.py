@@ -4,15 +4,15 @@ Plotly interprets some HTML in labels, so any text from a trace must be escaped 
 """
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from textwrap import wrap
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias, cast
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace, as_trace
-from clusterlab.views.page import run_id
+from clusterlab.views.page import run_id, trace_snapshot
 from clusterlab.views.verdicts.intervals import fault_periods
 
 if TYPE_CHECKING:
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 Chart: TypeAlias = "chart.Chart"
 """The type of all charts. It is a forward reference because Plotly is slow to import."""
+Runs: TypeAlias = "Trace | Mapping[str, Trace]"
 BAND = "rgba(110, 120, 130, 0.16)"
 GAP = "#D55E00"
 GAP_FILL = "rgba(213, 94, 0, 0.3)"
@@ -57,6 +58,24 @@ class Gap(NamedTuple):
     def ms(self) -> float:
         """The duration in milliseconds."""
         return self.until_ms - self.since_ms
+
+
+def is_one_run(runs: object) -> bool:
+    """Whether this is a trace or has one, rather than a dict of them."""
+    return isinstance(runs, Trace) or hasattr(runs, "trace")
+
+
+def named_traces(runs: Runs) -> dict[str, Trace]:
+    """Return a snapshot of each run by its name. A single run has an empty name."""
+    try:
+        named = {"": runs} if is_one_run(runs) else dict(cast("Mapping[str, Trace]", runs))
+    except TypeError, ValueError:
+        raise ScenarioError(
+            "Pass one trace, or a dict such as {'before': a, 'after': b}."
+        ) from None
+    if not named:
+        raise ScenarioError("There is no run to plot. Pass a trace, or a dict of named traces.")
+    return {str(name): trace_snapshot(as_trace(run)) for name, run in named.items()}
 
 
 def bands(trace: Trace) -> list[Band]:

@@ -7,8 +7,9 @@ line up.
 
 import math
 from collections import Counter
-from collections.abc import Hashable, Mapping, Sequence
-from typing import NamedTuple, TypeAlias, cast
+from collections.abc import Hashable, Sequence
+from itertools import pairwise
+from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
@@ -24,30 +25,41 @@ from clusterlab.views.charts.parts import (
     GAP_FILL,
     Band,
     Chart,
+    Runs,
     add_bands,
     add_line,
     bands,
     check_positive,
     escape_text,
     figure_of,
+    gaps,
     history_of,
     initial_range,
+    is_one_run,
     line_style,
+    named_traces,
     peak_per_window,
     seconds,
     shade,
-    steps,
 )
 from clusterlab.views.page import trace_snapshot
-
-Runs: TypeAlias = "Trace | Mapping[str, Trace]"
 
 WAITING = "Requests waiting"
 QUEUE_SHOWN = 30
 """The minimum height of a queue-length axis, so that a short queue looks short."""
 PANEL_HEIGHT = 130
+FINAL_OUTAGE_MS = 500.0
+"""A summary mentions an outage at the end of a run if it has lasted longer than this."""
 STEPS = 200
 """The number of points on a distribution curve."""
+
+
+class _Window(NamedTuple):
+    """The operations that were invoked in a period, whose times count from the first request."""
+
+    since_ms: float
+    until_ms: float
+    operations: list[Operation]
 
 
 class _Run(NamedTuple):
@@ -57,15 +69,34 @@ class _Run(NamedTuple):
     begin_ms: float
     color: str
 
-    def windows(self, every_ms: float) -> list[list[Operation]]:
-        """Group the operations into windows of `every_ms` by invocation time."""
-        windows: list[list[Operation]] = []
+    def windows(self, every_ms: float) -> list[_Window]:
+        """Divide the run into windows of `every_ms`. The last one also gets the remainder."""
+        length_ms = max(every_ms, self._judged_until_ms(every_ms) - self.begin_ms)
+        starts = [number * every_ms for number in range(int(length_ms // every_ms))]
+        windows = [_Window(*period, []) for period in pairwise([*starts, length_ms])]
         for operation in self.operations:
-            number = int((operation.invoked_ms - self.begin_ms) // every_ms)
-            while len(windows) <= number:
-                windows.append([])
-            windows[number].append(operation)
-        return windows[:-1] if len(windows) > 2 else windows  # the last window is incomplete
+            at_ms = operation.invoked_ms - self.begin_ms
+            if at_ms < length_ms or (operation.returned_ms is not None and at_ms == length_ms):
+                windows[min(int(at_ms // every_ms), len(windows) - 1)].operations.append(operation)
+        return windows
+
+    def _judged_until_ms(self, every_ms: float) -> float:
+        """Return when the load ended, except for new requests that may just be in flight."""
+        end_ms = self.trace[-1].at_ms
+        waiting = [op.invoked_ms for op in self.operations if op.returned_ms is None]
+        if not waiting:
+            return self.operations[-1].invoked_ms
+        return next((at_ms for at_ms in waiting if at_ms > end_ms - every_ms), end_ms)
+
+    def final_outage(self) -> str:
+        """Describe an outage at the end, which the statistics miss if clients just keep waiting."""
+        end_ms = self.trace[-1].at_ms
+        last = [gap for gap in gaps(self.trace, FINAL_OUTAGE_MS) if gap.until_ms == end_ms]
+        is_waiting = any(op.returned_ms is None for op in self.operations)
+        is_served = any(op.outcome == "ok" and op.returned_ms == end_ms for op in self.operations)
+        if not last or is_served or not is_waiting:
+            return ""
+        return f", and none succeeded in the last {last[0].ms:,.0f} ms"
 
     def faults(self) -> list[Band]:
         """Return the run's faults, with times measured from its first request."""
@@ -80,28 +111,13 @@ class _Run(NamedTuple):
         return f"{self.name}: {label}" if self.name else label
 
 
-def _is_one_run(runs: object) -> bool:
-    return isinstance(runs, Trace) or hasattr(runs, "trace")
-
-
 def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
     """Prepare runs for plotting.
 
     If `eventful_only` is true and there is only one run, the plot starts near that run's faults.
     """
-    try:
-        named = (
-            {"": as_trace(runs)} if _is_one_run(runs) else dict(cast("Mapping[str, Trace]", runs))
-        )
-    except TypeError, ValueError:
-        raise ScenarioError(
-            "Pass one trace, or a dict such as {'before': a, 'after': b}."
-        ) from None
-    if not named:
-        raise ScenarioError("There is no run to plot. Pass a trace, or a dict of named traces.")
-    prepared = []
-    for number, (name, growing) in enumerate(named.items()):
-        trace = trace_snapshot(growing)
+    named, prepared = named_traces(runs), []
+    for number, (name, trace) in enumerate(named.items()):
         operations = history_of(trace).operations
         if eventful_only and len(named) == 1:
             since_ms, _ = initial_range(trace)
@@ -114,7 +130,7 @@ def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
 def _figure(title: str, summaries: Sequence[str], y_title: str, runs: Sequence[_Run]) -> Chart:
     """Create a chart with a summary for each run. Faults are shaded if there is only one run."""
     figure = figure_of(title, "; ".join(summaries), y_title)
-    figure.update_xaxes(title="Time (s)")
+    figure.update_xaxes(title="Time (s)" if len(runs) == 1 else "Time since the first request (s)")
     if len(runs) == 1:
         shade(figure, runs[0].faults())
     return figure
@@ -140,7 +156,8 @@ def goodput(runs: Runs, within_ms: float = math.inf, every_ms: float = 500.0) ->
     for run in drawn:
         total = ServiceStats.of(run.operations, within_ms=within_ms)
         answered = "answered" if within_ms == math.inf else f"answered within {within_ms:,.0f} ms"
-        summaries.append(run.labeled(f"{total.share:.0%} of {total.offered:,} requests {answered}"))
+        summary = f"{total.share:.0%} of {total.offered:,} requests {answered}"
+        summaries.append(run.labeled(summary + (run.final_outage() if total.answered else "")))
     figure = _figure("Goodput", summaries, "Requests per second", drawn)
     for index, run in enumerate(drawn):
         _add_rates(figure, run, index, within_ms, every_ms)
@@ -152,12 +169,17 @@ def goodput(runs: Runs, within_ms: float = math.inf, every_ms: float = 500.0) ->
 
 def _add_rates(figure: Chart, run: _Run, panel: int, within_ms: float, every_ms: float) -> None:
     """Draw one run's request rates in the panel with this index."""
-    served = [ServiceStats.of(window, within_ms=within_ms) for window in run.windows(every_ms)]
+    windows = run.windows(every_ms)
+    served = [ServiceStats.of(window.operations, within_ms=within_ms) for window in windows]
 
     def add(name: str, counts: list[int], dash: str, color: str, **fill: str) -> None:
+        rates = [
+            1000 * count / (window.until_ms - window.since_ms)
+            for count, window in zip(counts, windows, strict=True)
+        ]
         figure.add_scatter(
-            x=[seconds(number * every_ms) for number in range(len(counts))],
-            y=[count * 1000 / every_ms for count in steps(counts)],
+            x=[0.0, *(seconds(window.until_ms) for window in windows)],
+            y=[*rates, rates[-1]],
             yaxis=_y_axis(panel),
             mode="lines",
             name=name,
@@ -226,15 +248,16 @@ def latency(runs: Runs, every_ms: float = 500.0) -> Chart:
     for run in drawn:
         total = ServiceStats.of(run.operations)
         summary = f"median {total.median_ms:,.0f} ms, p95 {total.p95_ms:,.0f} ms"
-        summary += f", p99 {total.p99_ms:,.0f} ms{_omitted(total)}"
+        summary += f", p99 {total.p99_ms:,.0f} ms{_omitted(total)}{run.final_outage()}"
         summaries.append(run.labeled(summary if total.answered else "no responses"))
     figure = _figure("Latency", summaries, "Latency (ms)", drawn)
     for run in drawn:
-        windows = [ServiceStats.of(window).latencies_ms for window in run.windows(every_ms)]
+        periods = run.windows(every_ms)
+        windows = [ServiceStats.of(window.operations).latencies_ms for window in periods]
         shares = (("median", 0.5), ("p95", 0.95), ("p99", 0.99))
         for (name, share), dash in zip(shares, DASHES, strict=False):
             figure.add_scatter(
-                x=[seconds((number + 0.5) * every_ms) for number in range(len(windows))],
+                x=[seconds((window.since_ms + window.until_ms) / 2) for window in periods],
                 y=[percentile(window, share) if window else None for window in windows],
                 mode="lines+markers",
                 name=escape_text(run.labeled(name)),
@@ -280,7 +303,7 @@ def latency_distribution(runs: Runs, threshold_ms: float | None = None) -> Chart
         else:
             share = sum(ms > threshold_ms for ms in ordered) / count
             summary = f"{share:.0%} took longer than {threshold_ms:,.0f} ms"
-        summaries.append(run.labeled(summary + _omitted(total)))
+        summaries.append(run.labeled(summary + _omitted(total) + run.final_outage()))
     figure = figure_of("Latency distribution", "; ".join(summaries), "Responses slower than this")
     for number, (run, x, y) in enumerate(lines):
         add_line(figure, run.name or "latency", x, y, **line_style(number, color=run.color))
@@ -352,7 +375,7 @@ def backlog(trace: Runs, every_ms: float = 100.0) -> Chart:
             recorded.
     """
     check_positive("every_ms", every_ms)
-    if not _is_one_run(trace):
+    if not is_one_run(trace):
         return _longest_queues(trace, every_ms)
     trace = trace_snapshot(as_trace(trace))
     rows = _queues(trace, every_ms)
