@@ -41,7 +41,7 @@ def replacements() -> list[tuple[object, str, Callable[..., object]]]:
         (ClusterView, "_ipython_display_", _show_placeholder),
         (GameView, "_ipython_display_", _show_puzzle),
         # Don't advance time in the background, so that a run is only as long as the cells make it.
-        (Simulation, "play", lambda *_, **__: None),
+        (Simulation, "start_pacer", lambda *_, **__: None),
     ]
 
 

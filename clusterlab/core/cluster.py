@@ -352,6 +352,7 @@ class BaseCluster(ABC):
         with self.between_rewinds():
             self._check_keeps_past()
             self.demand.require(is_required=True)
+            self._end_pause()
             return Mark(weakref.ref(self), len(self._rewinds), self._present_place())
 
     @example("rewind(moment), after moment = cluster.mark()")
@@ -387,6 +388,13 @@ class BaseCluster(ABC):
             finally:
                 if self._rewinds is rewinds:
                     self.demand.require(is_required=was_required)
+            self._end_pause()
+
+    def _end_pause(self) -> None:
+        """Let the next call move the clock, which stands still anyway, without a view's Resume."""
+        if (pacer := self.pacer) is not None and pacer.is_paused:
+            pacer.is_paused = False
+            pacer.release()
 
     def rewind_to_event(self, count: int, at_ms: float) -> None:
         """Keep the first `count` events, and get as close to `at_ms` as the next event allows.

@@ -86,7 +86,7 @@ def main() -> None:
     mode.add_argument("--debug", action="store_true", help="don't minify (not for committing)")
     options = parser.parse_args()
     if shutil.which("npx") is None:
-        sys.exit("esbuild needs Node.js with npm. Install it (on Debian: apt install npm).")
+        sys.exit("esbuild needs Node.js 26, with npm. Install it from nodejs.org.")
     with tempfile.TemporaryDirectory() as folder:
         if build(Path(folder), minify=not options.debug) == contents(BUNDLES):
             return

@@ -76,9 +76,9 @@ def test_a_watched_future_is_the_same_as_an_unwatched_one(monkeypatch):
     with Cluster(Raft.group(3), engine="sim", network=Network(delay_ms=10)) as cluster:
         cluster.run_until_leader()
         before, unwatched = cluster.mark(), future()
-        view = Watched(cluster, monkeypatch)
+        view = Watched(cluster, monkeypatch)  # it is paused, until the rewind
         cluster.rewind(before)
-        run_cell(view, future, meanwhile=lambda: resume_when_waiting(view))
+        run_cell(view, future)
         assert (cluster.trace.digest(), cluster.now_ms) == unwatched
 
 
@@ -92,6 +92,7 @@ def resume_when_waiting(view):
 def test_only_resume_without_a_waiting_cell_lets_the_clock_run_by_itself(playing, engine):
     view = playing(engine)
     cluster, before = view.cluster, view.cluster.mark()
+    view.do("release_clock", is_back=True)
     view.do("kill", node=cluster.leader())
     let_time_pass(view)
     assert (cluster.now_ms, shown_clock(view)["resting"]) == (before.at_ms, True)

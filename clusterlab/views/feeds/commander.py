@@ -185,7 +185,9 @@ class Commander:
             self._playback.set_speed(pacer, self.speed)
         elif action == "skip":
             self._playback.skip(pacer)
-        else:
+        elif action == "release_clock" and not content.get("is_back"):
+            self._playback.resume(pacer)
+        else:  # a view that is back from the past only ends its own pause
             self._playback.pause(pacer, is_paused=action == "hold_clock")
         return ""
 

@@ -146,11 +146,8 @@ class Playback:
                 self._become_alert(pacer)
 
     def pause(self, pacer: Pacing, *, is_paused: bool) -> None:
-        """Stop the cluster, or let it continue: until a waiting call ends, or else for good."""
+        """Stop the cluster, or let it continue."""
         with self._lock:
-            if not is_paused and self._cluster.demand.is_resting:
-                self.expect_moments()
-                self._cluster.demand.require(is_required=False)
             captions = self._sync(pacer)
             if is_paused:
                 pacer.hold()  # even a held clock may have steps that are due
@@ -162,6 +159,14 @@ class Playback:
                     self._enter(pacer, State.SLOW)
                 else:
                     self._become_alert(pacer)
+
+    def resume(self, pacer: Pacing) -> None:
+        """End a pause. Unless a call waits for the clock, also let it run without `Demand`."""
+        with self._lock:
+            if self._cluster.demand.is_resting:
+                self.expect_moments()
+                self._cluster.demand.require(is_required=False)
+            self.pause(pacer, is_paused=False)
 
     def set_speed(self, pacer: Pacing, speed: float) -> None:
         """Change the speed outside slow motion."""

@@ -593,14 +593,14 @@ export class ClusterView {
     if (isAway && !this.wasAway && !this.playback.paused) {
       this.holdClock(true);
       this.resumesOnReturn = true;
-    } else if (!isAway && this.wasAway && this.resumesOnReturn && this.live) this.holdClock(false);
+    } else if (!isAway && this.wasAway && this.resumesOnReturn && this.live) this.holdClock(false, { is_back: true });
     this.wasAway = isAway;
   }
 
-  holdClock(paused) {
+  holdClock(paused, more = {}) {
     this.resumesOnReturn = false;
     this.playback = { ...this.playback, paused, halted: false }; // a second press needn't wait for the kernel
-    this.channel.send({ do: paused ? "hold_clock" : "release_clock" });
+    this.channel.send({ do: paused ? "hold_clock" : "release_clock", ...more });
   }
 
   play() {
