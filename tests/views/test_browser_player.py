@@ -385,7 +385,7 @@ def test_an_action_in_the_past_continues_from_there(show_page):
     rewind = {"do": "rewind", "from": moment}
     assert screen.sent == [{"do": "kill", "node": "n4", "from": moment}, rewind, rewind]
     rewound = replay_message(TraceBuilder().trace)
-    rewound |= {"discarded": {"kept": 0, "text": "Back at 25 ms."}, "old_runs": ["first"]}
+    rewound |= {"discarded": {"kept": 0, "text": "Went back to 25 ms."}, "old_runs": ["first"]}
     screen.js(f"void document.body.insertAdjacentHTML('beforeend', {CHART!r})")
     screen.js("void (document.querySelector('.js-plotly-plot').layout = {meta: {run: 'first'}})")
     add_image_of_chart(screen, "first")
@@ -393,7 +393,7 @@ def test_an_action_in_the_past_continues_from_there(show_page):
     screen.send_to_page({**rewound, "live": True, "to": None, "run": "second", "now_ms": 25})
     screen.wait(50)
     assert screen.js("view.clock.following")
-    assert screen.status == "Back at 25 ms."
+    assert screen.status == "Went back to 25 ms."
     expect(screen.page.locator(".js-plotly-plot")).to_contain_text("Out of date")
     expect(screen.page.locator(".jp-RenderedSVG")).to_have_text([re.compile("Out of date"), ""])
     expect(note).to_have_count(0)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusterlab import Client, Cluster, Raft, Trace, charts, counting_writes
+from clusterlab import Client, Cluster, Put, Raft, Trace, charts, counting_writes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.server import FailsFast
@@ -135,12 +135,12 @@ def test_availability_gives_each_future_a_row_with_its_own_outage(futures) -> No
     for name, summary in alone.items():
         assert f"{name}: {summary.removeprefix('Availability: ').rstrip('.')}" in chart.summary
     assert ["at least" in summary for summary in alone.values()] == [False, True]
-    assert chart.layout.yaxis.categoryarray == ("wait", "cut")
-    short, long = (shape.x1 - shape.x0 for shape in chart.layout.shapes)
+    assert chart.layout.yaxis.categoryarray == ("cut", "wait")
+    long, short = (shape.x1 - shape.x0 for shape in chart.layout.shapes)
     assert (short < 1, long > 2.3) == (True, True)
     assert [round((shape.y0 + shape.y1) / 2) for shape in chart.layout.shapes] == [0, 1]
     by_client = charts.availability(futures, by_client=True)
-    assert by_client.layout.yaxis.categoryarray == ("wait, c", "cut, c")
+    assert by_client.layout.yaxis.categoryarray == ("cut, c", "wait, c")
 
 
 def test_goodput_reaches_the_end_of_a_run_and_falls_to_zero_in_an_outage(futures) -> None:
@@ -155,3 +155,13 @@ def test_a_summary_names_an_outage_that_its_statistics_miss(futures, chart) -> N
     recovers, stays_down = chart(futures).summary.split("; cut: ")
     assert "none succeeded" not in recovers
     assert "none succeeded in the last 2," in stays_down
+
+
+def test_an_outage_that_ends_with_a_timeout_is_not_over() -> None:
+    with Cluster(Raft.group(3), engine="sim") as cluster:
+        cluster.put("x", 1)
+        cluster.kill("n1")
+        cluster.kill("n2")
+        cluster.submit("c1", Put("x", 2))
+        cluster.run_until(lambda: cluster.history[-1].returned_ms is not None)
+    assert "at least" in charts.availability(cluster.trace).summary

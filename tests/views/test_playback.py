@@ -211,7 +211,7 @@ def test_the_view_says_what_going_back_has_discarded(watched, engine):
     assert past["old_runs"] == [before["run"]]
     assert past["discarded"]["kept"] == before["seq"] + 1
     assert re.fullmatch(
-        rf"Back at {cluster.now_ms:,.0f} ms. Discarded: \d+ ms, 1 fault \(kill n1\) and "
+        rf"Went back to {cluster.now_ms:,.0f} ms. Discarded: \d+ ms, 1 fault \(kill n1\) and "
         r"1 completed operation \(Buy\(1, 'Ada'\)\). c1 hadn't joined yet.",
         past["discarded"]["text"],
     )
@@ -454,3 +454,12 @@ def test_the_controls_and_the_captions_in_a_browser(watched, show_page):
     assert "hold_clock" in exchange()
     keys.press("Escape")
     assert exchange() == ["release_clock"]
+
+    view.cluster.mark()
+    while "time passes only while a cell waits" not in screen.status:
+        exchange()
+    assert screen.button("play").inner_text() == "Resume"
+    screen.button("play").click()
+    exchange()
+    assert not view.cluster.demand.is_required
+    assert "time passes" not in screen.status

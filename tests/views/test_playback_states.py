@@ -104,6 +104,7 @@ def test_a_busy_machine_shows_slow_motion_and_soon_lets_the_cluster_run(busy):
     busy.tick(3)
     assert busy.playback.describe() == {
         "paused": False,
+        "resting": False,
         "slow": True,
         "speed": 1,
         "caption": None,

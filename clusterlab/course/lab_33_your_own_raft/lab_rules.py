@@ -90,7 +90,8 @@ def _leader(*matches: int, log: tuple[Entry, ...] = LEADERS_LOG) -> Given:
 
 
 def _saving() -> Iterator[UnitTest]:
-    for name, value in (("current_term", 7), ("voted_for", "n2"), ("log", LOG)):
+    saved: dict[str, Any] = {"current_term": 7, "voted_for": "n2", "log": LOG}
+    for name, value in saved.items():
         given = Given(
             f"n1's `{name}` is {value!r}",
             prepared_node(lambda server: server.group(3)[0], (), **{name: value}),

@@ -2,7 +2,6 @@
 
 import dis
 import hashlib
-from functools import cache
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -26,14 +25,14 @@ def fingerprint(exercise: Exercise, answer: Answer) -> str | None:
         return None
     if answer.__dataclass_fields__ != base.__dataclass_fields__:
         return None
+    automatic = _automatic(base)
     try:
-        own = {name: _method(m) for name, m in vars(answer).items() if name not in _automatic(base)}
+        own = {name: _method(one) for name, one in vars(answer).items() if name not in automatic}
     except _UnknownError:
         return None
     return hashlib.sha256(repr((own, source_digest(lab.folder))).encode()).hexdigest()[:16]
 
 
-@cache
 def _automatic(base: type[Node]) -> set[str]:
     """Return the members that every subclass of `base` gets."""
     return {*vars(type("Empty", (base,), {})), "__firstlineno__", "__static_attributes__"}

@@ -120,6 +120,8 @@ def availability(
     summary = "; ".join(
         f"{strip.name}: " * bool(strip.name) + _describe(strip.outages, gap_ms) for strip in strips
     ) or _describe((), gap_ms)
+    if len(runs) > 1:
+        strips.reverse()  # the axis counts upward, but the first run belongs at the top
     first = next(iter(runs.values()))
     one_lost, many_lost = lost_nouns(first)
     if lost := [mark for strip in strips for mark in strip.lost]:
@@ -146,7 +148,8 @@ def availability(
     shown = since_ms, min(until_ms, max(run[-1].at_ms for run in runs.values()))
     if (since_ms, until_ms) == (0.0, math.inf):
         starts, ends = zip(*map(initial_range, runs.values()), strict=True)
-        shown = min(starts), max(ends)
+        busy_ms = min(run.of("invoke")[0].at_ms for run in runs.values()) if len(runs) > 1 else 0
+        shown = max(busy_ms, min(starts)), max(ends)
     figure.update_xaxes(range=[*map(seconds, shown)], showgrid=False, zeroline=False)
     for row, strip in enumerate(strips):
         heights = (row - 0.3, row + 0.3) if is_named else (-0.5, max(1, len(rows)) - 0.5)
@@ -223,7 +226,9 @@ def _clip(found: Iterable[Gap], since_ms: float, until_ms: float, trace: Trace) 
     """Cut outages to a time range, longest first. One that lasts to the run's end isn't whole."""
     last = trace.events[-1]
     returns = (e for e in reversed(trace.events) if e.kind == "return")
-    is_served_last = next((e.at_ms == last.at_ms for e in returns), False)
+    is_served_last = next(
+        (e.at_ms == last.at_ms and e.data["outcome"] == "ok" for e in returns), False
+    )
     clipped = [
         _Outage(
             max(gap.since_ms, since_ms),

@@ -28,7 +28,7 @@ def describe_discarded(old: Trace, new: Trace, place: Place) -> dict[str, Any]:
         *_counted([format_call(one.call) for one in returned], "completed operation"),
         *_counted([format_call(one.call) for one in others], "unconfirmed operation"),
     ]
-    text = f"Back at {at_ms:,.0f} ms."
+    text = f"Went back to {at_ms:,.0f} ms."
     if gone:
         text += f" Discarded: {join_with_and(losses)}."
     if left := [node for node in _nodes(old) if node not in _nodes(new)]:

@@ -41,6 +41,7 @@ const SILENT_MS = 10000; // the kernel sends a message every second, so this muc
 const UNSEEN_AFTER_MS = 2000; // the kernel isn't told about a view that is only briefly out of sight
 const STEP_MS = 500; // the time between frames if the user prefers reduced motion
 const REWOUND_STAYS_MS = 15000;
+const RESTING = "Since mark or rewind, time passes only while a cell waits, or after Resume";
 const MISSED_GRACE_MS = 1000; // a click this soon after a missed one wasn't meant for the past
 const ANNOUNCED_MAX = 3000; // larger jumps, in records, are applied without announcing each event
 // The commands whose effect depends on the exact moment.
@@ -286,8 +287,6 @@ export class ClusterView {
   get notice() {
     if (this.failure) return `${this.canContinue ? "The simulation has paused. " : ""}${this.failure}`;
     if (this.live && this.isIdle) return "The simulation has paused to save memory, because nobody was using it.";
-    if (this.controlsClock && this.playback.resting && !this.isInPast)
-      return "After mark or rewind, time passes only while your code waits. Resume lets it run by itself.";
     if (this.live && this.history.isFull)
       return "The trace is full, so it leaves out messages, timers and saves from here on. Start a new cluster to see them.";
     if (this.live || !this.past.live) return "";
@@ -336,8 +335,11 @@ export class ClusterView {
     if (content.source) this.past.source = content.source;
     if (this.timeline.dropped) figureHistoryOf(this.past).forgetBefore(this.timeline.records[0].seq - 1);
     this.isIdle = Boolean(content.idle);
+    const wasResting = this.playback.resting;
     this.playback = content.playback ?? {};
-    const { paused, slow, speed } = this.playback;
+    const { paused, resting, slow, speed } = this.playback;
+    if (!resting) this.status.revise("clock", "");
+    else if (!wasResting && this.controlsClock) this.status.announce("clock", RESTING);
     this.speed = speed ?? this.speed;
     this.clock.heard(content.now_ms, content.interval_ms, paused || slow);
     if (this.slowMotion.add(this.playback) || paused) this.clock.present.toNow();
