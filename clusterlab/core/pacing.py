@@ -77,7 +77,7 @@ class Demand:
                 self._report()
 
     def limit_ms(self) -> float:
-        """Return the time that the clock may reach before it has to ask again."""
+        """Return the time that the clock may reach, unless a step ends a wait before then."""
         if not self.is_required:
             return math.inf
         waits = tuple(self._waits.values())  # other threads add theirs

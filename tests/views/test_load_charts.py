@@ -163,5 +163,5 @@ def test_an_outage_that_ends_with_a_timeout_is_not_over() -> None:
         cluster.kill("n1")
         cluster.kill("n2")
         cluster.submit("c1", Put("x", 2))
-        cluster.run_until(lambda: cluster.history[-1].returned_ms is not None)
+        cluster.run_until(lambda: len(cluster.trace.of("return")) == 2)
     assert "at least" in charts.availability(cluster.trace).summary

@@ -71,7 +71,7 @@ class _Run(NamedTuple):
 
     def windows(self, every_ms: float) -> list[_Window]:
         """Divide the run into windows of `every_ms`. The last one also gets the remainder."""
-        length_ms = max(every_ms, self._judged_until_ms(every_ms) - self.begin_ms)
+        length_ms = max(every_ms, self._settled_until_ms(every_ms) - self.begin_ms)
         starts = [number * every_ms for number in range(int(length_ms // every_ms))]
         windows = [_Window(*period, []) for period in pairwise([*starts, length_ms])]
         for operation in self.operations:
@@ -80,7 +80,7 @@ class _Run(NamedTuple):
                 windows[min(int(at_ms // every_ms), len(windows) - 1)].operations.append(operation)
         return windows
 
-    def _judged_until_ms(self, every_ms: float) -> float:
+    def _settled_until_ms(self, every_ms: float) -> float:
         """Return when the load ended, except for new requests that may just be in flight."""
         end_ms = self.trace[-1].at_ms
         waiting = [op.invoked_ms for op in self.operations if op.returned_ms is None]
