@@ -2,10 +2,11 @@
 
 import os
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from clusterlab import Raft, check_exercise
-from tests.bench.machine import ROOT, BenchPlan, timed
+from tests.bench.machine import BenchPlan, timed
 from tests.bench.release import OURS, RELEASE, side_by_side, versions
 from tests.bench.results import Section
 
@@ -70,7 +71,7 @@ def _solution(name: str) -> Any:
     from clusterlab._authoring.solutions import load_answer
 
     os.environ["CLUSTERLAB_PROGRESS"] = os.devnull
-    return load_answer(name, ROOT / "solutions")
+    return load_answer(name, Path.cwd() / "solutions")  # each version has its own
 
 
 class CarelessVoter(Raft):

@@ -39,7 +39,7 @@ def versions(section: Section, release: str = RELEASE) -> Iterator[dict[str, str
         section.notes.append(f"Not compared with {release}, which isn't in the git history here.")
         yield {OURS: str(ROOT)}
         return
-    with checkout(release, "clusterlab", "labs") as folder:
+    with checkout(release, "clusterlab", "labs", "solutions") as folder:
         compileall.compile_dir(folder / "clusterlab", quiet=1)  # as an installation does
         yield {OURS: str(ROOT), release: os.pathsep.join([str(folder), str(ROOT)])}
 

@@ -117,9 +117,9 @@ def availability(
         for name, run in runs.items()
         for strip in _strips(name, run, gap_ms, (since_ms, until_ms), by_client=by_client)
     ]
-    summary = "; ".join(
-        f"{strip.name}: " * bool(strip.name) + _describe(strip.outages, gap_ms) for strip in strips
-    ) or _describe((), gap_ms)
+    described = ((strip.name, _describe(strip.outages, gap_ms)) for strip in strips)
+    summary = "; ".join(f"{name}: {text}" if name else text for name, text in described)
+    summary = summary or _describe((), gap_ms)
     if len(runs) > 1:
         strips.reverse()  # the axis counts upward, but the first run belongs at the top
     first = next(iter(runs.values()))
