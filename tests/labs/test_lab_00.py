@@ -72,6 +72,12 @@ def wait_for_view(page: Page) -> None:
     page.locator(LARGE).first.scroll_into_view_if_needed()
 
 
+def set_slow_motion(page: Page, *, is_on: bool) -> None:
+    wait_for_view(page)
+    page.locator(LARGE).first.press("Shift+M")
+    assert ViewControls(page).js("view.playsSlowly") == is_on
+
+
 def run_the_lab_and_break_it(page: Page) -> None:
     """Run all cells, then kill the leader and partition and heal the network in the view."""
     run_all(page)
@@ -83,6 +89,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     if ipykernel.version_info[0] >= 7:  # the view was updated while a cell was running
         expect(page.locator(".jp-CodeCell .jp-InputPrompt").last).to_have_text("[*]:")
     wait_until_idle(page, 300)  # slow motion takes real time
+    set_slow_motion(page, is_on=False)  # a click that a caption overtakes would be refused
 
     assert run_cell(page, "count_tickets(cluster).lost") == "[]"
     wait_for_view(page)
@@ -123,6 +130,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     writes = 'len([op for op in cluster.history.ok() if op.client == "office"]) > 10'
     assert run_cell(page, writes) == "True"
     assert run_cell(page, "count_tickets(cluster).lost") == "[]"
+    set_slow_motion(page, is_on=True)
 
 
 def answers_of(page: Page, question: str) -> Locator:
