@@ -162,17 +162,19 @@ class StrayLearner:
                 ms -= self._undo_early(ms)
             run(cluster, ms, **options)
 
-        def played(cluster: Simulation, is_done: Callable[[], bool], wait: Wait) -> bool:
+        def played(
+            cluster: Simulation, condition: Callable[[], bool], end_ms: float, wait: Wait
+        ) -> bool | None:
             """Give up a hopeless wait, as a cluster does while a view is playing it."""
             if cluster is not self.cluster or wait._condition is None:
-                return False
+                return None
             for _ in range(150):
-                if is_done():
-                    return True
+                if (is_met := condition()) or cluster.now_ms >= end_ms:
+                    return is_met
                 cluster.advance_to(cluster.now_ms + 10)
-            if not is_done() and (reason := wait.why_hopeless(wait._end_ms - cluster.now_ms)):
+            if not condition() and (reason := wait.why_hopeless(end_ms - cluster.now_ms)):
                 raise LimitReached(reason)
-            return False
+            return None
 
         methods = {"__init__": seeded, "run": interrupted, "_wait_during_playback": played}
         mock.patch.multiple(Simulation, **methods).start()
