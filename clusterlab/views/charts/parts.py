@@ -201,15 +201,6 @@ def peak_per_window(updates: Sequence[tuple[int, int]], windows: int) -> list[in
     return row
 
 
-def steps(counts: Sequence[int]) -> list[int]:
-    """Return the heights for a step line, replacing the last height with the one before it.
-
-    The last window may be incomplete or have responses still in flight, so its actual count would
-    look like a drop in throughput.
-    """
-    return [*counts[:-1], counts[-2]] if len(counts) > 1 else list(counts)
-
-
 def add_bands(figure: Chart, faults: Iterable[Band], y_axis: str = "y") -> None:
     """Draw each fault as an unlabeled band in the panel that has this y axis."""
     # Add all shapes at once, because Plotly copies the existing shapes on every addition.

@@ -41,7 +41,7 @@ const SILENT_MS = 10000; // the kernel sends a message every second, so this muc
 const UNSEEN_AFTER_MS = 2000; // the kernel isn't told about a view that is only briefly out of sight
 const STEP_MS = 500; // the time between frames if the user prefers reduced motion
 const REWOUND_STAYS_MS = 15000;
-const RESTING = "Since mark or rewind, time passes only while a cell waits, or after Resume";
+const RESTING = "time passes only while a cell waits, until you press Resume";
 const MISSED_GRACE_MS = 1000; // a click this soon after a missed one wasn't meant for the past
 const ANNOUNCED_MAX = 3000; // larger jumps, in records, are applied without announcing each event
 // The commands whose effect depends on the exact moment.
