@@ -166,12 +166,16 @@ class Session:
     # --- the checks ---
 
     def finish(self):
-        """Repair the cluster, and return the acknowledged writes that it no longer has."""
+        """Repair the cluster, and return the writes that a cell saw succeed but that are gone."""
         self.wait_for_commands()
         self.widget.close()
         self.cluster.recover()
         self.cluster.run_until_leader()
-        missing = {key for key in self.written if self.cluster.get(key, client="last") is None}
+        # A rewind may have put a write back in flight, which can then succeed after its read.
+        promised = acknowledged(self.cluster.trace)
+        keys = sorted(self.written | promised)
+        missing = {key for key in keys if self.cluster.get(key, client="last") is None}
+        assert not missing & promised
         assert self.cluster.trace is self.traces[-1], "nobody asked for that rewind"
         self.cluster.stop()
         return missing
@@ -224,7 +228,6 @@ def test_nobody_sees_a_false_state_and_nothing_is_undone_unasked(engine, actions
         missing = session.finish()
     *discarded, final = session.traces
     assert discarded
-    assert not missing & acknowledged(final)
     assert missing <= set().union(*map(acknowledged, discarded))
     assert check_linearizability(History.of(final))
     assert session.logs_read <= set(session.logs_that_existed())
