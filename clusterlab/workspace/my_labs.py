@@ -342,6 +342,9 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
         command += [f"--port={port}", "--ServerApp.port_retries=0"]
     if not browser:
         command.append("--no-browser")
+    if not windows.ON_WINDOWS:  # if output is redirected, Jupyter's login shell would reset PATH
+        shell = [os.environ.get("SHELL") or "sh"]
+        command.append(f"--ServerApp.terminado_settings=shell_command={shell!r}")
     if _is_wsl():  # a Windows browser can't open Jupyter's redirect file, which has a Linux path
         command.append("--ServerApp.use_redirect_file=False")
     if _is_root():
