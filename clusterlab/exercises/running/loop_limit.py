@@ -25,19 +25,30 @@ _is_counted = cache(is_user_code)
 
 @contextmanager
 def limiting_loops() -> Iterator[None]:
-    """Raise `HandlerTimeout` if the user's code runs too long in this block, or calls `exit`."""
-    lines = 0
+    """Raise `HandlerTimeout` if the user's code runs too long in this block, or calls `exit`.
 
-    def on_line(frame: FrameType, *_: Any) -> Any:
-        nonlocal lines
-        lines += 1
-        if lines > LINES_MAX:
-            code = frame.f_code
-            raise HandlerTimeout(describe_line(code.co_name, code.co_filename, frame.f_lineno))
+    The error names the call that has run the most lines: the loop, and not a helper that it calls.
+    """
+    lines, most, place = 0, 0, ("", "", 0)
+
+    def counter(called: FrameType) -> Any:
+        code, own_lines = called.f_code, 0
+
+        def on_line(frame: FrameType, *_: Any) -> Any:
+            nonlocal lines, own_lines, most, place
+            lines, own_lines = lines + 1, own_lines + 1
+            if own_lines > most:
+                most, place = own_lines, (code.co_name, code.co_filename, frame.f_lineno)
+            if lines > LINES_MAX:
+                raise HandlerTimeout(describe_line(*place))
+            return frame.f_trace
+
         return on_line
 
     previous = sys.gettrace()
-    sys.settrace(lambda frame, *_: on_line if _is_counted(frame.f_code.co_filename) else None)
+    sys.settrace(
+        lambda frame, *_: counter(frame) if _is_counted(frame.f_code.co_filename) else None
+    )
     try:
         yield
     finally:
