@@ -56,7 +56,7 @@ class Replica(Node):
     members: tuple[str, ...]  # all servers, including this one
     election_timeout_ms: tuple[int, int] = (150, 300)
     heartbeat_ms: int = 50
-    entries_max: int = 256  # in one message
+    entries_max: int = 64  # in one message
 
     epoch_name_in_views = "term"
 

@@ -35,11 +35,17 @@ MISTAKES = {
         ("self.reset_election_timer()", "pass", "reset its election timer"),
         ("self.term_at(last)", "self.current_term", "the last entry"),
         ("self.peers", "self.members", "asks itself"),
+        ("{self.id}", "[self.id]", "isn't a set"),
         ("self.current_term += 1", "self.current_term += 1 +", "syntax error"),
         ("self.voted_for =", "self.votedFor =", "Did you mean `voted_for`"),
     ],
     2: [
         (" and m.granted", "", "counts a refusal"),
+        (
+            "self.count_votes()",
+            "self.count_votes()\n        else: self.role = FOLLOWER",
+            "gives up",
+        ),
         (" and m.term == self.current_term", "", "earlier term"),
         ("self.role == CANDIDATE and ", "", "takes office again"),
         ("self.role == CANDIDATE", "self.role != LEADER", "stepped down"),
@@ -53,7 +59,13 @@ MISTAKES = {
         ("[peer] - 1", "[peer]", "just before next_index"),
         ("self.term_at(prev)", "self.current_term", "just before next_index"),
         ("(prev, self.entries_max)", "(prev + 1, self.entries_max)", "from next_index on"),
-        (", self.entries_max", "", "entries_max"),
+        (", self.entries_max", "", "exactly entries_max"),
+        (
+            "entries_after(prev, self.entries_max)",
+            "log[prev : self.entries_max]",
+            "exactly entries",
+        ),
+        ("self.peers, 0", "self.members, 0", "exactly the peers"),
         ("self.send(peer, m)", "if entries: self.send(peer, m)", "heartbeat"),
         ("self.commit_index", "self.last_log_index", "commit index"),
     ],
@@ -72,7 +84,7 @@ MISTAKES = {
         ("self.entry(self.last_applied)", "self.log[self.last_applied]", "the committed entry"),
         ("command is not None", "True", "the no-op"),
         ("command is not None", "command", "empty command"),
-        ("self.last_applied += 1", "pass", "doesn't terminate"),
+        ("self.last_applied += 1", "pass", "stopped in apply_committed"),
     ],
 }
 """For each gap: a piece of the solution, its replacement, and words from the first sentence."""
@@ -83,13 +95,17 @@ class Replica:
         self.role, self.leader_id = CANDIDATE, None
         self.current_term = self.current_term + 1
         self.voted_for, self.votes = self.id, {self.id}
-        last_term = self.log[-1].term if self.log else 0
+        match self.log:
+            case (*_, Entry(last_term)):
+                pass
+            case _:
+                last_term = 0
         for peer in self.peers:
             self.send(peer, RequestVote(self.current_term, len(self.log), last_term))
         self.set_timer(ElectionTimeout(), self.election_timeout_ms)
 
     def on_vote_reply(self, src, m):
-        if m.granted and m.term >= self.current_term:
+        if m == VoteReply(self.current_term, True):
             self.votes |= {src}
         self.count_votes()
 
@@ -110,7 +126,7 @@ class Replica:
 
     def on_append_reply(self, src, m):
         if self.role == LEADER and m.term == self.current_term:
-            if m.success:
+            if isinstance(m, AppendReply) and m.success:
                 self.match_index[src] = max(self.match_index[src], m.match_index)
                 self.next_index[src] = max(self.next_index[src], m.match_index + 1)
                 self.advance_commit_index()
@@ -232,6 +248,44 @@ def test_other_correct_rules_pass_and_missing_answers_are_marked_as_ours():
 def test_a_later_mistake_in_a_method_from_the_labs_is_named(method, old, new):
     FILE.write_text(FINISHED.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
     assert method in check_my_raft().mistake
+
+
+def verdict_after(old, new):
+    text = FINISHED.read_text(encoding="utf-8")
+    assert old in text
+    FILE.write_text(text.replace(old, new, 1), encoding="utf-8")
+    return check_my_raft()
+
+
+@pytest.mark.usefixtures("save_lab")
+def test_handlers_get_the_files_own_classes_whose_fields_must_stay():
+    checks = {
+        "on_heartbeat_due(self, t):": "t == HeartbeatDue()",
+        "on_request_vote(self, src, m):": "type(m) is RequestVote",
+        "merge_entries(self, prev, entries):": "{*map(type, entries + self.log)} <= {Entry}",
+    }
+    for method, check in checks.items():
+        assert verdict_after(method, f"{method}\n        assert {check}").ok
+    added = verdict_after("last_log_term: int", "last_log_term: int\n    candidate_id: str")
+    assert "`RequestVote` themselves, so it must keep exactly the fields" in added.sentence
+    assert "must define `VoteReply`" in verdict_after("class VoteReply", "class Vote").sentence
+
+
+@pytest.mark.usefixtures("save_lab")
+def test_only_the_failing_test_shows_what_it_printed(capsys):
+    feedback = verdict_after("self.votes.add(src)", "print(src); self.votes.update(src)")
+    assert (feedback.printed, capsys.readouterr().out) == (("n2",), "")
+    assert "'2'" in feedback.sentence
+
+
+@pytest.mark.long
+def test_the_project_finds_the_mistake_of_figure_8_in_the_file(tmp_path, capsys):
+    """It shows only if old entries can arrive without the no-op, so it depends on entries_max."""
+    text, rule = FINISHED.read_text("utf-8"), " and self.term_at(index) == self.current_term"
+    (tmp_path / FILE).write_text(text.replace(rule, ""), encoding="utf-8")
+    assert main(["project", "start", str(tmp_path / "store"), "--raft", str(tmp_path / FILE)]) == 0
+    assert main(["project", "test", "5/figure_8", "--folder", str(tmp_path / "store")]) == 1
+    assert "SameCommandsInSameOrder is violated" in capsys.readouterr().out
 
 
 def verdict_with(source):

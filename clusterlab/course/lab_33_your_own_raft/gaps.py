@@ -1,6 +1,6 @@
 """The unit tests for the gaps in `my_raft.py`. Each test's description is the mistake it finds.
 
-The tests deliver our messages, which reach the file's handlers because they have the same names.
+A description must be true however its test fails, given that the earlier tests have passed.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -69,7 +69,7 @@ class Given(NamedTuple):
         return UnitTest(mistake, self.node, (*events,), assertions, "", EVENTS, self.description)
 
 
-def follower(size: int = 3, *, idle: Sequence[str] = (), entries_max: int = 256) -> Given:
+def follower(size: int = 3, *, idle: Sequence[str] = (), entries_max: int = 64) -> Given:
     """Return a follower with `LOG`, in which the `idle` methods do nothing."""
 
     def node(server: Answer) -> Node:
@@ -79,7 +79,7 @@ def follower(size: int = 3, *, idle: Sequence[str] = (), entries_max: int = 256)
     return Given(f"n1 (1 of {size} servers) is in term 7, with entries of terms 2, 4 and 6", node)
 
 
-def _leader(next_index: int, match_index: int, entries_max: int = 256) -> Given:
+def _leader(next_index: int, match_index: int, entries_max: int = 64) -> Given:
     return Given(
         f"n1 leads term 8, with entries of terms 2, 4, 6 and 8, and entries_max={entries_max}. "
         f"For n2, next_index is {next_index} and match_index is {match_index}",
@@ -127,7 +127,7 @@ def _starting_an_election() -> Iterator[UnitTest]:
     yield test("Your candidate doesn't move to the next term", once, has(current_term=8))
     yield test("Your server doesn't become a candidate", once, has(role=CANDIDATE))
     yield test("Your candidate doesn't record its vote for itself", once, has(voted_for="n1"))
-    yield test("Your candidate doesn't count its own vote", once, has(votes={"n1"}))
+    yield test("Your `votes` isn't a set of just the candidate itself", once, has(votes={"n1"}))
     yield test("Your candidate doesn't reset its election timer", once, sets("ElectionTimeout"))
     everyone = [sends_one(peer, "RequestVote") for peer in ("n2", "n3")]
     yield test("Your candidate doesn't ask each of its peers once", once, *everyone)
@@ -155,33 +155,51 @@ def _sends_nothing_to_itself(node: Node, effects: Sequence[Effect]) -> str:
     return f"{node.id} should send only to `self.peers`" if to_itself else ""
 
 
+def _has_not_won(node: Any, _: Sequence[Effect]) -> str:
+    wrong = f"{node.id} should not be the leader, but it is, with `self.votes` = "
+    return f"{wrong}{format_value(node.votes)}" if node.role == LEADER else ""
+
+
+def _keeps_waiting(given: Given, mistake: str, events: Sequence[Event]) -> Iterator[UnitTest]:
+    """Yield the test that a candidate doesn't win, and the test that it doesn't give up."""
+    yield given.test(mistake, events, _has_not_won)
+    yield given.test("Your candidate gives up while it can still win", events, has(role=CANDIDATE))
+
+
 def _counting_votes() -> Iterator[UnitTest]:
     idle = ["advance_commit_index"]  # it needs the next gap's match_index
     for size in (3, 5, 4, 2, 1, 6):
-        test = follower(size, idle=idle).test
+        given = follower(size, idle=idle)
         events = [TIMES_OUT, *(vote(f"n{number}") for number in range(2, size // 2 + 2))]
         if size > 1:
-            yield test("Your candidate wins without a majority", events[:-1], has(role=CANDIDATE))
-        yield test(
+            yield from _keeps_waiting(given, "Your candidate wins without a majority", events[:-1])
+        yield given.test(
             "Your candidate doesn't win although it has a majority", events, has(role=LEADER)
         )
-        yield test("Your winner doesn't call `become_leader`", events, sets("HeartbeatDue"))
-    test, waits = follower(idle=idle).test, has(role=CANDIDATE)
-    refusal = vote("n2", granted=False)
-    yield test("Your candidate counts a refusal as a vote", [TIMES_OUT, refusal], waits)
-    events = [TIMES_OUT, TIMES_OUT, vote("n2")]
-    yield test("Your candidate counts a vote from an earlier term", events, waits)
-    events = [TIMES_OUT, vote("n2"), vote("n3")]
+        yield given.test("Your winner doesn't call `become_leader`", events, sets("HeartbeatDue"))
+    three, five, refusal = follower(idle=idle), follower(5, idle=idle), vote("n2", granted=False)
+    for given, counted, events in (
+        (three, "a refusal as a vote", [refusal]),
+        (three, "a vote from an earlier term", [TIMES_OUT, vote("n2")]),
+        (five, "one server's vote twice", [vote("n2"), vote("n2")]),
+        (five, "a refusal as a vote", [refusal, vote("n3")]),
+        (five, "a vote from an earlier term", [TIMES_OUT, vote("n2"), vote("n3", 9)]),
+    ):
+        yield from _keeps_waiting(given, f"Your candidate counts {counted}", [TIMES_OUT, *events])
+    test, events = three.test, [TIMES_OUT, vote("n2"), vote("n3")]
     yield test("Your leader takes office again at a late vote", events, has(log=LEADERS_LOG))
     events = [TIMES_OUT, Deliver("n3", AppendEntries(8)), vote("n2")]
     yield test("Your server counts votes after it has stepped down", events, has(role=FOLLOWER))
-    test = follower(5, idle=idle).test
-    events = [TIMES_OUT, vote("n2"), vote("n2")]
-    yield test("Your candidate counts one server's vote twice", events, waits)
-    events = [TIMES_OUT, refusal, vote("n3")]
-    yield test("Your candidate counts a refusal as a vote", events, waits)
-    events = [TIMES_OUT, TIMES_OUT, vote("n2"), vote("n3", 9)]
-    yield test("Your candidate counts a vote from an earlier term", events, waits)
+
+
+def _has_peers(field: str) -> Assertion:
+    def assertion(node: Node, _: Sequence[Effect]) -> str:
+        value = getattr(node, field)
+        if isinstance(value, dict) and value.keys() == {"n2", "n3"}:
+            return ""
+        return f"`self.{field}` should have the keys n2 and n3, but it is {format_value(value)}"
+
+    return assertion
 
 
 def _sending_entries() -> Iterator[UnitTest]:
@@ -190,6 +208,8 @@ def _sending_entries() -> Iterator[UnitTest]:
         has(next_index={"n2": 4, "n3": 4}),
         has(match_index={"n2": 0, "n3": 0}),
     )
+    for field in ("next_index", "match_index"):
+        yield new.test(f"Your {field} isn't a dict of exactly the peers", wins, _has_peers(field))
     yield new.test("Your next_index doesn't start just after the last entry", wins, next_index)
     yield new.test("Your match_index doesn't start at 0 for each peer", wins, match_index)
     former = Given(
@@ -207,7 +227,7 @@ def _sending_entries() -> Iterator[UnitTest]:
                 "prev_log_index": prev,
                 "prev_log_term": LOG[prev - 1].term if prev else 0,
             },
-            "Your message doesn't hold the entries from next_index on": {
+            "Your message doesn't hold exactly the entries from next_index on": {
                 "entries": LEADERS_LOG[prev:]
             },
             "Your message doesn't carry the commit index": {"leader_commit": 1},
@@ -219,7 +239,8 @@ def _sending_entries() -> Iterator[UnitTest]:
     empty = sends_one("n2", "AppendEntries", prev_log_index=4, entries=(), leader_commit=1)
     yield _leader(5, 4).test("Your leader sends no proper heartbeat", [HEARTBEAT], empty)
     two = sends_one("n2", "AppendEntries", entries=LEADERS_LOG[1:3])
-    yield _leader(2, 0, 2).test("Your message doesn't stop at entries_max", [HEARTBEAT], two)
+    mistake = "Your message doesn't hold exactly entries_max entries when more are waiting"
+    yield _leader(2, 0, 2).test(mistake, [HEARTBEAT], two)
 
 
 def _handling_replies() -> Iterator[UnitTest]:
@@ -241,15 +262,14 @@ def _handling_replies() -> Iterator[UnitTest]:
     yield test(mistake, [_reply(4)], has(commit_index=4))
     mistake = "Your leader answers a success although the peer lacks nothing, which never ends"
     yield test(mistake, [_reply(4)], sends_no("AppendEntries"))
-    mistake = "Your leader doesn't go on with the entries that the peer still lacks"
+    mistake = "Your leader doesn't follow a success with one message of what the peer still lacks"
     yield _leader(2, 0, 1).test(mistake, [_reply(2)], resumes_after(2))
     yield _leader(3, 0, 1).test(mistake, [_reply(3)], resumes_after(3))
     yield test("Your leader believes a reply from an earlier term", [_reply(3, 6)], matched(0))
     rejection = _reply(1, success=False)
     yield test("Your leader counts a failure as a match", [rejection], matched(0))
-    yield test(
-        "Your leader doesn't retry after a failure", [rejection], sends_one("n2", "AppendEntries")
-    )
+    mistake = "Your leader doesn't retry exactly once after a failure"
+    yield test(mistake, [rejection], sends_one("n2", "AppendEntries"))
     mistake = "Your leader doesn't go back to just after the index in the failed reply"
     yield test(mistake, [rejection], resumes_after(1))
     yield test(mistake, [_reply(0, success=False)], resumes_after(0))

@@ -5,6 +5,7 @@ import builtins
 import re
 import sys
 from collections.abc import Iterable, Iterator
+from contextlib import redirect_stdout
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -16,6 +17,7 @@ from clusterlab.core.node import Node
 from clusterlab.course.lab_33_your_own_raft.assembly import Part, _imports, saved_parts
 from clusterlab.course.lab_33_your_own_raft.gaps import GAPS, Gap, without
 from clusterlab.course.lab_33_your_own_raft.lab_rules import rules_from_labs
+from clusterlab.course.lab_33_your_own_raft.own_classes import FIELDS, with_own_classes
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.evaluation import describe_impure_call, describe_timeout
 from clusterlab.exercises.exercise import Answer
@@ -24,11 +26,12 @@ from clusterlab.exercises.running.loop_limit import HandlerTimeout, limiting_loo
 from clusterlab.exercises.source.answer_code import ANSWER
 from clusterlab.exercises.unit_tests import UnitTest
 from clusterlab.runner.importer import register_source
+from clusterlab.runner.output import FirstLines
 
 FILE = "my_raft.py"
 SOLUTION = re.compile(r"# BEGIN SOLUTION\n.*?# END SOLUTION", re.DOTALL)
 GAP = "raise NotImplementedError  # replace this line with your code"
-CLASSES = ("Replica", "MyRaft")
+CLASSES = ("Replica", "MyRaft", *(ours.__name__ for ours in FIELDS))
 
 # --- writing the file ----------------------------------------------------------------------------
 
@@ -205,26 +208,24 @@ def _verdict() -> tuple[Feedback, Answer | None]:
         replica, server = _load()
         name = f"The methods from labs 15 and 16 in {FILE}"
         gaps = (method for gap in GAPS for method in gap.methods)
-        mistake, problem = _first_failure(rules_from_labs(), without(replica, *gaps))
-        if problem:
-            return Feedback(name, False, problem, mistake=mistake), None
+        failure = _first_failure(name, rules_from_labs(), without(replica, *gaps))
+        if failure is not None:
+            return failure, None
         for number, gap in enumerate(GAPS, 1):
             name = f"Gap {number} of {len(GAPS)} ({gap.title})"
             if empty := _empty_methods(gap, replica):
-                todo = f"Write {empty} in {FILE}, in place of the `raise`."
+                todo = f"Write {empty} in {FILE}, and delete the `raise`."
                 if not passed:
                     return Feedback(name, False, f"{todo} Then save the file."), None
                 advice = f"Next is gap {number} ({gap.title}). {todo}"
                 return Feedback(passed[-1], True, advice), None
             later = (method for other in GAPS[number:] for method in other.methods)
-            mistake, problem = _first_failure(gap.tests(), without(replica, *later))
-            if problem:
-                return Feedback(name, False, problem, mistake=mistake), None
+            failure = _first_failure(name, gap.tests(), without(replica, *later))
+            if failure is not None:
+                return failure, None
             passed.append(name)
-    except HandlerTimeout as error:
-        return Feedback(name, False, describe_timeout(error)), None
-    except ClusterlabError as error:
-        return Feedback(name, False, str(error)), None
+    except (HandlerTimeout, ClusterlabError) as error:
+        return Feedback(name, False, _describe(error)), None
     return Feedback(name, True, "All gaps are filled. Your Raft is ready to run the shop."), server
 
 
@@ -243,13 +244,12 @@ def _load() -> tuple[Answer, Answer]:
     except Exception as error:
         cause = f"{type(error).__name__} ({error}){error_location(error)}"
         raise ClusterlabError(f"Loading the file raised {cause}.") from error
-    replica, server = (names.get(name) for name in CLASSES)
-    if not (isinstance(replica, type) and isinstance(server, type)):
+    if missing := [f"`{name}`" for name in CLASSES if not isinstance(names.get(name), type)]:
         raise ClusterlabError(
-            f"The file must have the classes {join_with_and(CLASSES)}. To start over, rename it, "
-            "and run `write_my_raft()`."
+            f"The file must define {join_with_and(missing)}. To start over, rename it, and run "
+            "`write_my_raft()`."
         )
-    return replica, server
+    return with_own_classes(names["Replica"], names), names["MyRaft"]
 
 
 def _empty_methods(gap: Gap, replica: Answer) -> str:
@@ -264,13 +264,25 @@ def _empty_methods(gap: Gap, replica: Answer) -> str:
     return join_with_and(empty) if empty else ""
 
 
-def _first_failure(tests: Iterable[UnitTest], replica: Answer) -> tuple[str, str]:
-    """Return the mistake that the first failing test finds, and what happened in that test."""
+def _first_failure(name: str, tests: Iterable[UnitTest], replica: Answer) -> Feedback | None:
+    """Return the feedback of the first test that fails, with only what that test has printed."""
     for test in tests:
-        with limiting_loops(), record_impure_calls(frozenset()) as impure_calls:
-            problem = test.problem(replica, settles=False)
-        if impure_calls:
-            return "", describe_impure_call(*impure_calls.popitem())
+        printed, mistake = FirstLines(), test.description
+        try:
+            with (
+                redirect_stdout(printed),
+                limiting_loops(),
+                record_impure_calls(frozenset()) as impure_calls,
+            ):
+                problem = test.problem(replica, settles=False)
+            if impure_calls:
+                mistake, problem = "", describe_impure_call(*impure_calls.popitem())
+        except (HandlerTimeout, ClusterlabError) as error:
+            mistake, problem = "", _describe(error)
         if problem:
-            return test.description, problem
-    return "", ""
+            return Feedback(name, False, problem, mistake=mistake, printed=(*printed.shown(),))
+    return None
+
+
+def _describe(error: HandlerTimeout | ClusterlabError) -> str:
+    return describe_timeout(error) if isinstance(error, HandlerTimeout) else str(error)
