@@ -128,7 +128,7 @@ def _add_output_arguments(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     """Fuzz the protocol and print the report."""
     from clusterlab.cli.check_search import is_deep, search
-    from clusterlab.fuzz import parallel, targets
+    from clusterlab.fuzz import targets
 
     if options.seed is not None:
         sys.stderr.write(
@@ -164,24 +164,12 @@ def run(options: argparse.Namespace) -> int:
     console.print(f"[{color}]{escape(headline)}[/]\n{escape(rest)}", soft_wrap=True)
     saved = None
     if report.run is not None:
-        if options.save is not None:
-            saved = report.run.trace.save(options.save / f"{_file_name(options, report.run)}.jsonl")
-            console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
-        if options.shrink:
-            _shrink(
-                options,
-                parallel.model_for_seed(report.fuzzed, report.run.seed),
-                report.run,
-                console,
-            )
-        else:
-            words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
-            console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
-        command = _rerun_command(options, report.run.seed)
-        console.print(f"To rerun only this seed: {command}", soft_wrap=True, markup=False)
+        saved = _follow_up(options, report, report.run, console)
     elif trace is not None and options.save is not None:
         saved = trace.save(options.save / f"{file_name(options.what)}-model.jsonl")
         console.print(f"The trace of the counterexample is in {saved}", markup=False)
+    if is_ok and not is_brief and console.is_terminal:  # the first line may have scrolled away
+        console.print(f"[{color}]{escape(headline)}[/]", soft_wrap=True)
     if options.json:
         result = {**report.as_json(), "trace": None if saved is None else str(saved)}
         result |= {"ok": is_ok, "variants": options.variants}
@@ -191,6 +179,26 @@ def run(options: argparse.Namespace) -> int:
     if report.interrupted:
         return INTERRUPTED
     return 0 if is_ok else FAILED
+
+
+def _follow_up(
+    options: argparse.Namespace, report: FuzzReport, failure: SeedRun, console: Console
+) -> Path | None:
+    """Save and shrink a failing run as requested, and return the path of its trace, if any."""
+    from clusterlab.fuzz import parallel
+
+    saved = None
+    if options.save is not None:
+        saved = failure.trace.save(options.save / f"{_file_name(options, failure)}.jsonl")
+        console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
+    if options.shrink:
+        _shrink(options, parallel.model_for_seed(report.fuzzed, failure.seed), failure, console)
+    else:
+        words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
+        console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
+    command = _rerun_command(options, failure.seed)
+    console.print(f"To rerun only this seed: {command}", soft_wrap=True, markup=False)
+    return saved
 
 
 def _verdict(report: FuzzReport, lab: LabFinding | None, *, is_brief: bool) -> tuple[str, str]:

@@ -159,3 +159,12 @@ def test_the_file_of_a_stall_is_not_called_a_scenario(tmp_path, command):
     output = command("check", *arguments, "--shrink", *ALONE, code=cli.FAILED)
     assert "The list of faults is in " in output
     assert "`play_scenario` can't detect this failure" in output
+
+
+def test_a_terminal_shows_the_verdict_again_below_the_statistics(monkeypatch, capsys):
+    monkeypatch.setenv("TTY_COMPATIBLE", "1")
+    assert cli.main(["check", "oral-generals", "--seeds", "20", "--workers", "1"]) == 0
+    first, *statistics, last = capsys.readouterr().out.splitlines()
+    assert statistics
+    assert "HELD" in first
+    assert last == first
