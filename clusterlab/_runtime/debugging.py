@@ -116,21 +116,11 @@ class _OtherThreadsRecords(_Filter):
 _filters_lock = RLock()
 
 
-@contextmanager
-def _filtered(owner: Any, name: str, kind: type[_Filter]) -> Iterator[None]:
-    """Hide this thread from `owner.name`. Blocks share a filter, so they may end in any order."""
-    with _filters_lock:
-        current = getattr(owner, name)
-        shared = current if isinstance(current, kind) else kind(current)
-        shared.hidden.append(threading.get_ident())
-        setattr(owner, name, shared)
-    try:
-        yield
-    finally:
-        with _filters_lock:
-            shared.hidden.remove(threading.get_ident())
-            if not shared.hidden and getattr(owner, name) is shared:
-                setattr(owner, name, shared.original)
+_FILTERED: tuple[tuple[Any, str, type[_Filter]], ...] = (
+    (sys, "stdout", _OtherThreads),
+    (sys, "stderr", _OtherThreads),
+    (logging.Logger, "handle", _OtherThreadsRecords),
+)
 
 
 @contextmanager
@@ -138,16 +128,25 @@ def unobserved() -> Iterator[None]:
     """Hide this thread's prints and log records, and skip breakpoints.
 
     This is for runs that the user didn't ask to see. A live cluster's output still gets through.
+    Blocks share their filters, so they may end in any order.
     """
+    thread, entered = threading.get_ident(), list[tuple[Any, str, _Filter]]()
     try:
-        with (
-            _filtered(sys, "stdout", _OtherThreads),
-            _filtered(sys, "stderr", _OtherThreads),
-            _filtered(logging.Logger, "handle", _OtherThreadsRecords),
-            skipping_breakpoints(),
-        ):
+        with _filters_lock:
+            for owner, name, kind in _FILTERED:
+                current = getattr(owner, name)
+                shared = current if isinstance(current, kind) else kind(current)
+                shared.hidden.append(thread)
+                entered.append((owner, name, shared))
+                setattr(owner, name, shared)
+        with skipping_breakpoints():
             yield
     finally:
+        with _filters_lock:
+            for owner, name, shared in entered:
+                shared.hidden.remove(thread)
+                if not shared.hidden and getattr(owner, name) is shared:
+                    setattr(owner, name, shared.original)
         for handler in logging.root.handlers:  # a handler's `logging.info` may have added one
             if isinstance(handler, logging.StreamHandler) and type(handler.stream) is _OtherThreads:
                 handler.setStream(handler.stream.original)

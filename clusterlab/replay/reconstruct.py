@@ -15,7 +15,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
-from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab._runtime.debugging import unobserved
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.node import (
@@ -241,7 +241,7 @@ class Reconstruction:
             tracker.diverged = True
         return tracker.node is None or tracker.diverged
 
-    @skipping_breakpoints()
+    @unobserved()
     def _step(self, event: AnyEvent, tracker: NodeTracker) -> bool:
         if tracker.node is None or tracker.is_crashed or tracker.diverged:
             return False

@@ -11,7 +11,7 @@ from unittest import mock
 
 import pytest
 
-from clusterlab import Cluster, Message, Node, cli, durable, explore
+from clusterlab import Cluster, Message, Node, Raft, cli, durable, explore, save_html
 from clusterlab._runtime.debugging import _OtherThreads, unobserved
 from clusterlab.check import always, check_determinism
 from clusterlab.check.model.model import Model
@@ -171,6 +171,22 @@ def test_a_hidden_run_hides_only_its_own_output(log_file, capsys):
         other.join()
     assert capsys.readouterr().out == "shown"
     assert [line.split()[-1] for line in log_file.read_text().splitlines()] == ["shown"]
+
+
+def test_drawing_and_explaining_a_run_prints_nothing_again(tmp_path, capsys):
+    class Prints(Raft):
+        def on_message(self, src, m):
+            sys.stdout.write("once")
+            super().on_message(src, m)
+
+    with Cluster(Prints.group(3), engine="sim") as cluster:
+        cluster.put("seat", 1)
+    assert capsys.readouterr().out == "once" * len(
+        [event for event in cluster.trace.of("deliver") if event.node in cluster.servers]
+    )
+    cluster.trace.save(tmp_path / "run.jsonl")
+    save_html(cluster.trace, tmp_path / "run.html")
+    assert capsys.readouterr().out == ""
 
 
 def test_hidden_runs_may_end_in_the_order_in_which_they_began(capsys):

@@ -8,7 +8,7 @@ from itertools import islice, takewhile
 from operator import attrgetter
 from typing import Any
 
-from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab._runtime.debugging import unobserved
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.narration import Narrator, Point, has_phrases
 from clusterlab.core.display.sentences import answer_of
@@ -72,7 +72,7 @@ class Explainer:
         self.damage = damage
         self.answer = Answer()
 
-    @skipping_breakpoints()
+    @unobserved()
     def reply(self, question: Question) -> Answer:
         """Answer a question about the moment just after the event `question["seq"]`."""
         try:
@@ -407,7 +407,7 @@ class Explainer:
 
     # --- Questions worth asking ---
 
-    @skipping_breakpoints()
+    @unobserved()
     def suggestions(self, question: Question) -> list[Part]:
         """Return other questions about the same moment, and about the same node if there is one."""
         seq = min(int(question.get("moment") or question["seq"]), len(self.trace) - 1)
