@@ -218,7 +218,8 @@ class Replica(Node):
     # records it, moves next_index just past it, and tries to advance its commit index. If the peer
     # still lacks entries, the leader sends them.
     # After a failure, the logs match at most up to m.match_index. The leader moves next_index back
-    # to just after that index, and sends entries again at once.
+    # to just after that index, and sends entries again at once. (Figure 2 goes back by only one
+    # entry, which is safe too, but takes a round trip for each.)
     # Replies can arrive late, so match_index never decreases, and next_index stays above it.
     def on_append_reply(self, src, m):
         # BEGIN SOLUTION

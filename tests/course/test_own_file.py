@@ -288,11 +288,21 @@ def test_the_project_finds_the_mistake_of_figure_8_in_the_file(tmp_path, capsys)
     assert "SameCommandsInSameOrder is violated" in capsys.readouterr().out
 
 
+@pytest.mark.usefixtures("save_lab")
+@pytest.mark.parametrize("before", ["    def on_start(self):", "    def on_request(self"])
+def test_a_pasted_rule_is_never_ignored_or_left_untested(before):
+    pasted = "    def is_up_to_date(self, m):\n        return True\n\n"
+    feedback = verdict_after(before, pasted + before)
+    assert re.match(r"`is_up_to_date` is defined at lines \d+ and \d+", feedback.sentence)
+
+
 def verdict_with(source):
     """Check the finished file with the members of a class from a lab in place of its own."""
     members, end = source.partition("\n")[2], "\n\nclass Command("
-    text = FINISHED.read_text(encoding="utf-8").replace(end, f"\n{members}{end}")
-    FILE.write_text(text, encoding="utf-8")
+    text = FINISHED.read_text(encoding="utf-8")
+    for name in re.findall(r"^    def (\w+)", members, re.MULTILINE):
+        text = text.replace(f"def {name}(", f"def replaced_{name}(")
+    FILE.write_text(text.replace(end, f"\n{members}{end}"), encoding="utf-8")
     return check_my_raft()
 
 

@@ -4,6 +4,7 @@ import ast
 import builtins
 import re
 import sys
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -14,10 +15,11 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ClusterlabError, error_location
 from clusterlab.core.files.text import explain_write_errors, read_text
 from clusterlab.core.node import Node
-from clusterlab.course.lab_33_your_own_raft.assembly import Part, _imports, saved_parts
+from clusterlab.course.lab_33_your_own_raft.assembly import EXERCISES, Part, _imports, saved_parts
 from clusterlab.course.lab_33_your_own_raft.gaps import GAPS, Gap, without
 from clusterlab.course.lab_33_your_own_raft.lab_rules import rules_from_labs
 from clusterlab.course.lab_33_your_own_raft.own_classes import FIELDS, with_own_classes
+from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.evaluation import describe_impure_call, describe_timeout
 from clusterlab.exercises.exercise import Answer
@@ -237,10 +239,13 @@ def _load() -> tuple[Answer, Answer]:
     names: dict[str, Any] = {"__name__": "my_raft_file"}
     try:
         register_source(str(path), text := read_text(path))
-        with limiting_loops():
-            exec(compile(text, path, "exec"), names)  # noqa: S102 - the learner's own code
+        code = compile(text, path, "exec")
     except SyntaxError as error:
         raise ClusterlabError(f"Line {error.lineno} has a syntax error: {error.msg}.") from error
+    _require_one_of_each_rule(text)
+    try:
+        with limiting_loops():
+            exec(code, names)  # noqa: S102 - the learner's own code
     except Exception as error:
         cause = f"{type(error).__name__} ({error}){error_location(error)}"
         raise ClusterlabError(f"Loading the file raised {cause}.") from error
@@ -250,6 +255,23 @@ def _load() -> tuple[Answer, Answer]:
             "`write_my_raft()`."
         )
     return with_own_classes(names["Replica"], names), names["MyRaft"]
+
+
+def _require_one_of_each_rule(text: str) -> None:
+    """Refuse a second version of a rule, because only one of the two would be tested."""
+    rules = {name for gap in GAPS for name in gap.methods}
+    rules |= {name for exercise in EXERCISES for name in find_exercise(exercise).methods}
+    lines = defaultdict[str, list[str]](list)
+    classes = (node for node in ast.parse(text).body if isinstance(node, ast.ClassDef))
+    for node in (member for cls in classes if cls.name in CLASSES for member in cls.body):
+        if isinstance(node, ast.FunctionDef) and node.name in rules:
+            lines[node.name].append(str(node.lineno))
+    for name, numbers in lines.items():
+        if len(numbers) > 1:
+            raise ClusterlabError(
+                f"`{name}` is defined at lines {join_with_and(numbers)}. Keep "
+                "only the version that you want, as a method of the class `Replica`."
+            )
 
 
 def _empty_methods(gap: Gap, replica: Answer) -> str:
