@@ -15,11 +15,15 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ClusterlabError, error_location
 from clusterlab.core.files.text import explain_write_errors, read_text
 from clusterlab.core.node import Node
-from clusterlab.course.lab_33_your_own_raft.assembly import EXERCISES, Part, _imports, saved_parts
+from clusterlab.course.lab_33_your_own_raft.assembly import (
+    Part,
+    _asked_methods,
+    _imports,
+    saved_parts,
+)
 from clusterlab.course.lab_33_your_own_raft.gaps import GAPS, Gap, without
 from clusterlab.course.lab_33_your_own_raft.lab_rules import rules_from_labs
 from clusterlab.course.lab_33_your_own_raft.own_classes import FIELDS, with_own_classes
-from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.evaluation import describe_impure_call, describe_timeout
 from clusterlab.exercises.exercise import Answer
@@ -259,8 +263,7 @@ def _load() -> tuple[Answer, Answer]:
 
 def _require_one_of_each_rule(text: str) -> None:
     """Refuse a second version of a rule, because only one of the two would be tested."""
-    rules = {name for gap in GAPS for name in gap.methods}
-    rules |= {name for exercise in EXERCISES for name in find_exercise(exercise).methods}
+    rules = {*_asked_methods(), *(name for gap in GAPS for name in gap.methods)}
     lines = defaultdict[str, list[str]](list)
     classes = (node for node in ast.parse(text).body if isinstance(node, ast.ClassDef))
     for node in (member for cls in classes if cls.name in CLASSES for member in cls.body):
