@@ -10,8 +10,7 @@ from pathlib import Path
 
 import pytest
 from jupyter_core.paths import jupyter_path
-from jupyter_server.serverapp import ServerApp
-from jupyter_server_terminals import TerminalsExtensionApp
+from jupyterlab.labapp import LabApp
 from jupyterlab_server.config import get_federated_extensions
 
 from clusterlab.cli import main
@@ -215,11 +214,9 @@ def test_a_terminal_finds_the_command_without_an_active_environment(monkeypatch,
 def test_a_terminal_is_no_login_shell_because_that_would_reset_the_path(project, monkeypatch):
     monkeypatch.setenv("SHELL", "/my shells/zsh")
     command = my_labs.jupyter_command(my_labs.copy_lab("00"), browser=False)
-    server, terminals = ServerApp(), TerminalsExtensionApp()
+    server = LabApp.serverapp_class()
     server.parse_command_line([word for word in command if word.startswith("--ServerApp.")])
-    terminals.serverapp = server
-    terminals.initialize_configurables()
-    assert terminals.terminal_manager.shell_command == ["/my shells/zsh"]
+    assert server.terminado_settings == {"shell_command": ["/my shells/zsh"]}
 
 
 def test_a_terminal_opens_below_the_notebook():
