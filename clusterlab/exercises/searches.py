@@ -16,6 +16,7 @@ from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.run import SeedRun
+from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
 
 STATES_MAX = 300_000
@@ -145,7 +146,10 @@ class FuzzCheck:
         if first.property in liveness:
             return CheckResult("", first.property, first.explanation, run.trace)
         on_progress(f"{self.description}, minimizing a failing run")
-        short = self._shrink(model, run)
+        try:
+            short = self._shrink(model, run)
+        except NotReproducedError:
+            return CheckResult("", first.property, first.explanation, run.trace)
         story = short.story() if len(short.path) <= EXPLAINED_EVENTS_MAX else None
         return CheckResult("", short.property, short.explanation, short.trace, story)
 

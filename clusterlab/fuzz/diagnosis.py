@@ -19,7 +19,7 @@ from clusterlab.core.faults import DropMessage, MessageFault, Schedule
 from clusterlab.core.history import History, Operation
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
-from clusterlab.core.trace import FAULT_KINDS
+from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.values import canonical_key
 from clusterlab.fuzz.base_class import departures
 from clusterlab.fuzz.programs import describe_failure, runs_programs
@@ -47,6 +47,8 @@ __all__ = ["Diagnosis", "command_for", "debug_command", "diagnose", "diagnose_sh
 OPERATIONS_MAX = 5
 MESSAGE_FAULTS_MAX = 10
 """If more faults than this affect single messages, a report only counts them."""
+_LONG_FRACTION = re.compile(r"((?<=\b0)\.00+\d|\.\d\d)\d*")
+"""Keeps two decimals, or as many as it takes for a small probability not to look like 0."""
 
 
 @skipping_breakpoints()
@@ -116,8 +118,9 @@ def diagnose_shrunk(
         if runs_programs(model):
             return replace(_diagnose_program(model, run, shrunk, faults[:-1]), command=command)
         if any(prop.name == name and prop.kind != "eventually" for prop in model.properties):
-            # A lease can run out between two steps, so no step is a suspect.
-            text = "\n".join([*faults[:-1], f"The violation occurs at {shrunk.end_ms:.0f} ms."])
+            # A lease ran out or a message was lost between two steps, so no step is a suspect.
+            end = f"The violation occurs at {shrunk.end_ms:.0f} ms."
+            text = "\n".join([*faults[:-1], *_last_network_fault(shrunk.trace), end])
             return Diagnosis(summary_of(name, explanation), (), text, shrunk.trace, ())
         diagnosis = diagnose_stall(
             shrunk.trace,
@@ -249,9 +252,20 @@ def _fault_lines(schedule: Schedule) -> Iterator[str]:
         kinds = ", ".join(f"{count} {name}" for name, count in counts.most_common())
         yield f"  (Not listed: faults that affect a single message. There are {kinds}.)"
     for (at_ms, _), group in groupby(schedule, lambda pair: (pair[0], type(pair[1]))):
-        texts = [re.sub(r"(\.\d\d)\d+", r"\1", abbreviate(fault, most=200)) for _, fault in group]
+        texts = [_LONG_FRACTION.sub(r"\1", abbreviate(fault, most=200)) for _, fault in group]
         more = f" and {len(texts) - 2} more of this kind" if len(texts) > 3 else ""
         yield f"{at_ms:>8.0f} ms  {', '.join(texts[:2] if more else texts)}{more}"
+
+
+def _last_network_fault(trace: Trace) -> Iterator[str]:
+    """Describe the last message that was lost or duplicated, which a property may have counted."""
+    for event in trace.of("drop", "duplicate")[-1:]:
+        if event.kind == "drop":
+            what = f"{abbreviate(event.data['msg'])} from {event.data['src']} to {event.node}"
+            yield f"The last message to be lost was {what}, at {event.at_ms:.0f} ms."
+        elif event.kind == "duplicate":
+            what = f"{abbreviate(event.data['msg'])} from {event.node} to {event.data['dst']}"
+            yield f"The last message to be duplicated was {what}, at {event.at_ms:.0f} ms."
 
 
 def _affects_one_message(fault: object) -> bool:

@@ -1,20 +1,20 @@
 """Line coverage for fuzz runs. A passing run says nothing about code that it never executed.
 
-A sample of the seeds is traced line by line. The overhead is small, because tracing stops for a
-function once all of its lines have run. Methods that only produce display output are excluded,
-and so are overridden methods that nothing calls.
+A sample of the seeds is watched with `sys.monitoring`. The overhead is small, because each line is
+reported only once. Methods that only produce display output are excluded, and so are overridden
+methods that nothing calls.
 """
 
 import linecache
 import sys
+import threading
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from contextvars import ContextVar
 from inspect import isgeneratorfunction, unwrap
 from itertools import pairwise
 from pathlib import Path
-from types import CodeType, FrameType, FunctionType
-from typing import Any, Self, TypeAlias
+from types import CodeType, FunctionType
+from typing import TypeAlias
 
 from clusterlab.core.errors import is_user_code
 from clusterlab.core.node import Node
@@ -38,18 +38,21 @@ DISPLAY_METHODS = {
 }
 _GENERATED_METHODS = {"__init__", "__setstate__", "__annotate__", "__annotate_func__"}
 
-STEP_TRACER = ContextVar[Any]("step_tracer", default=None)
-"""The trace function that a fuzz run installs for each step of a node."""
+_TOOL_ID = 3
+"""Python doesn't reserve this `sys.monitoring` ID, so a debugger and coverage.py keep working."""
+_TOOL_LOCK = threading.Lock()
+"""The ID belongs to the whole process, so threads take turns."""
 
 SourceLine: TypeAlias = tuple[str, int]
 """A file name and a line number."""
 
 
 class LineCoverage:
-    """A context manager that records which lines of the nodes' handlers are executed.
+    """Records which lines of the nodes' handlers are executed.
 
     >>> from clusterlab.protocols.lease import Leased
-    >>> with LineCoverage(Leased.pair()) as lines:
+    >>> lines = LineCoverage(Leased.pair())
+    >>> with lines.recording():
     ...     pass
     >>> any(lines.executed().values())
     False
@@ -71,20 +74,25 @@ class LineCoverage:
         self._unexecuted = {code: set(lines) for code, lines in self._lines.items()}
         self._in_effect = {code for cls in node_classes for code in _code_in_effect(cls)}
 
-    def __enter__(self) -> Self:
-        sys.settrace(self._trace_call)
-        return self
+    @contextmanager
+    def recording(self) -> Iterator[None]:
+        """Record the lines that this thread executes in a block."""
+        with _TOOL_LOCK:
+            self._thread = threading.get_ident()
+            try:
+                sys.monitoring.use_tool_id(_TOOL_ID, "clusterlab")
+                sys.monitoring.register_callback(_TOOL_ID, sys.monitoring.events.LINE, self._record)
+                for code in self._lines:
+                    sys.monitoring.set_local_events(_TOOL_ID, code, sys.monitoring.events.LINE)
+                yield
+            finally:
+                sys.monitoring.free_tool_id(_TOOL_ID)
 
-    def __exit__(self, *_: object) -> None:
-        sys.settrace(None)
-
-    def _trace_call(self, frame: FrameType, _: str, __: Any) -> Any:
-        return self._trace_line if self._unexecuted.get(frame.f_code) else None
-
-    def _trace_line(self, frame: FrameType, event: str, _: Any) -> Any:
-        if event == "line":
-            self._unexecuted[frame.f_code].discard(frame.f_lineno)
-        return self._trace_line
+    def _record(self, code: CodeType, line: int) -> object:
+        if threading.get_ident() != self._thread:  # a cluster that plays in the background
+            return None
+        self._unexecuted[code].discard(line)
+        return sys.monitoring.DISABLE
 
     def executed(self) -> dict[SourceLine, bool]:
         """For each line, whether it ran."""
@@ -94,16 +102,6 @@ class LineCoverage:
             if code in self._in_effect or self._unexecuted[code] != lines
             for line in lines
         }
-
-
-@contextmanager
-def during_steps(coverage: LineCoverage) -> Iterator[None]:
-    """Record lines only while a node takes a step, so that the checks keep their full speed."""
-    token = STEP_TRACER.set(coverage._trace_call if coverage._lines else None)
-    try:
-        yield
-    finally:
-        STEP_TRACER.reset(token)
 
 
 def _code_in_effect(cls: type[Node]) -> Iterator[CodeType]:
@@ -122,8 +120,15 @@ def _handler_code(cls: type[Node]) -> Iterable[tuple[str, CodeType]]:
         )
         body = unwrap(function) if callable(function) else None  # without its decorators
         is_method = isinstance(function, FunctionType) or isgeneratorfunction(body)
-        if is_method and isinstance(body, FunctionType) and name not in left_out:
+        is_included = is_method and name not in left_out
+        if is_included and isinstance(body, FunctionType) and not _is_from_python(body):
             yield name, body.__code__
+
+
+def _is_from_python(function: FunctionType) -> bool:
+    """Whether Python's own library supplied a method, as `dataclasses` does `__replace__`."""
+    package = function.__globals__.get("__name__", "").partition(".")[0]
+    return package in sys.stdlib_module_names and not is_user_code(function.__code__.co_filename)
 
 
 def unexecuted_ranges(executed: Mapping[SourceLine, bool], folders: int = 1) -> tuple[str, ...]:

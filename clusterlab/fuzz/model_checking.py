@@ -36,6 +36,7 @@ from clusterlab.fuzz.monitor import MonitoredSimulation, ViolationError
 from clusterlab.fuzz.parallel import model_for_seed
 from clusterlab.fuzz.prepared_states import continue_along, explore_simulation
 from clusterlab.fuzz.run import CustomRunModel, SeedResult, runner_for
+from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import shrink_trace
 
 HANDLER_CALL_LIMIT_MIN = 5_000
@@ -239,14 +240,18 @@ def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -
     if model.faults.down_max is not None:  # shrinking could leave too many servers down
         return replace(report, trace=sim.trace)
     checked = with_replica_invariants(model.properties, report.nodes)
-    small = shrink_trace(
-        sim.trace,
-        report.nodes,
-        [prop for prop in checked if prop.name == report.property],
-        spec=model.spec if report.property == LINEARIZABLE else None,
-        search_s=0,
-        steps_max=SHRINK_STEPS_MAX,
-    )
+    try:
+        small = shrink_trace(
+            sim.trace,
+            report.nodes,
+            [prop for prop in checked if prop.name == report.property],
+            spec=model.spec if report.property == LINEARIZABLE else None,
+            search_s=0,
+            steps_max=SHRINK_STEPS_MAX,
+            faults=model.faults,
+        )
+    except NotReproducedError:
+        return replace(report, trace=sim.trace)
     return replace(
         report, trace=small.trace, path=small.path, nodes=small.nodes, explanation=small.explanation
     )

@@ -10,7 +10,6 @@ variable changes, or a node crashes or restarts. A property that inspects messag
 after every step.
 """
 
-import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any
@@ -43,7 +42,6 @@ from clusterlab.core.result import Violation
 from clusterlab.core.trace_events import AFTER_THE_FAULTS, AnyEvent
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
-from clusterlab.fuzz.line_coverage import STEP_TRACER
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import DUE_MS, Host, HostEnv
 from clusterlab.sim.recording import Recording
@@ -272,18 +270,9 @@ class PropertyMonitor:
     ) -> Callable[[], tuple[Envelope, ...]]:
         return lambda: tuple(
             envelope
-            for envelope in self._undelivered()
+            for envelope in self._sim.envelopes()
             if classes is None or type(envelope.msg).__name__ in classes
         )
-
-    def _undelivered(self) -> Iterator[Envelope]:
-        """Yield the messages that wait at a paused node, are held, or are in flight."""
-        sim = self._sim
-        queued = (entry for host in sim.hosts.values() for entry in host.missed)
-        for _, _, host, channel, msg, _, _ in (*queued, *sim.queue.held.values()):
-            if channel is not None:
-                yield Envelope(channel.src, host.id, msg)
-        yield from (Envelope(message.src, message.dst, message.msg) for message in sim.in_flight())
 
     # --- events ---
 
@@ -568,6 +557,16 @@ class MonitoredSimulation(Simulation):
         host = self.hosts[name]
         return not host.alive or host.crash_after is not None
 
+    def envelopes(self) -> Iterator[Envelope]:
+        """Yield the nodes' messages that wait at a paused node, are held, or are in flight."""
+        queued = (entry for host in self.hosts.values() for entry in host.missed)
+        for _, _, host, channel, msg, _, _ in (*queued, *self.queue.held.values()):
+            if channel is not None and channel.src != WORLD:
+                yield Envelope(channel.src, host.id, msg)
+        for message in self.in_flight():
+            if message.src != WORLD:
+                yield Envelope(message.src, message.dst, message.msg)
+
     def deliver_again(self, src: NodeId, dst: NodeId, msg: Message, seq: int) -> None:
         """Deliver a duplicate of the message that event `seq` sent, if its receiver is up."""
         host = self.hosts[dst]
@@ -589,18 +588,12 @@ class MonitoredSimulation(Simulation):
     def _run_step(
         self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
     ) -> None:
-        monitor, tracer = self.monitor, STEP_TRACER.get()
+        monitor = self.monitor
         if monitor is not None and m is None:
             monitor.before_restart(host)
         self._last_step = src, m, len(self.records)
         unchanged = host.node.copy() if host.crash_after == 0 else None
-        if tracer is not None:
-            sys.settrace(tracer)
-        try:
-            super()._run_step(host, src, m, cause)
-        finally:
-            if tracer is not None:
-                sys.settrace(None)
+        super()._run_step(host, src, m, cause)
         if unchanged is not None and not self.faults.allows(Restart):
             host.node = unchanged  # a step without any of its effects hasn't happened
         if monitor is not None:

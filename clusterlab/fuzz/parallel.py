@@ -10,7 +10,6 @@ import importlib
 import os
 import pickle
 import signal
-import sys
 import threading
 import time
 from collections import deque
@@ -27,7 +26,7 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage, during_steps
+from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage
 from clusterlab.fuzz.own_lines import needs_tracing
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedResult, runner_for
@@ -58,17 +57,17 @@ def run_and_measure(
 ) -> SeedResult:
     """Run a seed.
 
-    Line coverage is measured for every tenth seed, unless a debugger is already tracing. With
-    `traces_own`, the other seeds measure it too, but only for the user's own classes.
+    Line coverage is measured for every tenth seed. With `traces_own`, the other seeds measure it
+    too, but only for the user's own classes.
     """
     model, start_s = model_for_seed(models, seed), time.process_time()
     is_sampled = (abs(seed) // len(models) + 1) % SAMPLE_EVERY == 0
-    if not (is_sampled or traces_own) or sys.gettrace() is not None or runs_programs(model):
+    if not (is_sampled or traces_own) or runs_programs(model):
         result = runner_for(model).run(seed).without_trace()
     else:
         nodes = model.servers() if is_sampled else runner_for(model).nodes(seed)
         coverage = LineCoverage(nodes, only_own=not is_sampled)
-        with coverage if is_sampled else during_steps(coverage):
+        with coverage.recording():
             result = runner_for(model).run(seed).without_trace()
         result.line_coverage = coverage.executed()
     result.cpu_s, result.worker = time.process_time() - start_s, worker

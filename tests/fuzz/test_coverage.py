@@ -1,5 +1,6 @@
 """Pairs of features and faults: counted, and looked for where they were not seen."""
 
+import sys
 import time
 from collections import Counter
 from functools import partial, wraps
@@ -122,3 +123,20 @@ def test_the_coverage_of_a_protocol_has_no_generated_code_or_wrappers():
     files = {Path(file) for file, _ in LineCoverage(nodes).executed()}
     assert len(files) > 50
     assert [file for file in files if not file.is_file() or "core" in file.parts[-3:]] == []
+    assert [file for file in files if "clusterlab" not in file.parts[-5:]] == []
+
+
+def test_coverage_is_measured_again_and_leaves_a_debugger_alone():
+    def debugger(*_):
+        return None
+
+    previous = sys.gettrace()
+    sys.settrace(debugger)
+    try:
+        first, second = (
+            fuzz(partial(RareBranch.group, 3), seeds=[9], fault_phase_ms=100) for _ in range(2)
+        )
+        assert sys.gettrace() is debugger
+    finally:
+        sys.settrace(previous)
+    assert first.unexecuted_lines == second.unexecuted_lines != ()

@@ -7,7 +7,7 @@ from itertools import chain
 import pytest
 
 from clusterlab.check.properties import Property
-from clusterlab.fuzz.line_coverage import LineCoverage, during_steps
+from clusterlab.fuzz.line_coverage import LineCoverage
 from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS, find_models, find_variants
 
@@ -149,7 +149,7 @@ def test_every_handler_runs():
             if {code.co_qualname for code in codes - executed} - UNUSED_HANDLERS.keys():
                 runner = runner_for(models_of(name)[position])
                 coverage = LineCoverage(runner.nodes(seed))
-                with during_steps(coverage):
+                with coverage.recording():
                     assert runner.run(seed + position).ok, (name, position, seed)
                 lines = coverage._lines
                 executed |= {one for one in lines if coverage._unexecuted[one] != lines[one]}

@@ -1,4 +1,9 @@
-"""Shrinks a failing list of steps while preserving the violation."""
+"""Shrinks a failing list of steps while preserving the violation.
+
+A property may count anything, so every attempt is a run of the whole model: it has all the nodes
+and their messages in flight, and no operation or fault that the model rules out. Only a sequential
+specification gives a meaning to other operations, so only a history's operations are rewritten.
+"""
 
 import re
 import time
@@ -13,7 +18,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
-from clusterlab.core.errors import ClusterlabError, ScenarioError, what_went_wrong
+from clusterlab.core.errors import ScenarioError, what_went_wrong
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Violation
 from clusterlab.core.spec import Spec
@@ -24,6 +29,7 @@ from clusterlab.fuzz.shrinker.step_replay import (
     STEP_MS,
     MayCrash,
     ReplayStep,
+    StartConditions,
     StepReplayer,
     run_monitored,
     steps_of,
@@ -40,6 +46,10 @@ PAIR_REMOVAL_STEPS_MAX = 60
 """Pairs of events are removed only if the run has at most this many events."""
 
 ProgressCallback: TypeAlias = Callable[[str], None]
+
+
+class NotReproducedError(ScenarioError):
+    """A run's steps alone don't cause its violation, as when a property counts a lost message."""
 
 
 class ReplayResult(NamedTuple):
@@ -68,6 +78,7 @@ class Shrinker:
         may_crash: MayCrash | None = None,
         *,
         faults: Faults,
+        violation: Violation | None = None,
     ) -> None:
         self.may_crash, self.faults = may_crash, faults
         nodes = list(nodes)
@@ -83,23 +94,27 @@ class Shrinker:
         self.timers = {type(event.data["timer"]).__name__ for event in trace.of("set_timer")}
         first = self._replay(steps)
         if first.violation is None:
-            raise ScenarioError(
+            raise NotReproducedError(
                 "Replaying this run doesn't violate any property. Pass the property that it "
                 "violated, and the nodes of the original run."
             )
-        self.property_name = first.violation.property
-        self.violation_key = _violation_key(first.violation)
+        self.violation = violation or first.violation
+        if not self.is_same_violation(first.violation):
+            raise NotReproducedError(
+                f"Replaying this run gives another violation: {first.violation.explanation}"
+            )
         self.best = first
         self.until_s, self.steps_left = until_s, steps_max
 
-    def _replay(
-        self, steps: Iterable[ReplayStep], nodes: Sequence[Node] | None = None
-    ) -> ReplayResult:
+    def _replay(self, steps: Iterable[ReplayStep]) -> ReplayResult:
         """Run the steps until a property is violated, skipping any step that isn't possible."""
         if self.steps_left <= 0 or time.process_time() > self.until_s:
             raise TimeoutError
+        return self._run(self.start, steps)
+
+    def _run(self, start: StartConditions, steps: Iterable[ReplayStep]) -> ReplayResult:
         self.tries += 1
-        sim = StepReplayer(nodes or self.nodes, self.start)
+        sim = StepReplayer(self.nodes, start)
         sim.may_crash, sim.faults = self.may_crash, self.faults
         violation = run_monitored(sim, self.properties, lambda: deque(map(sim.try_step, steps), 0))
         self.steps_left -= len(sim.executed) + ATTEMPT_COST
@@ -134,7 +149,11 @@ class Shrinker:
 
     def is_same_violation(self, violation: Violation) -> bool:
         """Whether a violation matches the original run's violation."""
-        return _violation_key(violation) == self.violation_key
+        return is_same_violation(violation, self.violation, [node.id for node in self.nodes])
+
+    def confirms(self, trace: Trace) -> bool:
+        """Whether another search's trace has the original violation when it is replayed here."""
+        return self._if_same_violation(self._run(*steps_of(trace, self.nodes))) is not None
 
     def log(self, message: str) -> None:
         """Record and report a stage's progress message."""
@@ -169,6 +188,8 @@ class Shrinker:
 
     def make_operations_explicit(self) -> None:
         """Turn the operations of workloads into steps of their own, so that any can be removed."""
+        if self.spec is None:
+            return
         profile = self._profile()
         if len(profile.operation_starts) <= 2:
             return
@@ -253,7 +274,6 @@ class Shrinker:
             assert result is not None, "delta_debug has verified it"
             self.best = result
             self.swap_nodes()
-        self._remove_idle_nodes()
         self.log(f"Kept {len(self.best.steps)} of {self.original_steps} events.")
 
     def swap_nodes(self) -> None:
@@ -262,8 +282,8 @@ class Shrinker:
         Removing events alone can get stuck. For example, if two voters each vote twice, one double
         vote would be enough, but only if a fourth node casts one of the other votes.
         """
-        if len(self.best.steps) > PAIR_REMOVAL_STEPS_MAX:
-            return
+        if len(self.best.steps) > PAIR_REMOVAL_STEPS_MAX or self.best.reads_clock:
+            return  # each step has the clock value of its own node
         nodes, has_improved = self.nodes, True
         while has_improved:
             before = len(self.best.steps)
@@ -277,7 +297,8 @@ class Shrinker:
         if index >= len(steps) or steps[index].move.node == other.id:
             return False
         names = {steps[index].move.node: other.id, other.id: steps[index].move.node}
-        result = self._reproduce([*steps[:index], *(step.renamed(names) for step in steps[index:])])
+        swapped = [*steps[:index], *(step.renamed(names) for step in steps[index:])]
+        result = self._reproduce(swapped) if self._inputs(swapped) <= self._inputs(steps) else None
         if result is None or len(result.steps) > len(steps):
             return False
         shorter = self._remove_steps_and_crashes(result)
@@ -285,6 +306,17 @@ class Shrinker:
             return False
         self.best = shorter
         return True
+
+    def _inputs(self, steps: Sequence[ReplayStep]) -> Counter[tuple[object, ...]]:
+        """Count each node's operations, and how many nodes of a class suffer each kind of fault."""
+        moves = [step.move for step in steps]
+        inputs = Counter[tuple[object, ...]](
+            (move.node, move.msg) for move in moves if move.kind == "invoke"
+        )
+        for node in self.nodes:
+            faults = {_fault_of(move) for move in moves if move.node == node.id}
+            inputs.update((fault, type(node)) for fault in faults if fault)
+        return inputs
 
     def _remove_steps_and_crashes(self, run: ReplayResult) -> ReplayResult:
         """Remove single steps, and crashes with their restarts, as long as the run still fails."""
@@ -301,26 +333,6 @@ class Shrinker:
             result = self._reproduce(rest)
             run = result or run
         return run
-
-    def _remove_idle_nodes(self) -> None:
-        """Remove nodes that take no steps, provided that the run still fails."""
-        active = {step.move.node for step in self.best.steps}
-        remaining = [node for node in self.nodes if node.id in active]
-        self._try_nodes(remaining)
-        for node in self.nodes:
-            if node.id not in active:
-                self._try_nodes([other for other in self.nodes if other is not node])
-
-    def _try_nodes(self, nodes: list[Node]) -> None:
-        """Keep only these nodes, if the same violation occurs without the others."""
-        if not nodes:
-            return
-        try:
-            result = self._if_same_violation(self._replay(self.best.steps, nodes))
-        except ClusterlabError:
-            return  # a property, or a node that is starting, needs one of the others
-        if result is not None:
-            self.nodes, self.best = nodes, result
 
     def simplify_corruption(self) -> None:
         """Move all disk corruption to the last item of its field, if the run still fails."""
@@ -339,11 +351,26 @@ class Shrinker:
         def candidates() -> Iterator[list[ReplayStep]]:
             steps = self.best.steps
             for index, step in enumerate(steps):
-                for move in _simpler_moves(step.move):
+                for move in self._simpler_moves(step.move):
                     yield [*steps[:index], step._replace(move=move), *steps[index + 1 :]]
 
         while any(map(self._try_steps, candidates())):
             pass
+
+    def _simpler_moves(self, move: Move) -> Iterator[Move]:
+        """Yield each version of the move that is simpler in one respect."""
+        if move.effects is not None:
+            yield move._replace(effects=None)
+        if move.disk == "lose" and self.faults.restart_model != "lose":
+            yield move._replace(disk="keep")
+        if move.is_duplicate:
+            yield move._replace(is_duplicate=False)
+        for index, option in enumerate(move.choices):
+            if option:
+                yield move._replace(choices=(*move.choices[:index], 0, *move.choices[index + 1 :]))
+        if move.kind == "invoke" and move.msg is not None and self.spec is not None:
+            for msg in _smaller_operations(move.msg):
+                yield move._replace(msg=msg)
 
     def reorder_by_node(self) -> None:
         """Reorder the steps to group each node's steps together, as far as causality allows."""
@@ -361,11 +388,29 @@ class Shrinker:
         self._try_steps(steps[number] for number in sort_by_owner(dependencies, owners))
 
 
-def _violation_key(violation: Violation) -> tuple[str, str]:
-    """Return a key for comparing violations, which ignores terms, indexes and node numbers."""
-    if violation.property != HANDLERS_SUCCEED:
-        return violation.property, ""
-    return violation.property, re.sub(r"\d+", "#", what_went_wrong(violation.explanation))
+def is_same_violation(first: Violation, second: Violation, names: Sequence[NodeId]) -> bool:
+    """Whether one property fails in the same way twice, apart from the nodes and the values."""
+    return first.property == second.property and _reason(first, names) == _reason(second, names)
+
+
+def _reason(violation: Violation, names: Sequence[NodeId]) -> str:
+    """Return the words of an explanation that don't depend on the length of the run."""
+    if violation.property == LINEARIZABLE:
+        return ""
+    if violation.property == HANDLERS_SUCCEED:
+        return re.sub(r"\d+", "#", what_went_wrong(violation.explanation))
+    any_name = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    text = re.sub(rf"\b({any_name})\b", "#", violation.explanation)
+    return re.split(r"""[-\d'"(\[{=,.:\n]""", text, maxsplit=1)[0]  # up to the first value
+
+
+def _fault_of(move: Move) -> str | None:
+    """Name the fault in a move, if a model can limit the number of nodes that suffer it."""
+    if move.kind == "kill" or move.effects is not None:
+        return "crash"
+    if move.disk == "lose":
+        return "lost disk"
+    return "corruption" if move.kind == "corrupt" else None
 
 
 def _categories(step: ReplayStep) -> Iterator[tuple[Any, ...]]:
@@ -379,22 +424,6 @@ def _categories(step: ReplayStep) -> Iterator[tuple[Any, ...]]:
         yield (name,)
         yield (name, move.node)
         yield (name, move.src, move.node)
-
-
-def _simpler_moves(move: Move) -> Iterator[Move]:
-    """Yield each version of the move that is simpler in one respect."""
-    if move.effects is not None:
-        yield move._replace(effects=None)
-    if move.disk == "lose":
-        yield move._replace(disk="keep")
-    if move.is_duplicate:
-        yield move._replace(is_duplicate=False)
-    for index, option in enumerate(move.choices):
-        if option:
-            yield move._replace(choices=(*move.choices[:index], 0, *move.choices[index + 1 :]))
-    if move.kind == "invoke" and move.msg is not None:
-        for msg in _smaller_operations(move.msg):
-            yield move._replace(msg=msg)
 
 
 def _smaller_operations(operation: Message) -> Iterator[Message]:

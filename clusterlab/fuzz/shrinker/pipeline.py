@@ -11,6 +11,9 @@ There are four stages, and each must preserve the violation:
    increasing the number of timers, crashes or operations. If that search finishes and finds
    nothing, no such counterexample exists.
 
+Every stage runs the whole model. If a violation depends on more than the events, such as on the
+time or on a lost message, only the first stage applies.
+
 Shrinking can be limited by CPU time, or by the number of simulated steps. A limit in steps gives
 the same result on every machine.
 
@@ -23,6 +26,7 @@ import builtins
 import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from math import inf
@@ -33,11 +37,11 @@ from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
-from clusterlab.check.model.model import Model, NodeFactory, require_model
+from clusterlab.check.model.model import Model, require_model
 from clusterlab.check.properties import Property, TimedInvariant
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import SET_ORDER_HINT, ScenarioError
-from clusterlab.core.faults import Restart, Schedule
+from clusterlab.core.faults import Pause, Restart, Schedule, Skew
 from clusterlab.core.files.text import explain_write_errors
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
@@ -47,7 +51,12 @@ from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
-from clusterlab.fuzz.shrinker.passes import ProgressCallback, Shrinker
+from clusterlab.fuzz.shrinker.passes import (
+    NotReproducedError,
+    ProgressCallback,
+    Shrinker,
+    is_same_violation,
+)
 from clusterlab.fuzz.shrinker.program_faults import ProgramShrinker
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
 from clusterlab.replay.replay import replay
@@ -133,9 +142,10 @@ class Counterexample(Result):
 class ShrunkSchedule(Result):
     """A shrunk fault schedule for a violation whose run can't be shrunk event by event.
 
-    A liveness violation belongs to the whole run rather than to a single event, and a `Program`
-    depends on every segment that it receives. A program's faults may also have been moved to other
-    times or servers. To repeat the run, pass `schedule` to `run_seed`.
+    A liveness violation belongs to the whole run rather than to a single event, a property may
+    count a message that the network lost or duplicated, and a `Program` depends on every segment
+    that it receives. A program's faults may also have been moved to other times or servers. To
+    repeat the run, pass `schedule` to `run_seed`.
     """
 
     explanation: str
@@ -198,7 +208,6 @@ def shrink_to_counterexample(
     model: Model,
     run: SeedRun,
     *,
-    smaller: NodeFactory | None = None,
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
     steps_max: float = inf,
@@ -209,8 +218,6 @@ def shrink_to_counterexample(
     Args:
         model: The model that was fuzzed.
         run: The failing run. If it violated several properties, the first one counts.
-        smaller: A function that creates a smaller cluster for the final search, such as `lambda:
-            Raft.group(3)`.
         search_s: The time limit for the final exhaustive search, in seconds. 0 skips it.
         shrink_s: The CPU time limit for the earlier stages, in seconds. If the limit is reached,
             the counterexample may still be long.
@@ -221,8 +228,8 @@ def shrink_to_counterexample(
         The shortest counterexample found.
 
     Raises:
-        ScenarioError: If the run didn't fail, or if it violated a liveness property (`eventually`).
-            Use `shrink_run` for liveness violations.
+        ScenarioError: If the run didn't fail, or if its events alone don't cause the violation, as
+            with a liveness property (`eventually`). Use `shrink_run` for those violations.
     """
     require_model(model)
     property_name = _violated_property(run)
@@ -232,9 +239,7 @@ def shrink_to_counterexample(
             "shrink_run(model, run) to shrink the fault schedule instead."
         )
     start_s = time.process_time()
-    rerun, message = _shrink_faults(
-        model, run, property_name, start_s + shrink_s / 3, steps_max / 10
-    )
+    rerun, message = _shrink_faults(model, run, start_s + shrink_s / 3, steps_max / 10)
     on_progress(message)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
     counterexample = shrink_trace(
@@ -242,13 +247,13 @@ def shrink_to_counterexample(
         runner.nodes(run.seed),
         [prop for prop in model.properties if prop.name == property_name],
         spec=model.spec if property_name == LINEARIZABLE else None,
-        smaller=smaller,
         # The final search lets a crashed node restart with its disk.
         search_s=search_s if model.faults.restart_model in ("keep", "either") else 0,
         until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
         faults=model.faults,
+        violation=run.violation,
         on_progress=on_progress,
     )
     return replace(
@@ -285,25 +290,26 @@ def shrink_run(
             `shrink_s`, the result is the same on every machine.
 
     Returns:
-        A short counterexample for a safety property, or a shrunk fault schedule for a liveness
-            property or a `Program`. Both have `story` and `save` methods.
+        A short counterexample for a safety property, or a shrunk fault schedule if the violation
+            depends on more than the events. Both have `story` and `save` methods.
     """
     require_model(model)
     property_name = _violated_property(run)
     if runs_programs(model):
         rerun = ProgramShrinker(model, run, property_name, on_progress).shrink(steps_max, shrink_s)
-    elif _is_liveness(model, property_name) or _is_timed(model, property_name):
-        until_s = time.process_time() + shrink_s
-        rerun, _ = _shrink_faults(model, run, property_name, until_s, steps_max)
     else:
-        return shrink_to_counterexample(
-            model,
-            run,
-            search_s=search_s,
-            shrink_s=shrink_s,
-            steps_max=steps_max,
-            on_progress=on_progress,
-        )
+        until_s = time.process_time() + shrink_s
+        if not (_is_liveness(model, property_name) or _is_timed(model, property_name)):
+            with suppress(NotReproducedError):
+                return shrink_to_counterexample(
+                    model,
+                    run,
+                    search_s=search_s,
+                    shrink_s=shrink_s,
+                    steps_max=steps_max,
+                    on_progress=on_progress,
+                )
+        rerun, _ = _shrink_faults(model, run, until_s, steps_max)
     explanation = next(
         violation.explanation
         for violation in rerun.violations
@@ -338,11 +344,13 @@ def _violated_property(run: SeedRun) -> str:
 
 
 def _shrink_faults(
-    model: Model, run: SeedRun, property_name: str, until_s: float = inf, steps_max: float = inf
+    model: Model, run: SeedRun, until_s: float = inf, steps_max: float = inf
 ) -> tuple[SeedRun, str]:
+    names = [node.id for node in run.trace.nodes]
+
     def fails(part: Schedule) -> bool:
         return any(
-            violation.property == property_name
+            is_same_violation(violation, run.violations[0], names)
             for violation in runner_for(model).run(run.seed, part).violations
         )
 
@@ -365,12 +373,12 @@ def shrink_trace(
     properties: Property | Sequence[Property],
     *,
     spec: Spec | None = None,
-    smaller: NodeFactory | None = None,
     search_s: float = SEARCH_S,
     until_s: float = inf,
     steps_max: float = inf,
     may_crash: MayCrash | None = None,
     faults: Faults = Faults(),  # noqa: B008 - immutable
+    violation: Violation | None = None,
     on_progress: ProgressCallback = lambda _: None,
 ) -> Counterexample:
     """Shrink any recorded run to a short counterexample for the same property.
@@ -381,51 +389,70 @@ def shrink_trace(
         properties: The violated property. If you pass several properties, the first violation is
             preserved. An exception in a handler always counts as a violation.
         spec: A sequential specification. Pass this to shrink a linearizability violation instead.
-        smaller: See `shrink_to_counterexample`.
         search_s: See `shrink_to_counterexample`.
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
         steps_max: See `shrink_to_counterexample`.
         may_crash: A limit on crashes that the counterexample must respect. See `Faults.down_max`.
         faults: The assumptions about links, timing and crashable nodes that it must respect.
+        violation: The violation to preserve. By default, it is the first one in the replay.
         on_progress: See `shrink_to_counterexample`.
 
     Returns:
         The shortest counterexample found.
 
     Raises:
-        ScenarioError: If replaying the run doesn't violate any property.
+        ScenarioError: If replaying the run doesn't reproduce the violation.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
     shrinker = Shrinker(
-        trace, nodes, properties, spec, on_progress, until_s, steps_max, may_crash, faults=faults
+        trace,
+        nodes,
+        properties,
+        spec,
+        on_progress,
+        until_s,
+        steps_max,
+        may_crash,
+        faults=faults,
+        violation=violation,
     )
     if faults.delay_max_ms is not None:
         shrinker.log("Kept all events, because removing one could break the bound on delay.")
-        return _final_counterexample(shrinker, smaller, search_s=0)
+        return _final_counterexample(shrinker, search_s=0)
+    limits_clocks = _limits_clocks(faults)
+    has_punctual_timers = limits_clocks and not faults.allows(Pause)
+    if has_punctual_timers and shrinker.timers and not shrinker.best.reads_clock:
+        shrinker.log("Kept all events, because removing one could break the bound on clocks.")
+        return _final_counterexample(shrinker, search_s=0)
     try:
         shrinker.remove_in_bulk()
         shrinker.simplify_corruption()
         shrinker.remove_single_events()
         shrinker.simplify_steps()
-        shrinker.reorder_by_node()
+        if not limits_clocks:
+            shrinker.reorder_by_node()
     except TimeoutError:
         shrinker.log(
             f"Reached the limit on shrinking, with {len(shrinker.best.steps)} of "
             f"{shrinker.original_steps} events left."
         )
-        return replace(_final_counterexample(shrinker, smaller, search_s), reached_limit=True)
-    return _final_counterexample(shrinker, smaller, search_s)
+        return replace(_final_counterexample(shrinker, search_s), reached_limit=True)
+    return _final_counterexample(shrinker, search_s)
 
 
-def _final_counterexample(
-    shrinker: Shrinker, smaller: NodeFactory | None, search_s: float
-) -> Counterexample:
+def _limits_clocks(faults: Faults) -> bool:
+    """Whether nodes may rely on their timers or clocks to order events on different nodes."""
+    has_bound = faults.clock_ratio is not None or faults.clock_error_ms is not None
+    return has_bound or not faults.allows(Skew)
+
+
+def _final_counterexample(shrinker: Shrinker, search_s: float) -> Counterexample:
     """Search for a shorter run, then verify and return the shortest run found."""
     best = shrinker.best
     assert best.violation is not None
     clock = best.reads_clock
     counterexample = Counterexample(
-        shrinker.property_name,
+        best.violation.property,
         best.violation.explanation,
         tuple(step.move for step in best.steps),
         trace_of_steps(shrinker.nodes, best.steps, shrinker.start, clock=clock),
@@ -435,12 +462,7 @@ def _final_counterexample(
         is_crash_stop=not shrinker.faults.allows(Restart),
     )
     if search_s > 0 and not clock and shrinker.spec is None and shrinker.may_crash is None:
-        counterexample = _search_for_shorter(
-            shrinker,
-            counterexample,
-            list(smaller()) if smaller is not None else shrinker.nodes,
-            search_s,
-        )
+        counterexample = _search_for_shorter(shrinker, counterexample, search_s)
     replayed = replay(counterexample.trace, counterexample.nodes)
     if replayed.disagreements:
         raise ScenarioError(
@@ -454,7 +476,7 @@ def _final_counterexample(
 
 
 def _search_for_shorter(
-    shrinker: Shrinker, counterexample: Counterexample, nodes: Sequence[Node], search_s: float
+    shrinker: Shrinker, counterexample: Counterexample, search_s: float
 ) -> Counterexample:
     """Model-check with the run's own budgets to find a shorter counterexample.
 
@@ -463,12 +485,12 @@ def _search_for_shorter(
     path = counterexample.path
     if len(path) > SEARCH_MOVES_MAX or any(move.kind == "corrupt" for move in path):
         return counterexample
-    names = {node.id for node in nodes}
+    nodes = shrinker.nodes
     timer_counts = Counter(type(move.msg).__name__ for move in path if move.kind == "fire")
     crashed = {move.node for move in path if move.kind == "kill" or move.effects is not None}
     disks = {move.disk for move in path if move.kind == "restart"}
     faults = Faults(
-        crashable=crashed & names or None,
+        crashable=crashed or None,
         restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
         without=() if shrinker.faults.allows(Restart) else (Restart,),
     )
@@ -483,7 +505,7 @@ def _search_for_shorter(
     )
     model = Model(
         [node.copy() for node in nodes],
-        invoke=[(m.node, m.msg) for m in path if m.kind == "invoke" and m.msg and m.node in names],
+        invoke=[(m.node, m.msg) for m in path if m.kind == "invoke" and m.msg],
         properties=shrinker.properties,
         faults=faults,
         bounds=bounds,
@@ -494,7 +516,7 @@ def _search_for_shorter(
     if report.verdict == "violated":
         assert report.trace is not None
         violation = Violation(report.property or "", report.explanation, 0.0)
-        if not shrinker.is_same_violation(violation):
+        if not (shrinker.is_same_violation(violation) and shrinker.confirms(report.trace)):
             shrinker.log(f"{subject} found a different violation first: {report.explanation}")
             return counterexample
         shrinker.log(f"{subject} found a shortest counterexample, with {len(report.path)} events.")
@@ -503,7 +525,6 @@ def _search_for_shorter(
             explanation=report.explanation,
             path=report.path,
             trace=report.trace,
-            nodes=tuple(nodes),
             is_proved_shortest=True,
         )
     if report.verdict == "holds" or report.depth >= len(path) - 1:

@@ -17,9 +17,10 @@ class on that link instead.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
+from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
 from clusterlab.check.search.moves import Move
@@ -338,6 +339,11 @@ class StepReplayer(MonitoredSimulation):
         """Take a message off the network."""
         src, _ = self.undelivered.pop(message_id)
         del self.undelivered_by_link[src, message_id.dst, message_id.kind][message_id]
+
+    def envelopes(self) -> Iterator[Envelope]:
+        """Yield the messages that no step has delivered yet."""
+        for message_id, (src, msg) in self.undelivered.items():
+            yield Envelope(src, message_id.dst, msg)
 
     def timers_of(self, node: NodeId) -> tuple[Timer, ...]:
         """The pending timers of a node."""
