@@ -75,7 +75,6 @@ from clusterlab.check.model.bounds import (
 )
 from clusterlab.check.model.faults import (
     Faults,
-    allows_any_crash,
     allows_clock_drift,
     allows_clock_jumps,
 )
@@ -108,7 +107,7 @@ from clusterlab.check.vacuity import (
     require_any_applicable,
 )
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import CorruptDisk, Restart
+from clusterlab.core.faults import CorruptDisk
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.program_host import first_program_host
@@ -349,9 +348,9 @@ def _unexplored_faults(model: Model, nodes: Sequence[Node]) -> Iterator[str]:
     faults, bounds = model.faults, model.bounds
     named = faults.crashable if isinstance(faults.crashable, Collection) else ()
     left_out = sorted(set(named) - {node.id for node in nodes})
-    if allows_any_crash(faults) and not bounds.crashes:
+    if faults.failures != "none" and not bounds.crashes:
         yield "runs with crashes"
-    elif allows_any_crash(faults) and left_out:
+    elif faults.failures != "none" and left_out:
         yield f"crashes of {', '.join(left_out)}, because of clients={bounds.clients}"
     if faults.corrupted_disks and faults.allows(CorruptDisk):
         yield "disk corruption, which only the fuzzer injects"
@@ -429,11 +428,14 @@ def _rules_and_budgets(
     limits |= {**timer_budgets(bounds.timers), "ticks": ticks}
     possible_partitions = _partitions(size) if bounds.partitions else ()
     crashable = frozenset(faults.crashable if isinstance(faults.crashable, Collection) else servers)
-    restarts = faults.restart_model if faults.allows(Restart) else "never"
-    if faults.lost_disks == 0:
-        restarts = "keep" if restarts == "either" else restarts
     rules = ModelRules(
-        network, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, possible_partitions
+        network,
+        bounds.timers,
+        "never" if faults.failures == "crash-stop" else faults.restarts,
+        crashable,
+        ticks,
+        bounds.crashes > 0,
+        possible_partitions,
     )
     if not faults.loses_messages:
         rules = rules._replace(

@@ -10,7 +10,7 @@ from io import BytesIO
 from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.check.model.faults import Faults, allows_any_crash
+from clusterlab.check.model.faults import Faults
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.effects import (
     CancelTimer,
@@ -460,9 +460,7 @@ class _Order(tuple[Event | Crash, ...]):  # noqa: SLOT001 - it has an attribute
         """Whether these links and failures allow the sequence."""
         links: dict[str, list[int]] = {}
         for position, event in self.picked:
-            if isinstance(event, Crash) and not (
-                allows_any_crash(faults) and faults.allows(Restart)
-            ):
+            if isinstance(event, Crash) and not (faults.allows(Restart)):
                 return False
             if isinstance(event, Deliver) and event.src != WORLD:
                 links.setdefault(event.src, []).append(position)

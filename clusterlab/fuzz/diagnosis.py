@@ -106,7 +106,7 @@ def diagnose_shrunk(
         before, after = shrunk.original_faults - len(unsent), len(schedule)
         heals = f"The network heals at {model.faults.fault_phase_ms:.0f} ms"
         servers = "all servers are up"
-        if model.faults.failure_model == "crash-stop":
+        if model.faults.failures == "crash-stop":
             servers = "crashed servers stay down"
         elif tolerated:
             servers = f"at most {pluralize(tolerated, 'server')} may stay down"

@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 
 from clusterlab.check.model.faults import (
     Faults,
-    allows_any_crash,
     allows_clock_drift,
     allows_clock_jumps,
 )
@@ -105,7 +104,7 @@ def allowed_faults(
 ) -> frozenset[FaultKind]:
     """Return the faults that a model allows, given the servers that may crash in this run."""
     named = faults.crashable if isinstance(faults.crashable, Collection) else ()
-    if not (allows_any_crash(faults) and allows(Kill)):
+    if not allows(Kill):
         crashable = named = ()
     elif isinstance(faults.crashable, int):
         crashable = servers  # other runs pick other servers
@@ -113,7 +112,7 @@ def allowed_faults(
     has_links = len(servers) + len(clients) > 1
     kinds = {
         RESTARTS: may_restart,
-        LOST_DISKS: may_restart and faults.restart_model != "keep" and faults.lost_disks != 0,
+        LOST_DISKS: may_restart and faults.restarts != "keep",
         CORRUPTION: faults.corrupted_disks > 0 and allows(CorruptDisk),
         PAUSES: allows(Pause),
         JUMPS: allows(Skew) and allows_clock_jumps(faults),

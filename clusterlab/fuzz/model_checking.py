@@ -23,13 +23,13 @@ from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.model.bounds import Bounds, allows_duplicates, allows_losses
-from clusterlab.check.model.faults import Faults, allows_any_crash
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.budgets import describe_budget
 from clusterlab.check.search.report import Report
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import LimitReached, NodeError, ScenarioError
-from clusterlab.core.faults import Kill, Link, Skew
+from clusterlab.core.faults import Link, Skew
 from clusterlab.core.node import Node
 from clusterlab.fuzz.guided.seeds import POSITIONS
 from clusterlab.fuzz.monitor import MonitoredSimulation, ViolationError
@@ -212,7 +212,7 @@ def check_prepared_states(
         crashable = runner.crashable_nodes(seed, sim.servers)
         bounds = Bounds(
             timers=1,
-            crashes=number % 2 if crashable and allows_any_crash(safety.faults) else 0,
+            crashes=number % 2 if crashable else 0,
             network="multiset",
             states_max=max(1, states_max // len(moments)),
         )
@@ -259,9 +259,8 @@ def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -
 
 def _restricts_network_or_clocks(faults: Faults) -> bool:
     """Whether a prepared state, which heals all faults at once, could break an assumption."""
-    has_exclusions = any(not issubclass(kind, Kill) for kind in faults.without)
     has_timing = faults.delay_max_ms is not None or _timing_assumption(faults) is not None
-    return faults.link_model != "fair-loss" or has_exclusions or has_timing
+    return faults.links != "fair-loss" or bool(faults.without) or has_timing
 
 
 def _timing_assumption(faults: Faults) -> str | None:
@@ -293,13 +292,15 @@ def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     faults = model.faults
     if _timing_assumption(faults):
         faults = replace(faults, delay_max_ms=None)  # no time will pass
+    if faults.restarts == "either":
+        faults = replace(faults, restarts="keep", lost_disks=None)
     return Model(
         servers,
         clients=clients,
         invoke=model.invoke,
         properties=[prop for prop in model.properties if prop.kind in ("always", "step")],
         spec=model.spec,
-        faults=replace(faults, lost_disks=0) if faults.restarts == "either" else faults,
+        faults=faults,
     )
 
 
@@ -310,7 +311,7 @@ def _automatic_bounds(model: Model, clients: int) -> list[Bounds]:
         replace(
             bounds,
             clients=min(bounds.clients or 0, clients),
-            crashes=bounds.crashes if allows_any_crash(faults) else 0,
+            crashes=bounds.crashes if faults.failures != "none" else 0,
             operations=OPERATIONS if has_many_operations else None,
         )
         for bounds in (AUTOMATIC_BOUNDS if faults.delay_max_ms is None else SYNCHRONOUS_BOUNDS)

@@ -530,7 +530,7 @@ class _Run:
         crashed = [
             node for node in sim.servers if sim.health(node) == "dead" and node not in except_for
         ]
-        if self.faults.restart_model == "never":
+        if self.faults.failures == "crash-stop":
             except_for = [*except_for, *crashed]
         for node in crashed if self.faults.restarts == "lose" else ():
             sim.apply(Restart(node, "lose"))

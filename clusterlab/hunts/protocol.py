@@ -36,7 +36,7 @@ def _within(bounds: Bounds, server: type[Node]) -> Model:
 def _while_n3_is_down(server: type[Node]) -> Model:
     return Model(
         cluster(server),
-        faults=Faults(crashable=["n3"], restarts="never"),
+        faults=Faults(failures="crash-stop", crashable=["n3"]),
         bounds=Bounds(timers=2, crashes=1, after=[Move("kill", "n3")]),
     )
 

@@ -6,7 +6,6 @@ from html import escape
 from itertools import chain
 from typing import Any
 
-from clusterlab.check.model.faults import allows_any_crash
 from clusterlab.check.model.model import Model
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
@@ -169,7 +168,7 @@ def _from_fuzz_model(model: Model) -> Demo:
 
 
 def _invitation(model: Model) -> str:
-    return INVITATION if allows_any_crash(model.faults) else INVITATION_WITHOUT_CRASHES
+    return INVITATION if model.faults.failures != "none" else INVITATION_WITHOUT_CRASHES
 
 
 def _slow_and_endless(client: Node) -> Node:

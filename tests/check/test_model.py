@@ -85,7 +85,7 @@ def test_all_three_searches_find_the_same_bug_in_one_model():
 
 
 def test_neither_search_duplicates_a_message_on_a_reliable_network():
-    faults = replace(SHORT, reliable=True)
+    faults = replace(SHORT, links="reliable", failures="none")
     model = Model(pair(), properties=AT_MOST_ONCE, faults=faults, bounds=Bounds(timers=3))
     assert explore(model).ok
     assert fuzz_model(model, range(60)).ok
@@ -126,11 +126,16 @@ def test_clients_do_not_crash_in_the_model_checker():
 
 
 @pytest.mark.parametrize(
-    ("restarts", "disks"),
-    [("keep", {"keep"}), ("lose", {"lose"}), ("either", {"keep", "lose"}), ("never", set())],
+    ("setting", "disks"),
+    [
+        ({"restarts": "keep"}, {"keep"}),
+        ({"restarts": "lose"}, {"lose"}),
+        ({"restarts": "either"}, {"keep", "lose"}),
+        ({"failures": "crash-stop"}, set()),
+    ],
 )
-def test_both_searches_restart_nodes_as_the_model_says(restarts, disks):
-    faults = replace(SHORT, restarts=restarts)
+def test_both_searches_restart_nodes_as_the_model_says(setting, disks):
+    faults = replace(SHORT, **setting)
     model = Model(pair(), faults=faults, bounds=Bounds(timers=1, crashes=1))
     events = faults_in(model)
     assert any(event.kind == "kill" for event in events)
@@ -220,14 +225,13 @@ def test_a_mistake_is_refused_with_its_fix(make, advice):
 @pytest.mark.parametrize(
     ("faults", "bounds"),
     [
-        (Faults(reliable=True), Bounds(crashes=1)),
-        (Faults(reliable=True), Bounds(losses=None)),
-        (Faults(reliable=True), Bounds(duplicates=1)),
-        (Faults(reliable=True), Bounds(network="set")),
-        (Faults(without=(Kill,)), Bounds(crashes=1)),
+        (Faults(links="reliable", failures="none"), Bounds(crashes=1)),
+        (Faults(links="reliable", failures="none"), Bounds(losses=None)),
+        (Faults(links="reliable", failures="none"), Bounds(duplicates=1)),
+        (Faults(links="reliable", failures="none"), Bounds(network="set")),
+        (Faults(failures="none"), Bounds(crashes=1)),
         (Faults(without=(Partition,)), Bounds(partitions=1)),
         (Faults(crashable=0), Bounds(crashes=1)),
-        (Faults(down_max=0), Bounds(crashes=1)),
         (Faults(crashable=1), Bounds(crashes=2)),
         (Faults(restarts="either", lost_disks=1), Bounds(crashes=2)),
     ],
@@ -260,7 +264,7 @@ KEYWORDS: dict[str, Any] = {
     "duplicates": 1,
     "crashes": 1,
     "crashable": ["b"],
-    "restarts": "never",
+    "restarts": "either",
     "constraint": _few_pings,
 }
 
@@ -269,7 +273,7 @@ def same_as_keywords(node):
     return Model(
         pair(node),
         properties=KEEPS_COUNT,
-        faults=Faults(crashable=["b"], restarts="never"),
+        faults=Faults(crashable=["b"], restarts="either"),
         bounds=Bounds(timers=2, duplicates=1, crashes=1, constraint=_few_pings),
     )
 

@@ -28,6 +28,7 @@ from clusterlab import (
 )
 from clusterlab.check.model.weakening import weakenings
 from clusterlab.check.search.zones import NO_EVENTS, between
+from clusterlab.core.faults import DropMessage, Fault, HoldMessage, Link, LinkFault, MessageFault
 from clusterlab.exercises import (
     Crash,
     Exercise,
@@ -91,10 +92,10 @@ IN_ORDER = always("InOrder", lambda s: all(x < y for x, y in pairwise(s["b"].rec
     ("faults", "phrase"),
     [
         (Faults(), "fair-loss links, crash-recovery, asynchronous"),
-        (Faults(reliable=True), "reliable links, no crashes, asynchronous"),
+        (Faults(links="reliable", failures="none"), "reliable links, no crashes, asynchronous"),
         (Faults(links="reliable"), "reliable links, crash-recovery, asynchronous"),
         (
-            Faults(reliable=True, crashable=1, restarts="never"),
+            Faults(links="reliable", failures="crash-stop", crashable=1),
             "reliable links, crash-stop (1 server), asynchronous",
         ),
         (
@@ -137,14 +138,12 @@ def test_explore_assumes_only_what_its_bounds_let_it_try(faults, bounds, phrase)
 @pytest.mark.parametrize(
     "settings",
     [
-        {"links": "fair-loss", "reliable": True},
         {"failures": "none", "crashable": 1},
-        {"failures": "none", "restarts": "never"},
-        {"failures": "crash-stop", "restarts": "keep"},
-        {"failures": "crash-stop", "crashable": 0},
-        {"failures": "crash-stop", "without": (Kill,)},
-        {"failures": "crash-recovery", "restarts": "never"},
-        {"failures": "crash-recovery", "without": (Restart,)},
+        {"failures": "none", "restarts": "lose"},
+        {"failures": "none", "tolerated_failures": 1},
+        {"failures": "crash-stop", "restarts": "either"},
+        {"failures": "crash-stop", "corrupted_disks": 1},
+        {"crashable": 0, "down_max": 1},
     ],
 )
 def test_a_contradiction_names_both_settings(settings):
@@ -153,11 +152,40 @@ def test_a_contradiction_names_both_settings(settings):
 
 
 @pytest.mark.parametrize(
+    ("settings", "advice"),
+    [
+        ({"without": (Restart,), "crashable": 1}, "failures='crash-stop'"),
+        ({"restarts": "never"}, "failures='crash-stop'"),
+        ({"without": (Kill,)}, "failures='none'"),
+        ({"without": (Fault,)}, "failures='none'"),
+        ({"down_max": 0}, "failures='none'"),
+        ({"without": (LinkFault, DropMessage)}, "links='reliable'"),
+        ({"without": (LinkFault, MessageFault)}, "links='fifo'"),
+        ({"without": (Link, HoldMessage)}, "links='lossy-fifo'"),
+        ({"without": (Link, HoldMessage), "links": "reliable"}, "links='fifo'"),
+        ({"restarts": "either", "lost_disks": 0}, "Remove `lost_disks` and `restarts`"),
+    ],
+)
+def test_a_second_spelling_of_a_system_model_is_refused_with_the_first(settings, advice):
+    with pytest.raises(ScenarioError, match=advice):
+        Faults(**settings)
+
+
+@pytest.mark.parametrize("nobody", [0, ()])
+def test_a_model_in_which_no_node_may_crash_has_no_failures(nobody):
+    assert Faults(crashable=nobody) == Faults(failures="none")
+
+
+@pytest.mark.parametrize(
     ("faults", "options", "words"),
     [
         (Faults(links="fifo"), {"bounds": Bounds(network="multiset")}, "multiset.*FIFO"),
         (Faults(links="fifo"), {"network": Network(reorder=0.1)}, "reorder.*fifo"),
-        (Faults(reliable=True), {"network": Network(loss=0.1)}, "loss.*reliable"),
+        (
+            Faults(links="reliable", failures="none"),
+            {"network": Network(loss=0.1)},
+            "loss.*reliable",
+        ),
         (SYNCHRONOUS, {"network": Network()}, "delay_ms.*delay_max_ms"),
         (SYNCHRONOUS, {"bounds": Bounds(ticks=2)}, "ticks.*delay_max_ms"),
         (replace(SYNCHRONOUS, clock_ratio=1.1), {}, "delay_max_ms.*clock_ratio"),
@@ -192,8 +220,8 @@ def test_reliable_links_lose_only_messages_to_or_from_crashed_nodes(failures):
 @pytest.mark.parametrize(
     ("faults", "bounds", "is_ordered"),
     [
-        (Faults(reliable=True), Bounds(), False),
-        (Faults(reliable=True), Bounds(network="fifo"), True),
+        (Faults(links="reliable", failures="none"), Bounds(), False),
+        (Faults(links="reliable", failures="none"), Bounds(network="fifo"), True),
         (Faults(links="fifo", failures="crash-stop"), Bounds(), True),
         (SYNCHRONOUS, Bounds(), False),
         (replace(SYNCHRONOUS, links="fifo"), Bounds(), True),
@@ -226,7 +254,9 @@ def test_a_shrunk_run_keeps_the_order(faults):
 
 
 def test_a_story_names_the_message_that_was_overtaken():
-    model = stream(Faults(reliable=True), properties=IN_ORDER, network=Network(reorder=0.5))
+    model = stream(
+        Faults(links="reliable", failures="none"), properties=IN_ORDER, network=Network(reorder=0.5)
+    )
     story = explain_run(run_seed(model, seed=0, schedule=[]).trace)
     assert ", ahead of the earlier Numbered(number=" in story.sentences[-1].text
 
@@ -429,7 +459,7 @@ def test_a_timeout_must_cover_every_hop(hops, spare_ms):
     report = explore(model)
     assert report.ok == (spare_ms >= 0)
     assert explore(replace(model, bounds=Bounds(after=report.path))).verdict == report.verdict
-    assert not explore(replace(model, faults=Faults(reliable=True))).ok
+    assert not explore(replace(model, faults=Faults(links="reliable", failures="none"))).ok
 
 
 @pytest.mark.parametrize("seed", range(20))

@@ -8,12 +8,10 @@ import pytest
 from clusterlab import (
     Bounds,
     Faults,
-    Kill,
     Message,
     Model,
     Node,
     Pause,
-    Restart,
     Timer,
     always,
     check_assumptions,
@@ -125,10 +123,13 @@ def test_an_interrupt_keeps_the_rows_so_far():
     ("faults", "expected"),
     [
         (Faults(), ["no disk loss"]),
-        (Faults(reliable=True), ["reliable links", "no crashes", "no restarts"]),
-        (Faults(without=(Kill,)), ["no crashes", "no restarts"]),
-        (Faults(without=(Restart,), crashable=["a"]), ["no restarts", "only a may crash"]),
-        (Faults(restarts="never", crashable=2), ["no restarts", "at most 2 servers crash"]),
+        (
+            Faults(links="reliable", failures="none"),
+            ["reliable links", "no crashes", "no restarts"],
+        ),
+        (Faults(crashable=0), ["no crashes", "no restarts"]),
+        (Faults(failures="crash-stop", crashable=["a"]), ["no restarts", "only a may crash"]),
+        (Faults(failures="crash-stop", crashable=2), ["no restarts", "at most 2 servers crash"]),
         (Faults(restarts="lose", down_max=1), ["at most 1 down at once"]),
         (
             Faults(restarts="lose", clock_ratio=1.5, without=(Pause,)),
@@ -140,7 +141,7 @@ def test_an_interrupt_keeps_the_rows_so_far():
         ),
     ],
 )
-def test_every_declared_assumption_is_dropped_however_it_is_spelled(faults, expected):
+def test_every_declared_assumption_is_dropped(faults, expected):
     model = Model([Node(name) for name in "abc"], faults=faults, bounds=Bounds(timers=1))
     steps = [step for chain in weakenings(model) for step in chain]
     assert [step.assumption for step in steps] == expected

@@ -31,7 +31,9 @@ class Counting(Node):
 def test_an_early_decision_is_not_hidden():
     agreement = always("Agreement", lambda s: len({n.decided for n in s.nodes} - {None}) < 2)
     nodes = [Counting("a"), Counting("b")]
-    report = explore(Model(nodes, properties=agreement, faults=Faults(reliable=True)))
+    report = explore(
+        Model(nodes, properties=agreement, faults=Faults(links="reliable", failures="none"))
+    )
     text = str(report.diagnose())
     assert "other steps not shown" in text
     assert "1. a receives Tally(left=61) from b: seen=1, decided='a'" in text

@@ -58,9 +58,7 @@ def test_disks_fail_only_on_crashable_servers(limit):
         assert len({fault.node for _, fault in schedule if isinstance(fault, kinds)}) <= 1
 
 
-@pytest.mark.parametrize(
-    "kind", ["LinkFault", "Link", "Heal", "HoldMessage", "DuplicateMessage", "Kill"]
-)
+@pytest.mark.parametrize("kind", ["LinkFault", "Link", "Heal", "HoldMessage", "DuplicateMessage"])
 def test_an_excluded_kind_of_fault_is_never_injected(kind):
     features, limits = (("replication", "AppendEntries"),), Faults(fault_phase_ms=1_500)
     free = Model(three_servers, features=features, faults=limits)

@@ -3,6 +3,7 @@
 import json
 import traceback
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
@@ -25,7 +26,7 @@ from clusterlab import (
     fuzz_model,
     volatile,
 )
-from clusterlab.core.faults import Fault, Kill, Link, Partition, Pause, Restart, Skew
+from clusterlab.core.faults import Kill, Link, Partition, Pause, Restart, Skew
 from clusterlab.exercises import FuzzCheck
 from clusterlab.fuzz import fuzz, gaps, run_seed
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
@@ -85,6 +86,9 @@ CLIENTS = [Caller("c", servers=("n1",), workload=workload, retry_ms=100, every_m
 SEEDS = range(16)
 
 
+QUIET: dict[str, Any] = {"links": "fifo", "failures": "none", "without": (Link, Pause, Skew)}
+
+
 def store(server=Server, *, size=1, refuses=(), **faults):
     """One server that answers, and idle ones."""
     servers = [server("n1", refuses=refuses), *(Server(f"n{n}") for n in range(2, size + 1))]
@@ -117,9 +121,7 @@ def test_the_shortcut_crashes_a_lone_server_too():
     assert fuzz(lambda: [InMemory("n1")], seeds=range(3), **arguments).violation
 
 
-@pytest.mark.parametrize(
-    "limits", [{"crashable": 0}, {"without": (Kill,)}, {"reliable": True}, {"down_max": 0}]
-)
+@pytest.mark.parametrize("limits", [{"crashable": 0}, {"failures": "none"}])
 def test_a_lone_server_crashes_only_if_the_model_allows_it(limits):
     report = fuzz_model(store(InMemory, **limits), range(4), check_determinism=False)
     assert report.ok
@@ -153,9 +155,9 @@ def test_a_graded_check_keeps_the_runs_that_it_had_when_a_lone_server_was_spared
         store(clock_error_ms=5),
         store(clock_ratio=1.5),
         store(clock_ratio=1, without=(Pause, Partition)),
-        store(reliable=True),
-        store(without=(Fault,)),
-        replace(store(restarts="never"), spec=None),
+        store(links="reliable", failures="none"),
+        store(**QUIET),
+        replace(store(failures="crash-stop"), spec=None),
         Model([Server("n1")]),
     ],
 )
@@ -261,7 +263,7 @@ def test_one_model_does_not_cover_for_another(monkeypatch):
 
 
 def test_a_report_says_when_most_operations_failed():
-    report = fuzz_model(store(refuses=(Get,), without=(Fault,)), [0])
+    report = fuzz_model(store(refuses=(Get,), **QUIET), [0])
     total = sum(report.operations.values())
     failed = total - report.operations["ok"]
     assert report.ok
@@ -269,7 +271,7 @@ def test_a_report_says_when_most_operations_failed():
 
 
 def test_a_report_names_a_kind_of_operation_that_never_succeeded():
-    (line,) = gaps_of(store(refuses=(Put,), without=(Fault,)), range(3))
+    (line,) = gaps_of(store(refuses=(Put,), **QUIET), range(3))
     assert line.startswith("Put operations, because all ")
 
 
@@ -283,7 +285,7 @@ class Noisy(Store):
 
 
 def test_a_report_counts_the_runs_with_tracebacks_and_shows_the_first():
-    faults = Faults(fault_phase_ms=200, without=(Fault,))
+    faults = Faults(fault_phase_ms=200, **QUIET)
     report = fuzz_model(Noisy.model(1, clients=1, faults=faults), [3, 4], check_determinism=False)
     assert report.ok
     (gap,) = report.as_json()["not_covered"]

@@ -190,7 +190,12 @@ def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds)
 
 
 @pytest.mark.parametrize(
-    "faults", [Faults(reliable=True), Faults(without=(Partition,)), Faults(delay_max_ms=10)]
+    "faults",
+    [
+        Faults(links="reliable", failures="none"),
+        Faults(without=(Partition,)),
+        Faults(delay_max_ms=10),
+    ],
 )
 def test_a_model_with_a_better_network_is_model_checked(faults):
     model = Model(greeters, properties=NOT_BOTH, faults=faults)

@@ -57,10 +57,9 @@ def test_a_gateway_that_saves_its_tickets_passes():
 @pytest.mark.parametrize(
     "faults",
     [
-        {"reliable": True},
-        {"restarts": "never"},
+        {"links": "fifo"},
+        {"failures": "crash-stop"},
         {"crashable": 0},
-        {"down_max": 0},
         {"without": (HoldMessage,)},
     ],
     ids=str,

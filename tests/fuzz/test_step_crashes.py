@@ -129,6 +129,8 @@ def test_faults_that_all_hit_an_idle_cluster_are_inconclusive(monkeypatch):
     assert "every fault hit an idle cluster" in str(report)
 
 
-@pytest.mark.parametrize("faults", [Faults(reliable=True), Faults(fault_phase_ms=0)])
+@pytest.mark.parametrize(
+    "faults", [Faults(links="reliable", failures="none"), Faults(fault_phase_ms=0)]
+)
 def test_a_model_without_crashes_gets_no_such_runs(faults):
     assert not list(crash_seeds([Model(LATER.nodes, faults=faults)], 4, 0))

@@ -130,7 +130,8 @@ def _model_check_position(match: Match, position: Position) -> Report:
             NO_DAMAGE, no_damage, ghost=Ghost((), _record) if level.needs_history else None
         ),
         faults=Faults(
-            crashable=powers.crashable, restarts="keep" if powers.can_restart else "never"
+            crashable=powers.crashable,
+            failures="crash-recovery" if powers.can_restart else "crash-stop",
         ),
         bounds=Bounds(
             timers=timers,

@@ -231,7 +231,7 @@ def test_progress_fails_only_for_clients_that_do_not_retry(retry_ms, failures):
         lambda: [Forgetful("s1")],
         clients=clients,
         properties=progress,
-        faults=Faults(reliable=True),
+        faults=Faults(links="reliable", failures="none"),
     )
     found = {
         violation.property

@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusterlab import Bounds, Faults, Model
 from clusterlab.check.explore import explore
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 from clusterlab.core.trace import Trace
@@ -80,9 +81,8 @@ def test_a_diverged_node_has_only_its_disk() -> None:
 
 
 def test_a_counterexample_includes_its_nodes() -> None:
-    report = explore(
-        [Parrot("p")], invoke=[], goal=lambda state: not state.up, crashes=1, restarts="never"
-    )
+    bounds = Bounds(goal=lambda state: not state.up, crashes=1)
+    report = explore(Model([Parrot("p")], faults=Faults(failures="crash-stop"), bounds=bounds))
     assert report.trace is not None
     last = list(Reconstruction(report.trace).until(len(report.trace)))[-1]
     assert (last.node, last.dead, last.fields) == ("p", True, {"word": ""})

@@ -7,7 +7,6 @@ from typing import Literal, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.faults import (
     Faults,
-    allows_any_crash,
     describe_failures,
     describe_timing,
 )
@@ -197,7 +196,7 @@ def check_bounds_against_faults(bounds: Bounds, faults: Faults) -> None:
     """Raise ScenarioError if the bounds let the model checker inject a fault that is ruled out."""
     loses, duplicates = allows_losses(faults), allows_duplicates(faults)
     conflicts = {
-        "crashes": bounds.crashes > 0 and not allows_any_crash(faults),
+        "crashes": bounds.crashes > 0 and faults.failures == "none",
         "losses": bounds.losses != 0 and not loses,
         "duplicates": bounds.duplicates != 0 and not duplicates,
         "partitions": bounds.partitions > 0 and not faults.allows(Partition),

@@ -1,4 +1,8 @@
-"""`Faults`, the failure assumptions of a model."""
+"""`Faults`, the system model that every search reads.
+
+Each assumption has one field. A setting that would restate `links` or `failures` is refused, so
+no search has to combine settings to learn what may happen.
+"""
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
@@ -19,6 +23,7 @@ from clusterlab.core.faults import (
     HoldMessage,
     Isolate,
     Kill,
+    Link,
     Partition,
     Pause,
     ReleaseMessage,
@@ -32,7 +37,10 @@ FAULT_PHASE_MS = 3_000.0
 RECOVERING = "recovering"
 UNRELIABLE_FAULTS = (Partition, Isolate, DropMessage, DuplicateMessage)
 """Faults that lose or repeat messages. `Link` isn't one, because it can be limited to delays."""
-CRASH_SETTINGS = ("crashable", "restarts", "corrupted_disks", "down_max", "tolerated_failures")
+RESTART_SETTINGS = ("restarts", "lost_disks", "corrupted_disks")
+"""The settings that have an effect only if crashed nodes restart."""
+CRASH_SETTINGS = ("crashable", *RESTART_SETTINGS, "down_max", "recovering", "tolerated_failures")
+"""The settings that have an effect only if nodes crash."""
 
 Links: TypeAlias = Literal["fair-loss", "reliable", "fifo", "lossy-fifo"]
 Failures: TypeAlias = Literal["none", "crash-stop", "crash-recovery"]
@@ -63,9 +71,10 @@ class Faults:
             nodes don't pause, and clocks are exact unless you set `clock_ratio` or
             `clock_error_ms`. With None, the system is asynchronous.
         crashable: The nodes that may crash, either by name or as a number of servers, which the
-            fuzzer picks once per run. By default, all servers may crash.
+            fuzzer picks once per run. By default, all servers may crash. If none may, `failures`
+            becomes "none".
         restarts: How a crashed node restarts: "keep" (with its disk, the default), "lose" (with an
-            empty disk), "either" or "never", which is the same as `failures="crash-stop"`.
+            empty disk) or "either".
         lost_disks: With `restarts="either"`, the number of servers that may lose their disk. By
             default, all servers that may crash do.
         corrupted_disks: The number of servers whose disks the fuzzer may corrupt.
@@ -73,9 +82,8 @@ class Faults:
             Use it for protocols that keep their state in memory.
         recovering: A function that takes a running server and returns whether it is still
             recovering. By default, a server is recovering while its role is "recovering".
-        reliable: Short for reliable links and no failures. Nodes still crash if another setting,
-            such as `crashable`, asks for it.
-        without: Fault classes that never occur, such as `(Pause,)`.
+        without: Fault classes that never occur, such as `(Pause,)`. To rule out crashes or
+            restarts, use `failures`, and to rule out all loss or all reordering, use `links`.
         clock_ratio: The maximum ratio between the fastest and slowest clock rates, for protocols
             that assume bounded drift, such as leases. If it is set, clocks don't jump.
         clock_error_ms: The maximum error of any clock, for protocols that assume such a bound.
@@ -91,16 +99,15 @@ class Faults:
         'FIFO links, crash-stop (1 server), asynchronous'
     """
 
-    links: Links | None = None
-    failures: Failures | None = None
+    links: Links = "fair-loss"
+    failures: Failures = "crash-recovery"
     delay_max_ms: float | None = None
     crashable: int | Collection[NodeId] | None = None
-    restarts: Restarts | None = None
+    restarts: Restarts = "keep"
     lost_disks: int | None = None
     corrupted_disks: int = 0
     down_max: int | None = None
     recovering: Callable[[Any], bool] | None = None
-    reliable: bool = False
     without: tuple[type[Fault], ...] = ()
     clock_ratio: float | None = None
     clock_error_ms: int | None = None
@@ -108,16 +115,13 @@ class Faults:
     tolerated_failures: int = 0
 
     def __post_init__(self) -> None:
+        self._check_system_model()
         self._check_counts()
         self._check_crashes()
-        if not _are_fault_classes(self.without):
-            raise ScenarioError(
-                f"without={self.without!r} is not a tuple of fault classes. Write it like "
-                "`without=(Pause,)`. To rule out message loss, duplicates or reordering, use "
-                "links='reliable', links='fifo' or links='lossy-fifo' instead."
-            )
-        self._check_system_model()
+        self._check_without()
         self._check_contradictions()
+        if self._has_no_crashable_node():
+            vars(self).update(failures="none", crashable=None)
         if self.fault_phase_ms < 0:
             raise ScenarioError(f"fault_phase_ms={self.fault_phase_ms} is negative. Use 0 or more.")
         if self.clock_error_ms is not None and self.clock_error_ms < 0:
@@ -145,16 +149,24 @@ class Faults:
                 f"crashable={self.crashable!r} is a string. Use a list of names, such as "
                 f"[{self.crashable!r}]."
             )
-        if self.restarts not in (None, *get_args(Restarts)):
+        if self.restarts not in get_args(Restarts):
             raise ScenarioError(
                 f"restarts={self.restarts!r} is not valid. Use 'keep' (restart with the disk), "
-                "'lose' (restart with an empty disk), 'either' or 'never'."
+                "'lose' (restart with an empty disk) or 'either'. If a crashed node stays down, "
+                "write Faults(failures='crash-stop') instead."
             )
         if self.lost_disks is not None and self.restarts != "either":
             raise ScenarioError(
-                f"`lost_disks` has no effect with restarts={self.restart_model!r}. Add "
+                f"`lost_disks` has no effect with restarts={self.restarts!r}. Add "
                 "restarts='either', so that a server can restart with or without its disk."
             )
+        if self.lost_disks == 0:
+            raise ScenarioError(
+                "lost_disks=0 rules out the loss of a disk, as the default does. Remove "
+                "`lost_disks` and `restarts`."
+            )
+        if self.down_max == 0:
+            raise ScenarioError("down_max=0 rules out crashes. Write failures='none' instead.")
         if self.recovering is not None and self.down_max is None:
             raise ScenarioError(
                 "`recovering` has no effect without a limit. Add down_max=1, or the number of "
@@ -163,7 +175,7 @@ class Faults:
 
     def _check_system_model(self) -> None:
         for name, choices in (("links", get_args(Links)), ("failures", get_args(Failures))):
-            if (value := getattr(self, name)) not in (None, *choices):
+            if (value := getattr(self, name)) not in choices:
                 raise ScenarioError(
                     f"{name}={value!r} is not valid. Use one of {', '.join(map(repr, choices))}."
                 )
@@ -174,71 +186,66 @@ class Faults:
                 "None for an asynchronous system."
             )
 
+    def _check_without(self) -> None:
+        if not _are_fault_classes(self.without):
+            raise ScenarioError(
+                f"without={self.without!r} is not a tuple of fault classes. Write it like "
+                "`without=(Pause,)`. To rule out message loss, duplicates or reordering, use "
+                "links='reliable', links='fifo' or links='lossy-fifo' instead."
+            )
+
+        def rules_out(*kinds: type[Fault]) -> bool:
+            return all(issubclass(kind, tuple(self.without)) for kind in kinds)
+
+        never_loses = rules_out(Link, Partition, Isolate, DropMessage)
+        never_reorders = rules_out(Link, HoldMessage)
+        if rules_out(Kill):
+            what, advice = "crashes", "Write failures='none', and name only other faults"
+        elif rules_out(Restart):
+            what, advice = "restarts", "Write failures='crash-stop', and name only other faults"
+        elif never_loses and self.loses_messages:
+            links = "fifo" if never_reorders or self.keeps_order else "reliable"
+            what, advice = "message loss", f"Write links={links!r}, and name only further faults"
+        elif never_reorders and not self.keeps_order:
+            links = "lossy-fifo" if self.loses_messages else "fifo"
+            what, advice = "reordering", f"Write links={links!r}, and name only further faults"
+        else:
+            return
+        names = ", ".join(kind.__name__ for kind in self.without)
+        raise ScenarioError(
+            f"without=({names},) rules out {what}, which is part of the system model. {advice} "
+            "in `without`."
+        )
+
     def _check_contradictions(self) -> None:
-        crashes = self.failures in ("crash-stop", "crash-recovery")
-        recovers, stops = self.failures == "crash-recovery", self.failures == "crash-stop"
-        conflicts = [
-            ("links", "reliable", self.loses_messages and self.reliable),
-            *(("failures", name, self.failures == "none") for name in self._crash_settings()),
-            (
-                "failures",
-                "crashable",
-                crashes and self.crashable is not None and not self.crashable,
-            ),
-            ("failures", "down_max", crashes and self.down_max == 0),
-            ("failures", "without", crashes and issubclass(Kill, tuple(self.without))),
-            ("failures", "without", recovers and issubclass(Restart, tuple(self.without))),
-            ("failures", "restarts", recovers and self.restarts == "never"),
-            ("failures", "restarts", stops and self.restarts not in (None, "never")),
-            ("failures", "corrupted_disks", stops and self.corrupted_disks > 0),
-        ]
-        for first, second, is_conflict in conflicts:
-            if is_conflict:
+        unused: Sequence[str]
+        if self._has_no_crashable_node():
+            cause, unused = "crashable", [name for name in CRASH_SETTINGS if name != "crashable"]
+        elif self.failures == "none":
+            cause, unused = "failures", CRASH_SETTINGS
+        elif self.failures == "crash-stop":
+            cause, unused = "failures", RESTART_SETTINGS
+        else:
+            return
+        for name in unused:
+            if getattr(self, name) != getattr(Faults, name):
                 raise ScenarioError(
-                    f"{self._setting(first)} contradicts {self._setting(second)}. Remove or "
-                    "change one of them."
+                    f"{cause}={getattr(self, cause)!r} contradicts {name}={getattr(self, name)!r}. "
+                    "Remove or change one of them."
                 )
 
-    def _setting(self, name: str) -> str:
-        if name == "without":
-            return f"without=({', '.join(kind.__name__ for kind in self.without)},)"
-        return f"{name}={getattr(self, name)!r}"
-
-    def _crash_settings(self) -> list[str]:
-        """Return the names of the settings that have an effect only if nodes crash."""
-        return [name for name in CRASH_SETTINGS if getattr(self, name)]
-
-    # The fields keep what was written, so that `dataclasses.replace` can change any one of them.
-    # The searches read the next properties, which combine the fields.
-
-    @property
-    def link_model(self) -> Links:
-        """The kind of links that the settings amount to."""
-        return self.links or ("reliable" if self.reliable else "fair-loss")
+    def _has_no_crashable_node(self) -> bool:
+        return self.crashable is not None and not self.crashable
 
     @property
     def loses_messages(self) -> bool:
         """Whether the links are of a kind that loses and duplicates messages."""
-        return self.link_model in ("fair-loss", "lossy-fifo")
+        return self.links in ("fair-loss", "lossy-fifo")
 
     @property
     def keeps_order(self) -> bool:
         """Whether the messages that arrive on a link do so in the order in which they were sent."""
-        return self.link_model in ("fifo", "lossy-fifo")
-
-    @property
-    def failure_model(self) -> Failures:
-        """The kind of failures that the settings amount to."""
-        if self.failures is not None:
-            return self.failures
-        if self.reliable and not self._crash_settings():
-            return "none"
-        return "crash-stop" if self.restarts == "never" else "crash-recovery"
-
-    @property
-    def restart_model(self) -> Restarts:
-        """How a crashed node restarts."""
-        return "never" if self.failure_model == "crash-stop" else self.restarts or "keep"
+        return self.links in ("fifo", "lossy-fifo")
 
     @cached_property
     def _excluded(self) -> tuple[type[Fault], ...]:
@@ -248,8 +255,8 @@ class Faults:
             *self.without,
             *(() if self.loses_messages else UNRELIABLE_FAULTS),
             *((HoldMessage, ReleaseMessage) if self.keeps_order or is_synchronous else ()),
-            *((Kill,) if self.failure_model == "none" else ()),
-            *((Restart,) if self.failure_model != "crash-recovery" else ()),
+            *((Kill,) if self.failures == "none" else ()),
+            *((Restart,) if self.failures != "crash-recovery" else ()),
             *((Pause,) if is_synchronous else ()),
             *((Skew,) if is_synchronous and not has_clock_bounds else ()),
         )
@@ -274,16 +281,14 @@ class Faults:
 
 def describe_links(faults: Faults) -> str:
     """Name the kind of links."""
-    return f"{faults.link_model} links".replace("lossy-", "lossy ").replace("fifo", "FIFO")
+    return f"{faults.links} links".replace("lossy-", "lossy ").replace("fifo", "FIFO")
 
 
 def describe_failures(faults: Faults, *further_limits: str) -> str:
     """Name the kind of failures, with the limits on them."""
-    if not allows_any_crash(faults):
+    if faults.failures == "none":
         return "no crashes"
-    kind = "crash-recovery" if faults.allows(Restart) else "crash-stop"
-    if faults.allows(Restart) and faults.restart_model != "keep" and faults.lost_disks != 0:
-        kind += " with disk loss"
+    kind = faults.failures + ("" if faults.restarts == "keep" else " with disk loss")
     if isinstance(faults.crashable, int):
         limits = [pluralize(faults.crashable, "server")]
     else:
@@ -316,17 +321,11 @@ def describe_clocks(faults: Faults) -> str:
 def further_exclusions(faults: Faults) -> list[type[Fault]]:
     """Return the faults in `without` that the links, failures and timing don't account for."""
     rest = replace(faults, without=())
-    return [kind for kind in faults.without if kind not in (Kill, Restart) and rest.allows(kind)]
+    return [kind for kind in faults.without if rest.allows(kind)]
 
 
 _with_example = example("Faults(links='fifo', failures='crash-stop', delay_max_ms=50)")
 Faults.__init__ = _with_example(Faults.__init__)  # type: ignore[method-assign]
-
-
-def allows_any_crash(faults: Faults) -> bool:
-    """Whether these assumptions leave room for at least one crash."""
-    has_candidates = faults.crashable is None or bool(faults.crashable)
-    return faults.allows(Kill) and has_candidates and faults.down_max != 0
 
 
 def allows_clock_jumps(faults: Faults) -> bool:
@@ -358,7 +357,7 @@ def check_link(faults: Faults, link: Network) -> None:
             weaker = "lossy-fifo" if faults.keeps_order and not link.reorder else "fair-loss"
             raise ScenarioError(
                 f"Network({name}={getattr(link, name)!r}) contradicts the model's "
-                f"{faults.link_model} links. Remove `{name}`, or use Faults(links={weaker!r})."
+                f"{faults.links} links. Remove `{name}`, or use Faults(links={weaker!r})."
             )
     if faults.delay_max_ms is None:
         return

@@ -29,5 +29,7 @@ def model_from_keywords(
     bounds = Bounds(network=network, after=moves, **limits)
     if crashable is not None and not crashable:
         bounds = replace(bounds, crashes=0)
-    faults = Faults(crashable=crashable, restarts=restarts)
+        faults = Faults(failures="none")
+    else:
+        faults = Faults(crashable=crashable, restarts=restarts)
     return Model(list(nodes), invoke=invoke, properties=properties, faults=faults, bounds=bounds)

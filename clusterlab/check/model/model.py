@@ -112,7 +112,7 @@ class Model:
                 f"`network` sets the fuzzer's delays, such as Network(delay_ms=(5, 120)). For the "
                 f"model checker's network model, write bounds=Bounds(network={network!r})."
             )
-        if bounds.network == "fifo" and faults.link_model == "reliable":
+        if bounds.network == "fifo" and faults.links == "reliable":
             faults = replace(faults, links="fifo")
         check_bounds_against_faults(bounds, faults)
         vars(self).update(
@@ -161,7 +161,7 @@ def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     for name in model.faults.crashable if isinstance(model.faults.crashable, Collection) else ():
         check_name(name, names)
     check_crashable_count(model.faults, names[: len(servers)])
-    is_restricted = model.faults.link_model != "fair-loss" or model.faults.delay_max_ms is not None
+    is_restricted = model.faults.links != "fair-loss" or model.faults.delay_max_ms is not None
     if model.network is not None and is_restricted:
         switch = Switch(model.network)
         for src, dst in permutations(names, 2):

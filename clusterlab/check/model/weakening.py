@@ -6,17 +6,15 @@ from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import (
-    CRASH_SETTINGS,
     UNRELIABLE_FAULTS,
     Faults,
-    allows_any_crash,
     describe_clocks,
     describe_links,
     further_exclusions,
 )
 from clusterlab.check.model.model import Model
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.faults import Fault, Kill, Link, Restart
+from clusterlab.core.faults import Fault, Link
 
 _ANY_LINK = Link("", "")
 REORDERING = tuple(replace(_ANY_LINK, reorder=share) for share in (0.2, 0.6))
@@ -46,31 +44,14 @@ Chain: TypeAlias = list[Weakening]
 
 def weakenings(model: Model) -> list[Chain]:
     """Return the ways to weaken a model: first its links, then its failures, then its timing."""
-    model = replace(model, faults=_spelled_out(model.faults))
     single = [*_higher_limits(model), *_timing(model), *_exclusions(model)]
     chains = [list(_links(model)), list(_failures(model)), *([one] for one in single)]
     return [chain for chain in chains if chain]
 
 
-def _spelled_out(faults: Faults) -> Faults:
-    """Return the same assumptions, with `links` and `failures` as their only spelling."""
-    settings: dict[str, Any] = {"failures": "crash-recovery"}
-    if not allows_any_crash(faults):
-        names = (*CRASH_SETTINGS, "lost_disks", "recovering")
-        settings = {"failures": "none"} | {name: getattr(Faults(), name) for name in names}
-    elif not faults.allows(Restart):
-        settings = {
-            "failures": "crash-stop",
-            "restarts": None,
-            "lost_disks": None,
-            "corrupted_disks": 0,
-        }
-    without = _except(faults, Kill, Restart)
-    return replace(faults, links=faults.link_model, reliable=False, without=without, **settings)
-
-
-def _except(faults: Faults, *kinds: type[Fault]) -> tuple[type[Fault], ...]:
-    return tuple(kind for kind in faults.without if kind not in kinds)
+def _allowing(faults: Faults, *kinds: type[Fault]) -> tuple[type[Fault], ...]:
+    """Return `without`, less the classes that rule out any of these faults."""
+    return tuple(base for base in faults.without if not any(issubclass(k, base) for k in kinds))
 
 
 def _with(model: Model, *, crashes: int = 0, **settings: Any) -> Model:
@@ -87,7 +68,7 @@ def _with(model: Model, *, crashes: int = 0, **settings: Any) -> Model:
 
 def _links(model: Model) -> Iterator[Weakening]:
     implied = () if model.faults.loses_messages else UNRELIABLE_FAULTS
-    without = _except(model.faults, Link, *implied)
+    without = _allowing(model.faults, Link, *implied)
     for declared, weaker, instead, conditions in (
         ("fifo", "reliable", "messages are reordered", REORDERING),
         ("lossy-fifo", "fair-loss", "messages are reordered", REORDERING),
@@ -107,7 +88,7 @@ def _failures(model: Model) -> Iterator[Weakening]:
     if declared != "crash-recovery":
         model = _with(model, crashes=1, failures="crash-recovery")
         yield Weakening("no restarts", "a crashed server restarts", model)
-    elif model.faults.restart_model == "keep":
+    elif model.faults.restarts == "keep":
         model = _with(model, crashes=1, restarts="either", lost_disks=1)
         yield Weakening("no disk loss", "1 server loses its disk", model)
 
@@ -160,6 +141,6 @@ def _timing(model: Model) -> Iterator[Weakening]:
 
 def _exclusions(model: Model) -> Iterator[Weakening]:
     for kind in further_exclusions(model.faults):
-        weaker = _with(model, without=_except(model.faults, kind))
+        weaker = _with(model, without=_allowing(model.faults, kind))
         if weaker.faults.allows(kind):
             yield Weakening(f"no {kind.__name__} faults", f"{kind.__name__} faults occur", weaker)

@@ -40,7 +40,7 @@ from clusterlab.core.values import canonical_key
 CELL_BITS, GHOST_BITS = 26, 24
 """The number of bits for a cell ID and for a ghost ID in a packed state."""
 
-Restarts: TypeAlias = Literal["keep", "lose", "either", "never"]
+Restarts: TypeAlias = Literal["keep", "lose", "either"]
 
 
 MoveFilter: TypeAlias = Callable[[int, int, int, list[EnabledMove]], list[EnabledMove]]
@@ -52,7 +52,7 @@ class ModelRules(NamedTuple):
 
     network: NetworkModel
     timers: Timers
-    restarts: Restarts
+    restarts: Restarts | Literal["never"]
     crashable: Collection[str]
     ticks: int
     allows_crashes: bool

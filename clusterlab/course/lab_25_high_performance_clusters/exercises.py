@@ -221,7 +221,7 @@ def _queue_model(answer: Answer) -> Model:
         partial(batch_cluster, 4, answer, failure_timeout_ms=None),
         clients=_users,
         properties=(RESERVATION_IS_KEPT, ALL_JOBS_FINISH),
-        faults=Faults(reliable=True, clock_ratio=1.0),
+        faults=Faults(links="reliable", failures="none", clock_ratio=1.0),
     )
 
 

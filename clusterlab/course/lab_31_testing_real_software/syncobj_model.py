@@ -7,12 +7,14 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property, always, always_step
-from clusterlab.core.faults import Link, MessageFault, ProcessFault, Skew
+from clusterlab.core.faults import Link, MessageFault, Pause, Resume, Skew
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.course.lab_31_testing_real_software.syncobj_adapter import Syncobj
 
-PARTITIONS_ONLY = Faults(without=(ProcessFault, Link, MessageFault, Skew))
+PARTITIONS_ONLY = Faults(
+    links="lossy-fifo", failures="none", without=(Pause, Resume, Link, MessageFault, Skew)
+)
 
 
 def write_and_read_back(client: NodeId, serial: int) -> Get | Put:

@@ -93,7 +93,7 @@ def job_model(nodes: Nodes) -> Model:
     return Model(
         nodes,
         properties=PROPERTIES,
-        faults=Faults(crashable=("n1", "n2"), restarts="never"),
+        faults=Faults(failures="crash-stop", crashable=("n1", "n2")),
         bounds=Bounds(network="multiset", crashes=1, timers={"Silence": 1, "HeartbeatDue": 0}),
     )
 

@@ -61,7 +61,7 @@ def bully_with_crash(server: type[Bully]) -> BoundedModel:
         lambda cls: Model(
             cls.group(3),
             properties=(HIGHEST_LEADS, LEADER_CHANGES),
-            faults=Faults(crashable=("n3",), restarts="never"),
+            faults=Faults(failures="crash-stop", crashable=("n3",)),
             bounds=Bounds(
                 network="fifo",
                 crashes=1,

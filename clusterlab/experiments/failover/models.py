@@ -53,7 +53,7 @@ def primary_crash_model(nodes: Nodes, write: Sequence[Invocation] = pairs.WRITE)
         nodes,
         properties=(ACKED_IS_KEPT, pairs.ACKED, pairs.FAILOVER_HAPPENS),
         invoke=write,
-        faults=Faults(crashable=("n1",), restarts="never"),
+        faults=Faults(failures="crash-stop", crashable=("n1",)),
         bounds=Bounds(
             network="fifo",
             crashes=1,
@@ -111,7 +111,7 @@ def primary_restart(store: type[Store]) -> BoundedModel:
         return replace(
             model,
             properties=(REPLICAS_AGREE, CAUGHT_UP),
-            faults=replace(model.faults, restarts="keep"),
+            faults=replace(model.faults, failures="crash-recovery"),
             bounds=replace(model.bounds, prune=primary_returned_too_early),
         )
 

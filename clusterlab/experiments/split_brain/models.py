@@ -227,7 +227,7 @@ def power_switch() -> BoundedModel:
             managed(kind),
             properties=(invariants.ONE_PRIMARY, FAILOVER_HAPPENS),
             invoke=(("pdu", IsOff("n1")),),
-            faults=Faults(crashable=("n1",), restarts="never"),
+            faults=Faults(failures="crash-stop", crashable=("n1",)),
             bounds=Bounds(
                 network="multiset",
                 crashes=1,

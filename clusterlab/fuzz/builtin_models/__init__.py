@@ -153,4 +153,4 @@ def rule(role: type[Node], *invariants: Property) -> Rule:
 
 def keeps_disks(model: Model) -> bool:
     """Whether every server restarts with its disk intact, which many invariants assume."""
-    return not model.faults.corrupted_disks and model.faults.restarts not in ("lose", "either")
+    return not model.faults.corrupted_disks and model.faults.restarts == "keep"

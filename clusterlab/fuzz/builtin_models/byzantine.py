@@ -19,7 +19,6 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always_step
 from clusterlab.core.errors import NodeError
-from clusterlab.core.faults import Fault
 from clusterlab.core.node import Deliver, Node, NodeId, Send, step
 from clusterlab.core.spec import KeyValue, Put
 from clusterlab.fuzz.builtin_models import Models, rule, target
@@ -38,6 +37,8 @@ from clusterlab.protocols.client import Request, mixed_workload
 OPERATIONS = 8
 """The number of operations per client, which is enough for several checkpoints."""
 
+ROUND_MS = 100
+"""The length of the generals' rounds, which is also the bound on delay."""
 
 REPLY_DEADLINE_MS = 30_000
 """A generous deadline, because each failed view doubles the timeout."""
@@ -45,12 +46,14 @@ REPLY_DEADLINE_MS = 30_000
 
 def _generals(node: type[Any], size: int, traitor: NodeId) -> list[Node]:
     # Some lies arrive in each round, and some only after the last one.
-    return with_lying_general(node.group(size, round_ms=100), traitor, delay_ms=(0, 250))
+    return with_lying_general(node.group(size, round_ms=ROUND_MS), traitor, delay_ms=(0, 250))
 
 
 def _generals_models(node: type[Any], size: int) -> Models:
     properties = (*GENERALS_SAFETY, LOYAL_GENERALS_DECIDE)
-    model = Model(list, properties=properties, faults=Faults(fault_phase_ms=0, without=(Fault,)))
+    # A crashed general would be a second traitor.
+    faults = Faults(links="reliable", failures="none", delay_max_ms=ROUND_MS)
+    model = Model(list, properties=properties, faults=faults)
     return tuple(
         replace(model, nodes=partial(_generals, node, size, traitor))
         for traitor in ("commander", "ada")

@@ -103,7 +103,7 @@ def clock_model(node: type[Any], size: int) -> Model:
         partial(node.group, size),
         invoke=puts,
         properties=(CLOCK_CONDITION, *siblings, REPLICAS_CONVERGE),
-        faults=Faults(reliable=True),
+        faults=Faults(links="reliable", failures="none"),
     )
 
 

@@ -85,4 +85,8 @@ def _machines(node: type[Any], count: int) -> list[Node]:
 def log_collector_model(node: type[Any], size: int) -> Model:
     """The merged log is complete and in causal order. Assumes no message loss."""
     nodes = partial(_machines, node, max(2, size))
-    return Model(nodes, properties=(CAUSAL_ORDER, ALL_MERGED), faults=Faults(reliable=True))
+    return Model(
+        nodes,
+        properties=(CAUSAL_ORDER, ALL_MERGED),
+        faults=Faults(links="reliable", failures="none"),
+    )

@@ -15,7 +15,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import NodeError
-from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause
+from clusterlab.core.faults import DuplicateMessage, LinkFault, Pause
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Send, Start, restart, step
@@ -235,7 +235,12 @@ def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator
             model,
             network=BareMajorities(delay_ms=(1, delay_ms), voters=names_of(model, Acceptor)),
             # The proposals are concurrent, and nothing but the network disturbs them.
-            faults=Faults(fault_phase_ms=300, without=(Kill, Pause, LinkFault, MessageFault)),
+            faults=Faults(
+                links="lossy-fifo",
+                failures="none",
+                fault_phase_ms=300,
+                without=(Pause, LinkFault, DuplicateMessage),
+            ),
         )
     patient = with_options(three, Proposer, backoff_factor=2)
     yield replace(with_options(patient, Acceptor, nacks=False), network=SLUGGISH)

@@ -13,7 +13,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model, NodeFactory
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, sometimes
 from clusterlab.core.errors import NodeError
-from clusterlab.core.faults import LinkFault, MessageFault, Pause
+from clusterlab.core.faults import Pause
 from clusterlab.core.node import Deliver, Message, Node, NodeId, step
 from clusterlab.core.spec import Get, KeyValue, Spec
 from clusterlab.fuzz.builtin_models import Models, Rule, rule, rule_for, target
@@ -175,8 +175,8 @@ def witness_models(node: type[Any], _: None) -> Models:
 def pair_models(node: type[Any], _: None) -> Models:
     """At most one primary. Assumes no pauses and no lost or late messages."""
     properties = (invariants.ONE_WRITER_PER_EPOCH, ANSWERED)
-    delays = Faults(reliable=True, clock_ratio=1.0, without=(Pause,))
-    crashes = Faults(crashable=1, clock_ratio=1.0, without=(Pause, LinkFault, MessageFault))
+    delays = Faults(links="reliable", failures="none", clock_ratio=1.0, without=(Pause,))
+    crashes = Faults(links="fifo", crashable=1, delay_max_ms=15, clock_ratio=1.0)
     may_lose_writes = issubclass(node, AsynchronousPair)
     return (
         # Late messages can cause split brain, so check only that the pair recovers.

@@ -41,5 +41,5 @@ def global_snapshot_model(node: type[Any], size: int) -> Model:
         partial(node.group, size),
         invoke=2 * (("n1", TakeSnapshot()),),
         properties=(SNAPSHOT_IS_CONSISTENT, SNAPSHOT_COMPLETES),
-        faults=Faults(reliable=True),
+        faults=Faults(links="reliable", failures="none"),
     )

@@ -8,7 +8,6 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, Property, always, eventually
-from clusterlab.core.faults import Link, MessageFault
 from clusterlab.core.history import Apply
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.fuzz.builtin_models import target
@@ -86,7 +85,7 @@ def kubernetes_model(node: type[Any], size: int) -> Model:
         partial(with_hosts, node, size, grace_ms=300, toleration_ms=300),
         invoke=tuple(("m", manifest) for manifest in manifests),
         properties=(ONE_POD_PER_NAME, DESIRED_STATE_IS_REACHED),
-        faults=Faults(without=(Link, MessageFault)),
+        faults=Faults(links="lossy-fifo"),
     )
 
 
@@ -108,7 +107,9 @@ def _controllers(node: type[Any], count: int) -> list[Node]:
 def controller_model(node: type[Any], size: int) -> Model:
     """Pods converge to the desired state. Assumes no watch event is lost."""
     nodes = partial(_controllers, node, size)
-    return Model(nodes, properties=(PODS_CONVERGE,), faults=Faults(reliable=True))
+    return Model(
+        nodes, properties=(PODS_CONVERGE,), faults=Faults(links="reliable", failures="none")
+    )
 
 
 def _services(manager: NodeView) -> dict[str, tuple[int, int]]:

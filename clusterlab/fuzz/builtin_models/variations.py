@@ -84,7 +84,7 @@ def names_of(model: Model, role: type[Node]) -> tuple[NodeId, ...]:
 def on_bad_networks(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
     """Yield each of a target's models with an unruly network, and with a sluggish one."""
     for model in target.models(node, size):
-        if model.faults.restart_model == "keep":  # an empty disk can't recognize a duplicate
+        if model.faults.restarts == "keep":  # an empty disk can't recognize a duplicate
             yield replace(model, network=UNRULY)
             yield replace(model, network=SLUGGISH)
 

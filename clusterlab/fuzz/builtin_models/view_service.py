@@ -5,7 +5,6 @@ from typing import Any
 
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.model.faults import Faults
-from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import Message, NodeId
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.primary_backup import (
@@ -33,5 +32,5 @@ def view_service_models(node: type[Any], size: int) -> Models:
             properties=LOG_PROPERTIES,
             faults=Faults(clock_ratio=1.0),
         ),
-        key_value_model(group, faults=Faults(without=(Kill, Restart))),
+        key_value_model(group, faults=Faults(failures="none")),
     )

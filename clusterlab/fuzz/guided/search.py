@@ -12,7 +12,6 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import count
 from random import Random
 
-from clusterlab.check.model.faults import allows_any_crash
 from clusterlab.check.model.model import Model
 from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage, Restart
 from clusterlab.fuzz.guided.seeds import (
@@ -136,7 +135,7 @@ def broadcast_seeds(
 
 def may_outlast_restart(model: Model) -> bool:
     """Whether a model allows a message between its servers to be held back across a restart."""
-    may_restart = allows_any_crash(model.faults) and runner_for(model).allows(Restart)
+    may_restart = runner_for(model).allows(Restart)
     return may_restart and may_stall_broadcasts(model)
 
 
@@ -152,7 +151,7 @@ def restart_seeds(
 def may_crash_in_steps(model: Model) -> bool:
     """Whether a model allows crashes, and its runs are cheap and plain enough to rehearse."""
     is_plain = not (isinstance(model, CustomRunModel) or runs_programs(model))
-    return is_plain and allows_any_crash(model.faults) and model.faults.fault_phase_ms > 0
+    return is_plain and model.faults.failures != "none" and model.faults.fault_phase_ms > 0
 
 
 def crash_seeds(

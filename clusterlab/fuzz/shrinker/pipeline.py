@@ -242,13 +242,14 @@ def shrink_to_counterexample(
     rerun, message = _shrink_faults(model, run, start_s + shrink_s / 3, steps_max / 10)
     on_progress(message)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
+    may_keep_disks = model.faults.failures != "crash-stop" and model.faults.restarts != "lose"
     counterexample = shrink_trace(
         min(run, rerun, key=lambda seed_run: seed_run.events).trace,
         runner.nodes(run.seed),
         [prop for prop in model.properties if prop.name == property_name],
         spec=model.spec if property_name == LINEARIZABLE else None,
         # The final search lets a crashed node restart with its disk.
-        search_s=search_s if model.faults.restart_model in ("keep", "either") else 0,
+        search_s=search_s if may_keep_disks else 0,
         until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
@@ -492,11 +493,11 @@ def _search_for_shorter(
     faults = Faults(
         crashable=crashed or None,
         restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
-        without=() if shrinker.faults.allows(Restart) else (Restart,),
+        failures="crash-recovery" if shrinker.faults.allows(Restart) else "crash-stop",
     )
     bounds = Bounds(
         network="fifo" if shrinker.faults.keeps_order else "multiset",
-        losses=None if shrinker.faults.link_model == "lossy-fifo" else 0,
+        losses=None if shrinker.faults.links == "lossy-fifo" else 0,
         duplicates=sum(move.is_duplicate for move in path),
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
         timers={name: timer_counts[name] for name in shrinker.timers},

@@ -99,7 +99,7 @@ def _primary_crash(server: type[Witnessed]) -> Model:
     timers = {"PartnerSilent": 2, "ReplicateDue": 0, **NO_CLIENT_TIMERS}
     return replace(
         model,
-        faults=Faults(crashable=("n1",), restarts="never"),
+        faults=Faults(failures="crash-stop", crashable=("n1",)),
         bounds=replace(model.bounds, partitions=0, crashes=1, timers=timers),
     )
 

@@ -94,6 +94,6 @@ def bank(account=Account):
     return Model(
         [*map(account, ACCOUNTS)],
         properties=(always("AddsUp", _adds_up), happens("InFlight", "in flight")),
-        faults=Faults(reliable=True),
+        faults=Faults(links="reliable", failures="none"),
         bounds=Bounds(network="multiset", timers={"PaymentDue": 3, "RecordDue": 2}),
     )
