@@ -361,7 +361,7 @@ class Shrinker:
         """Yield each version of the move that is simpler in one respect."""
         if move.effects is not None:
             yield move._replace(effects=None)
-        if move.disk == "lose" and self.faults.restart_model != "lose":
+        if move.disk == "lose" and self.faults.restarts != "lose":
             yield move._replace(disk="keep")
         if move.is_duplicate:
             yield move._replace(is_duplicate=False)
