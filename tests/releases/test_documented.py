@@ -1,4 +1,4 @@
-"""A program that follows the README, manual, labs or lectures of release 003345263 keeps working.
+"""A program that follows the README, manual, labs or lectures of release 29aa5d82d keeps working.
 
 Never update the stored pages and notebooks. If users gain from a break, it needs a step in
 docs/upgrading.md.
@@ -20,7 +20,7 @@ from tests.labs.notebooks import settings
 from tests.releases.archives import files_of
 
 MANUAL, LECTURES, LABS = (
-    files_of("003345263", archive) for archive in ("manual", "lectures", "solutions")
+    files_of("29aa5d82d", archive) for archive in ("manual", "lectures", "solutions")
 )
 CELL_LIMIT_S = 600
 
@@ -51,9 +51,7 @@ def without_wording(page):
 def test_the_manuals_examples_print_what_they_printed(name, tmp_path):
     earlier = MANUAL[pages.SEQUELS[name]] if name in pages.SEQUELS else ""
     page = pages.with_real_output(MANUAL[name], tmp_path, earlier)
-    # More seeds find the tutorial's lost message, because late faults are moved (see upgrading.md).
-    expected = MANUAL[name].replace("VIOLATED by 7 of 50 seeds", "VIOLATED by 18 of 50 seeds")
-    assert without_wording(page) == without_wording(expected)
+    assert without_wording(page) == without_wording(MANUAL[name])
 
 
 def test_the_manuals_commands_are_accepted():

@@ -201,6 +201,22 @@ def test_an_assignment_gives_the_same_grades(path, command, tmp_path, monkeypatc
     assert points(tmp_path / "homework" / "again.csv") == points(path)
 
 
+@pytest.mark.long
+@kept("marks/gradebook.csv")
+def test_marks_and_comments_by_hand_survive_regrading(path, command, tmp_path, monkeypatch):
+    def points(gradebook):
+        return [(row["learner"], row["points"]) for row in readings.rows(gradebook)]
+
+    folder = shutil.copytree(path.parent, tmp_path / "marks")
+    monkeypatch.chdir(folder)
+    files = ("--assignment", "homework.toml", "--csv", "again.csv")
+    command("grade", "submissions", "--workers", "1", *files)
+    assert points(folder / "again.csv") == points(path)
+    reports = "".join(page.read_text("utf-8") for page in folder.glob("graded/*.html"))
+    for row in readings.rows(path.parent / "graded" / "marks.csv"):
+        assert row["comment"] in reports
+
+
 @pytest.mark.extra(except_for=["99084435/quiz/gradebook.csv"])
 @pytest.mark.long
 @kept("quiz/gradebook.csv")

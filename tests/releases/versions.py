@@ -11,5 +11,6 @@ RELEASES = (
     "6e78503c",
     "99084435",
     "003345263",
+    "29aa5d82d",
 )
 """Oldest first. Add each new release at the end."""
