@@ -12,7 +12,7 @@ import warnings
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from enum import Enum
 from inspect import getattr_static
 from io import IOBase
@@ -524,13 +524,12 @@ class BaseCluster(ABC):
     @contextmanager
     def _marked_as_starting(self, nodes: list[NodeId]) -> Iterator[None]:
         """Let the views draw these nodes as starting, because a new process takes a while."""
-        with self.between_rewinds():
-            self.starting_nodes.extend(nodes)
-        try:
+        with ExitStack() as marks:
+            with self.between_rewinds():
+                for node in nodes:
+                    self.starting_nodes.append(node)
+                    marks.callback(self.starting_nodes.remove, node)
             yield
-        finally:
-            for node in nodes:
-                self.starting_nodes.remove(node)
 
     def ensure(self, fault: Fault) -> AnyEvent:
         """Inject a fault, unless a fault of the same kind has been injected already.
@@ -957,8 +956,11 @@ class BaseCluster(ABC):
 
     def _obstacles(self, client: NodeId) -> str:
         """Say what can be seen to stand in the way of a client's operation."""
-        down = [node for node in self.servers if self.health(node) == "dead"]
-        faults = (f"Crashed servers: {', '.join(down)}. " if down else "") + self._reach_of(client)
+        faults = ""
+        for health, title in (("dead", "Crashed"), ("paused", "Paused")):
+            if down := [node for node in self.servers if self.health(node) == health]:
+                faults += f"{title} servers: {', '.join(down)}. "
+        faults += self._reach_of(client)
         if not faults and (problem := self._network_problem(client)):
             return f"No server has crashed or is cut off, but {problem}"
         return f"{faults}Make sure that enough servers are up and connected."

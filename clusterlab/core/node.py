@@ -701,7 +701,12 @@ def _handler_error(
         if protocol_lines := [f.line for f in inner_frames if f.filename.startswith(PROTOCOLS_DIR)]:
             location += f", which failed at `{protocol_lines[-1]}`"
     activity = "starting" if m is None else f"handling {m!r}" + (f" from {src}" if src else "")
-    if any(is_user_code(frame.filename) for frame in frames):
+    if isinstance(error, MemoryError):  # any allocation can be the one that fails
+        advice = (
+            "The whole process is out of memory, which may not be this handler's fault. Use fewer "
+            "nodes or a shorter run, and look for state that grows without limit."
+        )
+    elif any(is_user_code(frame.filename) for frame in frames):
         advice = "Fix the handler, because this would crash a real node."
     elif isinstance(error, AssertionError) and not is_built_in(type(node)):
         advice = "This is the protocol's own check, so your class has broken one of its rules."

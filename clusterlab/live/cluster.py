@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Concatenate, cast
 
 from clusterlab._runtime import temporary
+from clusterlab._runtime.interrupts import deferring_interrupts
 from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.starting import shown_as_starting
 from clusterlab._runtime.waiting import Wait, bind, ipython_shell, waiting_for
@@ -49,7 +50,7 @@ from clusterlab.live.pace import LivePacer
 from clusterlab.live.processes import CLIENTS, Processes
 from clusterlab.live.remains import Memory, Remains
 from clusterlab.live.remote import Machines
-from clusterlab.live.rewind import Gate, check_resumable, counts_at, end_of_step, run_shielded
+from clusterlab.live.rewind import Gate, check_resumable, counts_at, end_of_step
 from clusterlab.live.session import PREFIX, Progress, session
 from clusterlab.live.supervisor import Supervisor, remove_old_files
 from clusterlab.live.wire import Wire, vocabulary
@@ -70,7 +71,7 @@ def _sent(events: Iterable[AnyEvent]) -> Iterator[InFlight]:
 def _waits_for_rewind[**P, T](
     method: Callable[Concatenate[LiveCluster, P], T],
 ) -> Callable[Concatenate[LiveCluster, P], T]:
-    """Run a method entirely before or entirely after any rewind in another thread."""
+    """Run a method entirely before or entirely after any rewind, and any interrupt."""
 
     @wraps(method)
     def call(self: LiveCluster, /, *arguments: P.args, **options: P.kwargs) -> T:
@@ -239,6 +240,7 @@ class LiveCluster(BaseCluster):
             )
         return "; ".join(f"{name}: {', '.join(nodes)}" for name, nodes in self.regions.items())
 
+    @deferring_interrupts()
     def stop(self) -> None:
         """Stop all nodes. The trace, the history and the nodes' last states remain readable."""
         with self.between_rewinds(), self._control_lock:
@@ -353,7 +355,7 @@ class LiveCluster(BaseCluster):
         with self.demand.waiting(end_ms):
             while (left_s := self._clock.seconds(end_ms - self.now_ms)) > 0:
                 wait.poll()
-                with self._ticked:
+                with deferring_interrupts(), self._ticked:
                     self._ticked.wait(0.05 if self._clock.is_held else min(left_s, 0.05))
                 if is_met():
                     return True
@@ -396,9 +398,9 @@ class LiveCluster(BaseCluster):
         except ScenarioError as error:
             raise ScenarioError(f"This run can't go back to that moment: {error}") from None
         check_resumable(snapshot, self._injector.kill_requests)
-        run_shielded(partial(self._continue_from, snapshot))
+        self._continue_from(snapshot)
 
-    def _continue_from(self, snapshot: ClusterSnapshot, on_poll: Callable[[], None]) -> None:
+    def _continue_from(self, snapshot: ClusterSnapshot) -> None:
         assert self.pacer is not None
         with self._gate.closed(), self._pacer_lock:
             self._check_may_rewind()
@@ -410,7 +412,7 @@ class LiveCluster(BaseCluster):
             was_held = self.pacer.is_held
             self.pacer.hold()
             try:
-                self._supervisor.continue_from(snapshot, trace, on_poll)
+                self._supervisor.continue_from(snapshot, trace)
                 self._trace, self.servers, self.clients = trace, servers, clients
                 self._rewinds += (Place(0, snapshot.now_ms, len(snapshot.events)),)
                 self._recovered_at = min(self._recovered_at, len(snapshot.events))
@@ -574,6 +576,12 @@ class LiveCluster(BaseCluster):
 
     # --- new nodes and operations ---
 
+    def _register_client(self, node: Node) -> None:
+        with self._control_lock:  # a client is listed only once its process is up
+            self.check_running()
+            self._supervisor.prepare_client(node)
+        super()._register_client(node)
+
     def _add_client(self, node: Node) -> None:
         with self._control_lock:
             self.check_running()
@@ -591,6 +599,11 @@ class LiveCluster(BaseCluster):
         self._raise_failure()
         end_ms = self.now_ms + limit_ms
         process = self.processes.of(node)
+
+        def check_process() -> bool:
+            process.check_can_run_clients()
+            return False
+
         with waiting_for(self, node, limit_ms) as wait, self.demand.waiting():
             if self._supervisor.health[node] != "dead":
                 call = self.processes.invoke(process, node, operation, end_ms)
@@ -604,7 +617,7 @@ class LiveCluster(BaseCluster):
                     self._raise_failure()
                     wait.poll()
             # No result will arrive, but waiting can still raise an error that explains the failure.
-            self._wait(lambda: False, end_ms, wait)
+            self._wait(check_process, end_ms, wait)
         return None
 
     @example("submit('n1', Put('x', 1))")
@@ -631,6 +644,7 @@ class LiveCluster(BaseCluster):
 
     # --- faults ---
 
+    @deferring_interrupts()
     def apply_validated(self, fault: Fault) -> bool:
         """Inject a valid fault, and return whether it took effect."""
         self.check_running()
@@ -638,16 +652,18 @@ class LiveCluster(BaseCluster):
 
     def cancel_pending_kills(self) -> None:
         """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""
-        while self._injector.pending_kills:
-            node = self._injector.pending_kills.pop()
+        for node in [*self._injector.pending_kills]:
             process = self.processes.of(node)
             if process.paused:  # a stopped process can't reply
                 self.resume(node)
             has_crashed = partial(self._supervisor.is_dead, node)
-            if has_crashed() or self.processes.query(process, host_faults.cancel_kill, node):
-                continue
+            with deferring_interrupts():
+                if has_crashed() or self.processes.query(process, host_faults.cancel_kill, node):
+                    self._injector.pending_kills.discard(node)
+                    continue
             # The node has just crashed, and it can be restarted only once that has been noticed.
             self.run_until(has_crashed, what=f"{node}'s crash to be noticed")
+            self._injector.pending_kills.discard(node)
 
     @_waits_for_rewind
     def _apply_repairs(self, needed: Iterable[Fault]) -> None:

@@ -130,11 +130,7 @@ class FaultInjector:
 
     def _apply_client_fault(self, process: Process, fault: ProcessFault) -> None:
         node = fault.affected_node or ""
-        if not process.alive:
-            raise ScenarioError(
-                "The process that runs the clients was killed from outside clusterlab. Create a "
-                "new cluster."
-            )
+        process.check_can_run_clients()
         self._processes.control([process], host_faults.apply_node_fault, fault)
         self._supervisor.health[node] = fault.health_after
 

@@ -12,6 +12,7 @@ import math
 import time
 from collections.abc import Iterable
 
+from clusterlab._runtime.interrupts import deferring_interrupts
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.pacing import Demand
 from clusterlab.live.clocks import RUNNING
@@ -45,18 +46,21 @@ class LivePacer:
         self.is_paused, self.speed = False, processes.clock.speed
         demand.on_change = self._follow_demand
 
+    @deferring_interrupts()
     def hold(self) -> None:
         """Stop the clock, and let the processes finish the steps that are due."""
         with self._lock:
             self.is_held = True
             self._stop_clock()
 
+    @deferring_interrupts()
     def release(self) -> None:
         """See `Pacing.release`."""
         with self._lock:
             self.is_held = False
             self._follow_demand()
 
+    @deferring_interrupts()
     def _follow_demand(self) -> None:
         with self._lock:
             if self.is_held or self._demand.is_resting:

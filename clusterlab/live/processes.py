@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab._runtime.context import Context
+from clusterlab._runtime.interrupts import allow_interrupt, deferring_interrupts
 from clusterlab._runtime.process_details import describe_process
 from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab._runtime.temporary import TemporaryFolder
@@ -89,6 +90,14 @@ class Process:
         The address is None if the process has crashed.
         """
         return self.socket if self.alive else None, self.incarnation
+
+    def check_can_run_clients(self) -> None:
+        """Raise ScenarioError if this is the clients' process and it has exited, which is final."""
+        if self.name == CLIENTS and not self.alive:
+            raise ScenarioError(
+                "The process that runs the clients has failed, or was killed from outside "
+                "clusterlab. Create a new cluster."
+            )
 
 
 def start_spares(modules: Iterable[str]) -> None:
@@ -290,17 +299,30 @@ class Processes:
         if new is not old:
             self._kill_actor(new)
 
+    def abandon(self, name: HostName) -> None:
+        """Give up on the first process that was launched under this name, if there is one."""
+        if (process := self._by_name.pop(name, None)) is not None:
+            self._kill_actor(process)
+
     def wait_until_ready(
         self, names: Iterable[HostName], on_poll: Callable[[], None] | None = None
     ) -> None:
         """Wait until the named processes are up, calling `on_poll` periodically in the meantime.
 
+        An interrupt can end this wait, so the caller must be ready to give the processes up.
+
         Raises:
             EngineUnavailable: If a process fails to start.
         """
+
+        def poll() -> None:
+            allow_interrupt()
+            if on_poll is not None:
+                on_poll()
+
         starting = [self._by_name[name] for name in names]
         ready = [process.ready for process in starting]
-        for process, reply in zip(starting, self._get(ready, on_poll), strict=True):
+        for process, reply in zip(starting, self._get(ready, poll), strict=True):
             process.pid, process.socket = reply
 
     def set_clock(self, held_ms: float, speed: float) -> None:
@@ -424,6 +446,7 @@ class Processes:
             return None
         return result
 
+    @deferring_interrupts()
     def invoke(
         self, process: Process, node: NodeId, operation: Message, until_ms: float
     ) -> Callable[[float], tuple[bool, Returned | None]]:
@@ -431,6 +454,7 @@ class Processes:
         ref = process.handle.invoke.remote(node, self._wire.ship(operation), until_ms)
         reply, exceptions = reply_to(ref), self._ray.exceptions
 
+        @deferring_interrupts()
         def wait(seconds: float) -> tuple[bool, Returned | None]:
             if pending([reply], seconds):
                 return False, None

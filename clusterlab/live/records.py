@@ -23,8 +23,10 @@ name consists of the sender's incarnation and a sequence number, so a delivery r
 the message without repeating its contents.
 """
 
+import errno
 import os
 import pickle
+import sqlite3
 import struct
 import traceback
 from pathlib import Path
@@ -130,6 +132,18 @@ def failure_record(process: str, error: BaseException) -> tuple[Any, ...]:
             f"({error}). Use ints, strings, tuples, NamedTuples and Messages, or dicts, lists and "
             "sets of those."
         )
+    elif _is_disk_full(error):
+        kind = "ClusterlabError"
+        message = (
+            f"The process that runs {process} has stopped, because the disk that holds the "
+            "cluster's files is full. Free some space, and create a new cluster."
+        )
+    elif isinstance(error, MemoryError):
+        kind = "ClusterlabError"
+        message = (
+            f"The process that runs {process} has run out of memory. Close other programs, or "
+            "create a new cluster with fewer nodes."
+        )
     elif not isinstance(error, NodeError):
         kind = "ClusterlabError"
         message = (
@@ -137,6 +151,12 @@ def failure_record(process: str, error: BaseException) -> tuple[Any, ...]:
             "cluster, and please report the steps that led to this error."
         )
     return (FAILED, message, kind, traceback.format_exc())
+
+
+def _is_disk_full(error: BaseException) -> bool:
+    if isinstance(error, OSError):
+        return error.errno in (errno.ENOSPC, errno.EDQUOT)
+    return getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_FULL
 
 
 class FrameReader:

@@ -14,10 +14,10 @@ from __future__ import annotations
 
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import CancelledError, ThreadPoolExecutor
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 
+from clusterlab._runtime.interrupts import deferring_interrupts
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import FAULT_CLASSES, DiskFault, HoldMessage
@@ -36,8 +36,8 @@ SOON_MS = 0.001
 class Gate:
     """Lets many threads use a cluster at once, or one thread rewind it.
 
-    Each thread has its own lock, and a rewind takes them all. Unlike a count of users, a plain lock
-    is released reliably when its thread is interrupted.
+    Each thread has its own lock, and a rewind takes them all. Interrupts are deferred meanwhile,
+    so that the driver and the processes never disagree about what has happened.
     """
 
     def __init__(self) -> None:
@@ -45,43 +45,26 @@ class Gate:
         self._locks: weakref.WeakSet[RLock] = weakref.WeakSet()
         self._joining = RLock()
 
-    def passing(self) -> RLock:
-        """Return the lock that this thread must hold while it uses the cluster."""
+    @contextmanager
+    def passing(self) -> Iterator[None]:
+        """Let this thread use the cluster during the block."""
         lock: RLock | None = getattr(self._own, "lock", None)
         if lock is None:
             with self._joining:
                 self._locks.add(lock := RLock())
             self._own.lock = lock
-        return lock
+        with deferring_interrupts(), lock:
+            yield
 
     @contextmanager
     def closed(self) -> Iterator[None]:
         """Wait for the other threads to finish their calls, and make their next ones wait."""
-        with self._joining, ExitStack() as held:
+        with deferring_interrupts(), self._joining, ExitStack() as held:
             for lock in list(self._locks):
                 if not lock.acquire(timeout=BUSY_LIMIT_S):
                     raise ScenarioError("The cluster is busy with another call. Rewind after it.")
                 held.callback(lock.release)
             yield
-
-
-def run_shielded(work: Callable[[Callable[[], None]], None]) -> None:
-    """Run `work` in a thread, where no interrupt can cut it short, and wait for it.
-
-    `work` gets a function to call at each point where it can give up. After an interrupt, that
-    function raises an error.
-    """
-    is_abandoned = threading.Event()
-
-    def give_up_if_abandoned() -> None:
-        if is_abandoned.is_set():
-            raise CancelledError
-
-    with ThreadPoolExecutor(1, "clusterlab-rewind") as pool:
-        try:
-            pool.submit(work, give_up_if_abandoned).result()
-        finally:
-            is_abandoned.set()
 
 
 def end_of_step(trace: Trace, count: int) -> int:

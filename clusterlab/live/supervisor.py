@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from clusterlab._runtime.context import Context
+from clusterlab._runtime.interrupts import allow_interrupt
 from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.waiting import Wait
 from clusterlab.core import errors
@@ -138,12 +139,16 @@ class Supervisor:
         self._processes.control_all(Host.update_placement, {node.id: node.id})
         self._processes.begin({node.id: [NodeStart(node)]})
 
-    def add_client(self, node: Node) -> None:
-        """Start a client. The first client also starts the process that all of them share."""
+    def prepare_client(self, node: Node) -> None:
+        """Make the clients' shared process ready for a new client, starting it if necessary."""
         self._register(node)
         if CLIENTS not in self._processes:
             self._processes.introduce(self._add_process(CLIENTS, "the clients to start"))
             self._processes.begin({CLIENTS: []})
+        self._processes.get(CLIENTS).check_can_run_clients()
+
+    def add_client(self, node: Node) -> None:
+        """Start a client, after `prepare_client`."""
         self._processes.where[node.id] = CLIENTS
         self._processes.control_all(Host.update_placement, {node.id: CLIENTS})
         clients = self._processes.of(node.id)
@@ -153,9 +158,13 @@ class Supervisor:
 
     def _add_process(self, name: HostName, description: str) -> Process:
         """Launch one more process, wait until it is ready, and start reading its journal."""
-        process = self._launch(name, self._processes.capture(), self.network_faults)
-        with Wait(self._cluster, description) as wait:
-            self._processes.wait_until_ready((name,), wait.poll)
+        try:
+            process = self._launch(name, self._processes.capture(), self.network_faults)
+            with Wait(self._cluster, description) as wait:
+                self._processes.wait_until_ready((name,), wait.poll)
+        except BaseException:  # such as an interrupt
+            self._processes.abandon(name)
+            raise
         self._collector.open(name, process.incarnation, process.journal, self.now_ms)
         return process
 
@@ -279,12 +288,10 @@ class Supervisor:
 
     # --- going back in time ---
 
-    def continue_from(
-        self, snapshot: ClusterSnapshot, trace: Trace, on_poll: Callable[[], None]
-    ) -> None:
+    def continue_from(self, snapshot: ClusterSnapshot, trace: Trace) -> None:
         """Replace the nodes by those of a snapshot, or raise an error and keep the old ones.
 
-        The clock must be held. `on_poll` can raise an error to give up. See `rewind.py`.
+        The clock must be held. See `rewind.py`.
         """
         processes, context = self._processes, self._processes.capture()
         nodes = {node.id: node for node in (*snapshot.servers, *snapshot.clients)}
@@ -301,9 +308,9 @@ class Supervisor:
                 else:
                     self._launch(name, context, snapshot.faults).nodes = tuple(n.id for n in own)
                     starts[name] = starts_of(snapshot, own)
-            processes.wait_until_ready(starts, on_poll)
+            processes.wait_until_ready(starts)
             processes.begin(starts)
-            on_poll()
+            allow_interrupt()
             self._collector.finish()
         incarnations = {name: processes.of(name).incarnation for name in nodes}
         self._collector.start_over(trace, snapshot, incarnations)

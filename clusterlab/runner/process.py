@@ -11,13 +11,13 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
-from types import FrameType
 from typing import IO, Self
 
 from clusterlab._runtime import windows
+from clusterlab._runtime.interrupts import deferring_interrupts
 from clusterlab._runtime.version import PACKAGE
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.runner.limits import Limit, Limits
@@ -118,7 +118,7 @@ class Process:
             from clusterlab.runner import landlock  # noqa: PLC0415 - only the grader needs ctypes
 
             command = landlock.restricted_command(command)
-        with _deferring_interrupts():
+        with deferring_interrupts():
             try:
                 self._popen = subprocess.Popen(
                     command,
@@ -161,7 +161,7 @@ class Process:
     def start(self) -> None:
         """Launch the process if necessary, and start to enforce its limits."""
         self.launch()
-        with _deferring_interrupts():
+        with deferring_interrupts():
             if not self._is_sandboxed:
                 try:
                     self._folder = tempfile.TemporaryDirectory(
@@ -217,7 +217,7 @@ class Process:
 
     def stop(self) -> None:
         """Kill the process and its children, and remove its folder."""
-        with _deferring_interrupts():
+        with deferring_interrupts():
             popen = self._popen
             if popen is None or self._is_stopped:
                 return
@@ -234,19 +234,3 @@ class Process:
                     pipe.close()
             if self._folder is not None:
                 self._folder.cleanup()
-
-
-@contextmanager
-def _deferring_interrupts() -> Iterator[None]:
-    """Defer Ctrl-C until this block ends, so that it can't orphan a process."""
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    pending: list[tuple[int, FrameType | None]] = []
-    before = signal.signal(signal.SIGINT, lambda number, frame: pending.append((number, frame)))
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGINT, before)
-        if pending and callable(before):
-            before(*pending[0])

@@ -244,6 +244,14 @@ def test_canceling_an_optional_timer_that_is_none_does_nothing() -> None:
 # --- errors in handlers ---
 
 
+def test_a_handler_is_not_blamed_when_memory_runs_out() -> None:
+    def allocate(_: ScriptedNode) -> None:
+        raise MemoryError
+
+    with pytest.raises(HandlerRaised, match="The whole process is out of memory"):
+        effects(allocate)
+
+
 def test_an_exception_in_a_handler_names_the_line() -> None:
     def divide(n: ScriptedNode) -> None:
         n.number = 1 // n.number

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import operator
 import os
+import signal
 import threading
 import time
 from collections.abc import Iterator
@@ -13,7 +14,7 @@ from typing import Any, NamedTuple
 import psutil
 import pytest
 
-from clusterlab import WORLD, Client, Kill, Network, Raft, Restart, counting_writes
+from clusterlab import WORLD, Client, Cluster, Kill, Network, Put, Raft, Restart, counting_writes
 from clusterlab._runtime import waiting
 from clusterlab.core.errors import (
     EngineUnavailable,
@@ -30,6 +31,7 @@ from clusterlab.live import LiveCluster
 from clusterlab.live.disk import read_disk
 from clusterlab.live.idle import Spare, Spares
 from clusterlab.live.machine import is_alive, wait_for
+from clusterlab.live.processes import Processes
 from clusterlab.live.session import session
 from clusterlab.replay.replay import replay
 from clusterlab.sim.lookahead import look_ahead
@@ -113,6 +115,69 @@ def test_kill_ends_the_process_and_restart_reads_the_disk(cluster: LiveCluster) 
     kill = cluster.trace.of("kill", node="n3")[0]
     after = [e for e in cluster.trace if e.node == "n3" and e.seq > kill.seq]
     assert {e.kind for e in after[: [e.kind for e in after].index("restart")]} <= {"drop"}
+
+
+@pytest.mark.long
+def test_an_interrupt_at_any_call_to_the_processes_leaves_the_cluster_usable(monkeypatch):
+    def interrupting(method):
+        def call(*arguments):
+            result = method(*arguments)
+            if threading.current_thread() is threading.main_thread() and next(interrupts, False):
+                signal.raise_signal(signal.SIGINT)
+            return result
+
+        return call
+
+    def still_starting(processes, replies, on_poll=None):
+        if on_poll is not None:  # an idle process may be ready before the first poll
+            on_poll()
+        return get(processes, replies, on_poll)
+
+    interrupts, get = iter(()), Processes._get
+    monkeypatch.setattr(Processes, "_get", still_starting)
+    for name in ("make", "begin", "control", "kill", "pause", "resume", "invoke", "set_clock"):
+        monkeypatch.setattr(Processes, name, interrupting(getattr(Processes, name)))
+    with Cluster(Raft.group(3), engine="live", progress=quiet) as cluster:
+        cluster.run_until_leader()
+        for action, calls_before in (
+            (lambda: cluster.put("x", 1), 0),  # while the clients' process starts
+            (lambda: cluster.put("x", 1), 1),  # when it has just started
+            (lambda: cluster.put("x", 1, client="c2"), 0),
+            (lambda: cluster.pause("n1"), 0),
+            (lambda: cluster.resume("n1"), 0),
+            (lambda: cluster.kill("n1"), 0),
+            (lambda: cluster.restart("n1"), 0),
+            (cluster.mark, 0),
+            (lambda: cluster.run(10), 0),
+        ):
+            interrupts = iter([False] * calls_before + [True])
+            with pytest.raises(KeyboardInterrupt):
+                action()
+            assert not cluster.starting_nodes
+        assert [*map(cluster.health, cluster.servers)] == ["dead", "up", "up"]
+        cluster.recover()
+        cluster.put("x", 2, client="c2")
+        assert (cluster.get("x"), cluster.clients) == (2, ("c1", "c2"))
+
+        cluster.pause("n1")
+        cluster.pause("n2")
+        with pytest.raises(OperationUnknown, match="Paused servers: n1, n2"):
+            cluster.invoke("c1", Put("x", 3), limit_ms=50)
+        pids = [*cluster.server_pids().values()]
+        psutil.Process(cluster.pid("c1")).kill()
+        with pytest.raises(ScenarioError, match="The process that runs the clients"):
+            cluster.put("x", 4, client="c2")
+
+        interrupts = iter([True])
+        with pytest.raises(KeyboardInterrupt):
+            cluster.stop()
+        assert not any(map(is_alive, pids[:2])), "the paused processes were ended"
+    assert [event.kind for event in cluster.trace.of("pause", "resume", "kill", node="n1")] == [
+        "pause",
+        "resume",
+        "kill",
+        "pause",
+    ]
 
 
 @pytest.mark.extra

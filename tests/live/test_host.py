@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import errno
+import sqlite3
 import threading
 from collections.abc import Iterator
+from contextlib import closing
 from decimal import Decimal
 from functools import partial
 from itertools import count
@@ -247,6 +250,15 @@ def test_an_unserializable_value_gives_a_clear_error() -> None:
     assert kind == "BadValue"
     assert "ints, strings, tuples" in message
     assert r.failure_record("a", ZeroDivisionError())[2] == "ClusterlabError"
+
+
+def test_a_full_disk_is_reported_with_its_remedy() -> None:
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.execute("PRAGMA max_page_count = 1")
+        with pytest.raises(sqlite3.OperationalError) as full:
+            database.execute("CREATE TABLE fields (name)")
+    for error in (full.value, OSError(errno.ENOSPC, "No space left on device")):
+        assert "Free some space" in r.failure_record("a", error)[1]
 
 
 def test_clients_share_a_process_and_faults_affect_them_individually(world: HostHarness) -> None:
