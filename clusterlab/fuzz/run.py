@@ -11,7 +11,7 @@ from random import Random
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.faults import check_crashable_count
-from clusterlab.check.model.model import Model, check_cluster
+from clusterlab.check.model.model import Invocation, Model, check_cluster
 from clusterlab.check.properties import OnRequest, Property, UnlessServing
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.cluster import LEADER_ROLES
@@ -26,11 +26,12 @@ from clusterlab.core.faults import (
     Skew,
 )
 from clusterlab.core.history import History
-from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.core.program_host import first_program_host
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.values import canonical_key
 from clusterlab.fuzz.fault_plan import (
     default_network,
     fitted_to_links,
@@ -264,6 +265,25 @@ def _comes_to_rest(sim: MonitoredSimulation) -> bool:
     return not any(sim.pending())
 
 
+def _missed(sim: MonitoredSimulation, submitted: Sequence[Invocation]) -> list[Invocation]:
+    """Return the submitted operations that never reached their node, because it was down."""
+    if not submitted:
+        return []
+    sim.advance_to(sim.now_ms)  # some were only waiting at a paused node
+    received = Counter(
+        (event.node, canonical_key(event.data["msg"].operation))
+        for event in sim.trace.of("deliver")
+        if event.data["src"] == WORLD
+    )
+    missed = []
+    for name, operation in submitted:
+        key = name, canonical_key(operation)
+        received[key] -= 1
+        if received[key] < 0:
+            missed.append((name, operation))
+    return missed
+
+
 def _submit_requests(sim: MonitoredSimulation, pending: Sequence[Property], turn: int) -> None:
     """Ask the leader for the operations that the pending liveness properties are waiting for."""
     requests = [prop.request for prop in pending if isinstance(prop, OnRequest)]
@@ -290,6 +310,7 @@ class _Run:
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
         """The faults injected so far, as a schedule that reproduces them."""
+        self.submitted: list[Invocation] = []
         self.monitor: PropertyMonitor | None = None
         self.sim: MonitoredSimulation | None = None
         self.has_checked_liveness = False
@@ -427,7 +448,9 @@ class _Run:
                 leader = (
                     sim.leader() if self.model.invoke_on_leader and random.random() < 0.5 else None
                 )
-                sim.submit(leader or name, operation)
+                receiver = sim.receiver_of(leader or name, operation)
+                sim.submit(receiver, operation)
+                self.submitted.append((receiver, operation))
         self._advance(sim, until_ms)
 
     def _advance(self, sim: MonitoredSimulation, until_ms: float) -> None:
@@ -483,7 +506,10 @@ class _Run:
         self._heal(sim, except_for=left_down)
         is_final = is_delay_seed(self.seed) and _comes_to_rest(sim)
         start_ms = sim.now_ms
-        for name, operation in () if is_final else self.model.invoke:
+        repeated = () if is_final else self.model.invoke
+        for name, operation in (
+            repeated if self.model.invoke_again else _missed(sim, self.submitted)
+        ):
             sim.submit(name, operation)
         if not checks_liveness:
             sim.advance_to(sim.now_ms + RECOVERY_PHASE_MS / 2)

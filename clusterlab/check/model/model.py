@@ -42,8 +42,8 @@ class Model:
             model checker uses seed 0. Clients don't crash unless `Faults.crashable` names them, and
             then only in the model checker.
         invoke: (node, operation) pairs. The node's `on_invoke` gets the operation as `m.operation`.
-            The model checker submits each operation once, at any time. The fuzzer submits it at a
-            random time during the fault phase, and again afterward.
+            Every search submits each operation once, while its node is up: the model checker at
+            any time, and the fuzzer at a random time.
         properties: The properties to check. Each is a `Property`, the name of a built-in invariant
             such as "ElectionSafety", or a function that takes a `GlobalState` and must always
             return True. An exception in a handler always counts as a violation. If the nodes
@@ -54,6 +54,8 @@ class Model:
         bounds: How much the model checker explores.
         network: The delays of the fuzzer's network in the absence of faults. If the model has a
             `delay_max_ms`, they range up to that bound by default.
+        invoke_again: Whether the fuzzer submits every operation a second time when the faults
+            stop, to test that the cluster makes progress again. The model checker never does.
         invoke_on_leader: Whether the fuzzer sends about half of the `invoke` operations in the
             fault phase to the current leader instead of the listed node.
         features: Protocol features to include in the fuzzer's pairwise coverage. Each is a pair of
@@ -86,6 +88,7 @@ class Model:
     faults: Faults
     bounds: Bounds
     network: Network | None
+    invoke_again: bool
     invoke_on_leader: bool
     features: tuple[tuple[str, str], ...]
     determinism_ignore: tuple[str, ...]
@@ -101,6 +104,7 @@ class Model:
         faults: Faults = Faults(),  # noqa: B008 - immutable
         bounds: Bounds = Bounds(),  # noqa: B008 - immutable
         network: Network | None = None,
+        invoke_again: bool = False,
         invoke_on_leader: bool = False,
         features: Iterable[tuple[str, str]] = (),
         determinism_ignore: Iterable[str] = (),
@@ -124,6 +128,7 @@ class Model:
             faults=faults,
             bounds=bounds,
             network=network,
+            invoke_again=invoke_again,
             invoke_on_leader=invoke_on_leader,
             features=tuple(features),
             determinism_ignore=tuple(determinism_ignore),

@@ -102,6 +102,7 @@ def clock_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size),
         invoke=puts,
+        invoke_again=True,
         properties=(CLOCK_CONDITION, *siblings, REPLICAS_CONVERGE),
         faults=Faults(links="reliable", failures="none"),
     )

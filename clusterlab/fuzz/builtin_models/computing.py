@@ -134,6 +134,7 @@ def batch_model(node: type[Any], size: int) -> Model:
         nodes,
         clients=(Submitter("users", retry_ms=200),),
         invoke=submissions,
+        invoke_again=True,
         properties=(NO_JOB_RUNS_AGAIN, ALL_JOBS_FINISH),
     )
 
@@ -169,6 +170,7 @@ def word_count_models(node: type[Any], size: int) -> Models:
             ),
             clients=[JobClient(f"c{n}", timeout_ms=1_000, attempts=9) for n in (1, 2, 3)],
             invoke=visits,
+            invoke_again=True,
             properties=(COUNTS_ARE_CORRECT, SERVICE_RECOVERS),
         )
         for backup_tasks in (False, True)

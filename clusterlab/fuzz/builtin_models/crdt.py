@@ -164,7 +164,9 @@ def COUNTED_ONCE(state: GlobalState) -> PredicateResult:
 
 def _with_decrements(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
     for model in target.models(node, size) if issubclass(node, Counter) else ():
-        yield replace(model, invoke=(("c1", Add(-2)), ("c2", Add(-1)), ("c1", Add(-3))))
+        yield replace(
+            model, invoke=(("c1", Add(-2)), ("c2", Add(-1)), ("c1", Add(-3))), invoke_again=True
+        )
 
 
 @target(

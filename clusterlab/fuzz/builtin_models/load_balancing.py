@@ -76,6 +76,7 @@ def balancer_models(node: type[Any], size: int) -> Models:
             ),
             clients=(users("lb"),),
             invoke=(("users", Visit(1)),),
+            invoke_again=True,
             properties=(SERVICE_RECOVERS, ALL_SERVERS_IN_SERVICE),
         )
 
@@ -100,6 +101,7 @@ def scatter_gather_models(node: type[Any], size: int) -> Models:
             partial(scatter_gather, size, 5, leader=node, **options),
             clients=(users("leader"),),
             invoke=(("users", Visit(1)),),
+            invoke_again=True,
             properties=(
                 SERVICE_RECOVERS,
                 *(() if "deadline_ms" in options else (REPLIES_ARE_COMPLETE,)),
@@ -157,6 +159,7 @@ def web_session_model(node: type[Any], size: int) -> Model:
         # As a client, the store never crashes.
         clients=(users("lb", **LIGHT_LOAD), SessionServer("store", service_ms=1)),
         invoke=(("users", Visit(1)),),
+        invoke_again=True,
         properties=(*session_properties, SERVICE_RECOVERS),
     )
 
@@ -189,5 +192,6 @@ def rolling_upgrade_model(node: type[Any], size: int) -> Model:
         partial(_servers_that_read_both_formats, node, size),
         clients=(users("lb", Customers, **LIGHT_LOAD),),
         invoke=(*installs, ("users", Visit(1))),
+        invoke_again=True,
         properties=(SESSIONS_ARE_READABLE, SERVICE_RECOVERS),
     )

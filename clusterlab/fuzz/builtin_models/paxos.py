@@ -289,6 +289,7 @@ def paxos_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(_separate_roles, node, size) if has_one_role else partial(node.group, size),
         invoke=proposals,
+        invoke_again=True,
         properties=(
             *invariants.SAFETY,
             CHOSEN_VALUE_IS_KEPT,

@@ -406,7 +406,13 @@ def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator
             names = names_of(five, Raft)
             learners = [(name, AddLearner(new)) for name in 3 * names[:3] for new in names[3:]]
             changing = with_membership_changes(growing)
-            yield replace(changing, invoke=tuple(learners), invoke_on_leader=True, network=UNRULY)
+            yield replace(
+                changing,
+                invoke=tuple(learners),
+                invoke_again=True,
+                invoke_on_leader=True,
+                network=UNRULY,
+            )
     if issubclass(node, ReadIndex):
         yield replace(three, network=replace(UNRULY, loss=0.1))
     if issubclass(node, LeaseReads):
@@ -511,7 +517,9 @@ def with_transfers(model: Model) -> Model:
     others = [*names[1:], *names[:1]]
     requests = [(name, TransferLeadership(to)) for name, to in zip(names, others, strict=True)]
     invoke = tuple(2 * requests)
-    return replace(model, invoke=invoke, features=PRODUCTION_FEATURES, invoke_on_leader=True)
+    return replace(
+        model, invoke=invoke, invoke_again=True, features=PRODUCTION_FEATURES, invoke_on_leader=True
+    )
 
 
 def transfer_models(node: type[Any], size: int | None, **options: Any) -> Models:
@@ -539,6 +547,7 @@ def read_model(node: type[Any], size: int | None, **options: Any) -> Model:
         servers,
         clients=writer_and_readers,
         invoke=tuple(4 * [(a, TransferLeadership(b)) for a in names for b in names if a != b]),
+        invoke_again=True,
         properties=(
             *(invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED, invariants.ENTRY_COMMITTED),
             ANSWERED,

@@ -45,7 +45,7 @@ STORE_RULES = (_read_rule, acknowledgment_rule(late_replicate_ack), _confirmatio
 def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
     for model in target.models(node, size):
         requests = [("m", SwitchOver(name)) for name in 3 * names_of(model, Store)]
-        yield replace(model, invoke=tuple(requests), network=UNRULY)
+        yield replace(model, invoke=tuple(requests), invoke_again=True, network=UNRULY)
     three = target.models(node, size or 3)[0]
     slow = with_options(three, Store, lag_ms=30, warm_up_ms=40)
     yield with_options(slow, FailoverManager, timeout_ms=150, hold_down_ms=200, failback=True)

@@ -40,6 +40,7 @@ def global_snapshot_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size),
         invoke=2 * (("n1", TakeSnapshot()),),
+        invoke_again=True,
         properties=(SNAPSHOT_IS_CONSISTENT, SNAPSHOT_COMPLETES),
         faults=Faults(links="reliable", failures="none"),
     )

@@ -111,5 +111,6 @@ def outbox_model(node: type[Any], _: None) -> Model:
     return Model(
         [OrderService("app"), OrderDatabase("db"), node("relay"), Broker("broker")],
         invoke=tuple(("app", PlaceOrder(number)) for number in range(1, 13)),
+        invoke_again=True,
         properties=(NO_EVENT_IS_SKIPPED, PUBLISHED_IN_ORDER, ORDERS_ARE_ANNOUNCED),
     )

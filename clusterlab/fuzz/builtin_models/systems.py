@@ -84,6 +84,7 @@ def kubernetes_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(with_hosts, node, size, grace_ms=300, toleration_ms=300),
         invoke=tuple(("m", manifest) for manifest in manifests),
+        invoke_again=True,
         properties=(ONE_POD_PER_NAME, DESIRED_STATE_IS_REACHED),
         faults=Faults(links="lossy-fifo"),
     )
@@ -125,5 +126,6 @@ def ecs_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(with_hosts, node, size, zones=zones, instance_timeout_ms=300),
         invoke=tuple(("m", update) for update in updates),
+        invoke_again=True,
         properties=(reaches_desired_state(_services),),
     )

@@ -232,5 +232,6 @@ def saga_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size, capacity=4),
         invoke=tuple(("desk", Book(f"trip{number}")) for number in range(1, 9)),
+        invoke_again=True,
         properties=(SAGA_IS_ATOMIC, SALES_MATCH_BOOKINGS, SAGAS_END),
     )

@@ -94,5 +94,6 @@ def two_phase_commit_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size),
         invoke=tuple(("desk", Book(trip)) for trip in ("ada", "bob", "eve", "joe")),
+        invoke_again=True,
         properties=(ALL_OR_NONE, NOBODY_IS_IN_DOUBT),
     )

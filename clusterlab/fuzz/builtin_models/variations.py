@@ -94,6 +94,6 @@ def also(*invoke: tuple[NodeId, Message], **options: Any) -> Variants:
 
     def variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator[Model]:
         model = with_options(target.models(node, size)[0], node, **options)
-        yield replace(model, invoke=(*model.invoke, *invoke))
+        yield replace(model, invoke=(*model.invoke, *invoke), invoke_again=True)
 
     return variants
