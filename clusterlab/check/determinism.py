@@ -148,6 +148,30 @@ def quick_determinism_check(
     return tuple(problems.values())
 
 
+class SharedStateWatch:
+    """Finds state outside the nodes that any step of a whole search has changed."""
+
+    def __init__(self, nodes: Iterable[Node]) -> None:
+        self._states = {cls: SharedState(cls) for cls in dict.fromkeys(map(type, nodes))}
+        for state in self._states.values():
+            state.snapshot()
+
+    def problems(self) -> tuple[str, ...]:
+        """Return a message for each variable that has changed since the watch began."""
+        return tuple(
+            f"{cls.__name__} {_describe_shared_change(name)}."
+            for cls, state in self._states.items()
+            for name in state.changed_names()
+        )
+
+
+def _describe_shared_change(name: str) -> str:
+    return (
+        f"changes {name}, which all nodes share and which is not part of any node's state. Store "
+        "the value in a field declared with durable(...) or volatile(...)"
+    )
+
+
 def find_problems(
     nodes: Iterable[Node],
     events: Iterable[tuple[NodeId, Event]] | None,
@@ -169,7 +193,10 @@ def find_problems(
         queue.extend((name, Start()) for name in cluster)
         queue.extend((name, Deliver(WORLD, Invoke(call))) for name, call in operations)
     timers: dict[tuple[NodeId, Timer], None] = {}
-    shared_state = {type(node): SharedState(type(node)) for node in cluster.values()}
+    shared_state = {
+        type(node): SharedState(type(node), includes_private=not is_graded)
+        for node in cluster.values()
+    }
     calls: Counter[tuple[type[Node], str]] = Counter()
     for _ in range(steps_max):
         if not queue:
@@ -245,11 +272,7 @@ class _StepChecker:
             place = f". The call is{call.location}" if call.location else ""
             self._add(cause, _IMPURITY_MESSAGES[cause].format(call=name) + place)
         for name in self._shared_state.changed_names():
-            self._add(
-                "globals",
-                f"changes {name}, which all nodes share and which is not part of any node's "
-                "state. Store the value in a field declared with durable(...) or volatile(...)",
-            )
+            self._add("globals", _describe_shared_change(name))
         self._check_sharing(before)
         if not self._check_field_values():
             return self._problems

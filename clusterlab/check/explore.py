@@ -61,7 +61,7 @@ from itertools import chain, combinations
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.determinism import quick_determinism_check
+from clusterlab.check.determinism import SharedStateWatch, quick_determinism_check
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView, node_of
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -284,6 +284,7 @@ def _explore(
     states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
     limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
     search = search_class(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
+    watch = SharedStateWatch(nodes if check_determinism else ())
     report = search.run(requests, bounds.after)
     report.has_properties = bool(properties)
     report.assumptions = explored_assumptions(bounds, model.faults)
@@ -301,9 +302,11 @@ def _explore(
     elif report.verdict == "not finished" and not report.interrupted:
         require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
     if check_determinism:
-        report.determinism_problems = quick_determinism_check(
-            nodes, invoke, ignore=("dict order",)
-        ) or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
+        report.determinism_problems = (
+            quick_determinism_check(nodes, invoke, ignore=("dict order",))
+            or watch.problems()
+            or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
+        )
     return report
 
 

@@ -5,17 +5,18 @@ current thread and patches nothing, so other threads are unaffected.
 """
 
 import datetime as dt
+import dis
 import inspect
 import random
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from functools import partial
+from functools import lru_cache, partial
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
-from clusterlab.core.errors import BadValue, is_user_code
+from clusterlab.core.errors import BadValue, is_built_in, is_user_code
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
@@ -128,23 +129,31 @@ def code_objects_of(node_class: type[Node]) -> frozenset[CodeType]:
 
 
 class SharedState:
-    """The globals, closures and class attributes that a node class could change."""
+    """The globals, closures and class attributes that a node class could change.
 
-    def __init__(self, node_class: type[Node]) -> None:
+    With `includes_private`, also the user's default arguments and private class attributes.
+    """
+
+    def __init__(self, node_class: type[Node], *, includes_private: bool = True) -> None:
         self._readers: dict[str, Callable[[], Any]] = {}
         self._snapshot: dict[str, tuple[Any, Any]] = {}
         for function in functions_of(node_class):
             code = function.__code__
-            names = {name for inner in _nested_code_objects(code) for name in inner.co_names}
-            for name in names & set(function.__globals__):
+            for name in _global_names(code) & function.__globals__.keys():
                 self._readers[f"the global {name}"] = partial(function.__globals__.get, name)
             for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
                 if name != "__class__":
                     self._readers[f"the variable {name}"] = partial(_cell_contents, cell)
+            if includes_private and is_user_code(code.co_filename):
+                defaults = _defaults_of(function)
+                for name in defaults:
+                    label = f"the default value of {name} in {function.__name__}"
+                    self._readers[label] = partial(defaults.get, name)
         for cls in classes_in(node_class):
             if not cls.__module__.startswith("clusterlab.core.") and cls is not object:
                 for name in vars(cls):
-                    if not name.startswith("_"):
+                    is_own = not (is_built_in(cls) or name.endswith("__") or hasattr(Node, name))
+                    if not name.startswith("_") or (includes_private and is_own):
                         self._readers[f"the class attribute {name}"] = partial(vars(cls).get, name)
 
     def snapshot(self) -> None:
@@ -168,6 +177,23 @@ def _copy_if_container(value: Any) -> Any:
     with suppress(BadValue):
         return copy_value(value) if type(value) in MUTABLE_TYPES else None
     return None
+
+
+@lru_cache(maxsize=1024)
+def _global_names(code: CodeType) -> frozenset[str]:
+    """The global variables that a function or its nested functions use."""
+    instructions = (
+        op for inner in _nested_code_objects(code) for op in dis.get_instructions(inner)
+    )
+    return frozenset(op.argval for op in instructions if op.opname.endswith("_GLOBAL"))
+
+
+def _defaults_of(function: FunctionType) -> dict[str, Any]:
+    """The default arguments of a function, without evaluating its annotations."""
+    code = function.__code__
+    names = reversed(code.co_varnames[: code.co_argcount])
+    positional = dict(zip(names, reversed(function.__defaults__ or ()), strict=False))
+    return positional | (function.__kwdefaults__ or {})
 
 
 def _cell_contents(cell: CellType) -> Any:

@@ -9,7 +9,7 @@ Rules
 1. A handler runs to completion and touches only `self`. It can assign declared fields and call
    the output methods (`send`, `broadcast`, `set_timer`, `cancel_timer` and `note`). It doesn't
    return a reply, and it can't be an `async def` or a generator. Assigning an undeclared field
-   raises an error that shows the declaration to add.
+   raises an error that shows the declaration to add. A method can't cache its results.
 2. Fields and messages hold ordinary Python values: anything that `pickle` could save, and also
    functions. Sending a message or saving a field copies the value (see `values/`).
 3. Handlers are deterministic. They don't depend on global variables or on the iteration order of
@@ -194,6 +194,7 @@ class Node(NodeBase, NodeHooks):
     _env: ClassVar[Env | None] = None
     _outbox: ClassVar[list[RawEffect] | None] = None
     _held_timers: ClassVar[dict[Message, Message] | None] = None
+    _engine_attributes: ClassVar[tuple[str, ...]] = ("_env", "_outbox", "_held_timers")
 
     # --- Methods that handlers call ---
 
@@ -600,6 +601,7 @@ def handle_event(
     outbox: list[RawEffect] = []
     attributes["_outbox"] = outbox
     attributes["_env"] = env
+    size = len(attributes)
     try:
         if src is not None:
             node.on_message(src, m)  # type: ignore[arg-type]
@@ -619,6 +621,8 @@ def handle_event(
         raise _handler_error(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
+    if len(attributes) > size:
+        check_attributes(node, [*attributes][size:])
     if constants:
         _check_constants(node, constants)
     if node._durable:
@@ -629,6 +633,18 @@ def handle_event(
         if changed:
             outbox.insert(0, (Save, changed))
     return outbox
+
+
+def check_attributes(node: Node, names: Iterable[str]) -> None:
+    """Raise UndeclaredField if one of these names in a node's `__dict__` isn't a field."""
+    for name in names:
+        *path, last = name.split(".")
+        cls = type(node)
+        for part in path:
+            cls = cls._components[part].node_class
+        if last not in (*cls._config, *cls._assignable, *cls._engine_attributes):
+            type_name = type(node.__dict__[name]).__name__
+            raise UndeclaredField(undeclared_field_message(node, name, "stores", type_name))
 
 
 def _snapshot_constants() -> list[tuple[str, Any, dict[str, Any]]]:

@@ -16,7 +16,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
-from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.node import Message, Node, NodeId, check_attributes
 from clusterlab.core.routing import may_handle
 from clusterlab.core.spec import Spec
 
@@ -155,6 +155,8 @@ ModelFactory: TypeAlias = Callable[[Any], Model]
 def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> None:
     """Raise ScenarioError unless the nodes are valid and include every node that a model names."""
     check_nodes([*servers, *clients])
+    for node in (*servers, *clients):
+        check_attributes(node, vars(node))
     names = [node.id for node in (*servers, *clients)]
     for name, operation in model.invoke:
         check_name(name, names)

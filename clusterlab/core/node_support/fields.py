@@ -8,6 +8,8 @@ import difflib
 import inspect
 from collections import deque
 from collections.abc import Callable
+from functools import cached_property
+from types import MemberDescriptorType
 from typing import Any, ClassVar, Literal, cast, dataclass_transform
 
 from clusterlab.core.arguments import with_checked_settings
@@ -151,6 +153,7 @@ class NodeBase:
                     f"Node.{name}. Rename the field."
                 )
         _check_overrides(cls)
+        _check_hidden_state(cls)
         for field in dataclasses.fields(cls):  # type: ignore[arg-type]
             check_default(cls, field.name, field.default)
         cls._config = frozenset(n for n, kind in kinds.items() if kind == "config")
@@ -209,6 +212,27 @@ def _check_overrides(cls: type) -> None:
                     f"{cls.__name__} overrides {name} without a type annotation, which has no "
                     f"effect. Write `{name}: {inherited.type} = ...` instead."
                 )
+
+
+def _check_hidden_state(cls: type) -> None:
+    """Reject a member that keeps a value for each node, where no engine can compare or reset it."""
+    members = {name: value for base in reversed(cls.__mro__) for name, value in vars(base).items()}
+    for name, member in members.items():
+        if name in members["__dataclass_fields__"]:
+            continue  # the default of a setting
+        function = member.fget if isinstance(member, property) else member
+        is_cached_method = hasattr(type(function), "cache_info")
+        if isinstance(member, cached_property) or is_cached_method:
+            raise DeclarationError(
+                f"{cls.__name__}.{name} caches its result, which would be state outside the node's "
+                "fields, so a check could miss a bug. Use a plain method or @property, or store "
+                "the result in a field that you declare with `volatile(...)`."
+            )
+        if isinstance(member, MemberDescriptorType):
+            raise DeclarationError(
+                f"{cls.__name__} has {name} in `__slots__`, which would be state outside the "
+                f"node's fields. Remove `__slots__`, and declare `{name}: ... = volatile(...)`."
+            )
 
 
 def _check_handlers(cls: type) -> None:

@@ -52,7 +52,9 @@ def _with_probe(replica: Any) -> Any:
     def apply(self: Any, command: Any) -> None:
         self._append_effect((Apply, command))
 
-    return type(replica.__name__, (replica,), {"on_message": on_message, "apply": apply})
+    attributes = (*replica._engine_attributes, "_is_accepted")
+    members = {"on_message": on_message, "apply": apply, "_engine_attributes": attributes}
+    return type(replica.__name__, (replica,), members)
 
 
 def _difference(old: Any, new: Any) -> list[Any]:

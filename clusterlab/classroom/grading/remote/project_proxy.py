@@ -179,6 +179,7 @@ class _Proxy(Node):
     _class_name: ClassVar[str]
     _field_names: ClassVar[tuple[str, ...]]
     _is_probed: ClassVar[bool]
+    _engine_attributes = (*Node._engine_attributes, "_replica", "_status")
     is_drawn_in_views = False  # drawing would run every step in the sandbox again
 
     def __post_init__(self) -> None:

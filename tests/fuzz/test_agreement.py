@@ -1,0 +1,182 @@
+"""The model checker, the fuzzer and the shrinker never contradict each other.
+
+Each seed generates a small bank with a finite number of states, so the model checker knows every
+state that the other two may show.
+"""
+
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from clusterlab import (
+    WORLD,
+    Bounds,
+    Faults,
+    Message,
+    Model,
+    Node,
+    Timer,
+    always,
+    durable,
+    explore,
+)
+from clusterlab.core.faults import Kill, Pause
+from clusterlab.fuzz import Counterexample, play_scenario, run_seed, shrink_run
+
+BANKS = range(24)
+FUZZ_SEEDS = (*range(4), *range(-8, 0))
+
+
+class Deposit(Message):
+    amount: int
+
+
+class Transfer(Message):
+    amount: int
+    hops: int
+
+
+class PayDue(Timer):
+    pass
+
+
+class Branch(Node):
+    """Pays its peer once, passes on each deposit, and forwards a transfer that has hops left."""
+
+    peer: str
+    pays: bool
+    hops: int
+    faulty_transfer: int
+    """The number of the transfer that this branch credits wrongly, or 0."""
+    error: int
+    balance: int = durable(100)
+    deposited: int = durable(0)
+    received: int = durable(0)
+    has_paid: bool = durable(False)
+
+    def on_start(self):
+        if self.pays and not self.has_paid:
+            self.set_timer(PayDue(), (10, 200))
+
+    def on_pay_due(self, t):
+        self.has_paid = True
+        self.balance -= 10
+        self.send(self.peer, Transfer(10, self.hops))
+
+    def on_invoke(self, src, m):
+        self.deposited += m.operation.amount
+        self.send(self.peer, Transfer(m.operation.amount, 0))
+
+    def on_transfer(self, src, m):
+        self.received += 1
+        if self.received == self.faulty_transfer:
+            self.balance += self.error
+        if m.hops:
+            self.send(self.peer, Transfer(m.amount, m.hops - 1))
+        else:
+            self.balance += m.amount
+
+
+def bank(seed):
+    """Generate a model. Each of its properties fails with a sentence that has the wrong number."""
+    random = Random(seed)
+    names = "abc"[: random.choice((2, 2, 3))]
+    branches = [
+        Branch(
+            name,
+            peer=random.choice(names.replace(name, "")),
+            pays=index == 0 or random.random() < 0.3,
+            hops=random.randrange(2),
+            faulty_transfer=random.choice((0, 0, 1, 2)),
+            error=random.choice((-3, 7)),
+        )
+        for index, name in enumerate(names)
+    ]
+    deposits = {name: random.choice((20, 50)) for name in random.sample(names, random.randrange(3))}
+    total, in_flight_max = 100 * len(names), random.choice((1, 2, 4))
+
+    def conserved(state):
+        held = sum(node.balance - node.deposited for node in state.nodes)
+        held += sum(sent.msg.amount for sent in state.messages)
+        return held == total or f"the total is {held}"
+
+    def creates_no_money(state):
+        held = sum(node.balance - node.deposited for node in state.nodes)
+        return held <= total or f"the branches hold {held}"
+
+    def few_in_flight(state):
+        return len(state.messages) <= in_flight_max or f"{len(state.messages)} are in flight"
+
+    def deposits_as_listed(state):
+        amounts = {node.id: node.deposited for node in state.nodes if node.deposited}
+        return amounts.items() <= deposits.items() or f"the deposits are {amounts}"
+
+    predicate = (conserved, creates_no_money, few_in_flight)[seed % 3]
+    failures = random.choice(("none", "none", "crash-stop", "crash-recovery"))
+    return Model(
+        branches,
+        invoke=[(name, Deposit(amount)) for name, amount in deposits.items()],
+        properties=(always("Counts", predicate), deposits_as_listed),
+        faults=Faults(
+            links=random.choice(("reliable", "fifo")),
+            failures=failures,
+            crashable=None if failures == "none" else ["a"],
+            fault_phase_ms=300,
+        ),
+        bounds=Bounds(timers=4, crashes={"none": 0, "crash-stop": 1}.get(failures, 2)),
+    )
+
+
+def can_happen(model, explanation):
+    """Whether the model checker reaches a state in which a property gives this explanation."""
+    predicates = [prop.predicate for prop in model.properties]
+    bounds = replace(model.bounds, goal=lambda state: explanation in [p(state) for p in predicates])
+    return explore(replace(model, properties=(), bounds=bounds)).verdict == "reached"
+
+
+@pytest.mark.parametrize("seed", BANKS)
+def test_the_searches_agree(seed):
+    model = bank(seed)
+    report = explore(model, check_determinism=False)
+    assert report.verdict in ("holds", "violated")
+    runs = (run_seed(model, seed=seed) for seed in FUZZ_SEEDS)
+    failures = {run.violation.explanation: run for run in runs if not run.ok}
+    assert report.verdict == "violated" or not failures
+    for explanation, run in failures.items():
+        shrunk = shrink_run(model, run)
+        for shown in {explanation, shrunk.violation.explanation}:
+            assert can_happen(model, shown), shown
+        if isinstance(shrunk, Counterexample):
+            assert [node.id for node in shrunk.nodes] == [node.id for node in model.servers()]
+            played = play_scenario(shrunk.scenario(), model.servers(), model.properties)
+            assert played.violation[:2] == shrunk.violation[:2]
+        else:
+            rerun = run_seed(model, seed=run.seed, schedule=shrunk.schedule)
+            assert rerun.violation[:2] == shrunk.violation[:2]
+
+
+def test_the_banks_include_correct_and_faulty_ones():
+    verdicts = [explore(bank(seed), check_determinism=False).ok for seed in BANKS[:9]]
+    assert set(verdicts) == {True, False}
+
+
+def depositors(**options):
+    branch = {"pays": False, "hops": 0, "faulty_transfer": 0, "error": 0}
+    return Model(
+        [Branch("a", peer="b", **branch), Branch("b", peer="a", **branch)],
+        invoke=[("a", Deposit(5)), ("b", Deposit(5)), ("b", Deposit(5))],
+        **options,
+    )
+
+
+@pytest.mark.parametrize("fault", [Kill("b"), Pause("b")], ids=["down", "paused"])
+def test_each_operation_arrives_once_when_its_node_is_back(fault):
+    run = run_seed(depositors(), seed=0, schedule=[(0, fault)])
+    invokes = [event for event in run.trace.of("deliver") if event.data["src"] == WORLD]
+    assert [event.node for event in invokes] == ["a", "b", "b"]
+
+
+def test_a_model_can_ask_for_its_operations_again():
+    model = depositors(invoke_again=True, faults=Faults(links="reliable", failures="none"))
+    assert len(run_seed(model, seed=0).trace.of("send")) == 6
