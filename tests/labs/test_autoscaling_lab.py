@@ -8,6 +8,7 @@ import pytest
 
 from clusterlab import Cluster, watch_traffic
 from clusterlab.course.lab_34_autoscaling import questions
+from clusterlab.course.lab_34_autoscaling.exercises import LimitTest
 from clusterlab.course.lab_34_autoscaling.loads import BY_HAND, LOADS, MINUTE_MS
 from clusterlab.course.lab_34_autoscaling.runs import END_MS
 from clusterlab.course.lab_34_autoscaling.service import Service
@@ -85,6 +86,16 @@ def test_constant_random_and_purely_reactive_scaling_lose():
     for lazy in map(rule, rules):
         assert not Service(BY_HAND, lazy).finish().meets_goal
         assert not all(Service(load, lazy).finish().meets_goal for load in LOADS.values())
+
+
+def test_a_forecast_must_not_override_the_databases_limit():
+    def limits_first(self, m):
+        needed = m.sale_requests_per_s // 70 if m.minutes_to_sale == 2 else 0
+        return max(Autoscaler.desired_count(self, m), needed)
+
+    assert all(Service(load, rule(limits_first)).finish().meets_goal for load in LOADS.values())
+    assert "supports only 20" in LimitTest().problem(rule(limits_first))
+    assert LimitTest().problem(Autoscaler) == ""
 
 
 @pytest.mark.parametrize("name", LOADS)

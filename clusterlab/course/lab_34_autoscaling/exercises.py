@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from clusterlab.course.lab_34_autoscaling.loads import LOADS, clock
+from clusterlab.course.lab_34_autoscaling.loads import LOADS, OVERLOADS, clock
 from clusterlab.course.lab_34_autoscaling.service import DATABASE_TASKS, Service
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.protocols.systems.autoscaler import Autoscaler
@@ -27,6 +27,25 @@ class LoadTest:
         return f"With the load “{self.load}”, {service.describe()} {_worst_minute(service)}"
 
 
+@dataclass(frozen=True)
+class LimitTest:
+    """Runs an autoscaler with every load, including some that need too many tasks."""
+
+    description: str = f"the service never has more than {DATABASE_TASKS} tasks"
+
+    def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no duplicates
+        """Run the test. Return a description of the failure, or "" if the test passed."""
+        loads = {f"the load “{name}”": load for name, load in LOADS.items()} | OVERLOADS
+        for name, load in loads.items():
+            for at, minute in enumerate(Service(load, answer).finish().minutes):
+                if minute.desired > DATABASE_TASKS:
+                    return (
+                        f"With {name}, the service has {minute.desired} tasks at {clock(at)}, but "
+                        f"the database supports only {DATABASE_TASKS}."
+                    )
+        return ""
+
+
 def _worst_minute(service: Service) -> str:
     """Describe the minute with the most failures or, if few requests failed, the last idle one."""
     if service.failed_percent > service.load.failed_percent_max:
@@ -48,7 +67,7 @@ EXERCISES = (
         methods=("desired_count",),
         may_have_effects=("desired_count",),
         source="Application Auto Scaling User Guide, Target tracking scaling policies",
-        tests=tuple(map(LoadTest, LOADS)),
+        tests=(*map(LoadTest, LOADS), LimitTest()),
         checks=(),
     ),
 )

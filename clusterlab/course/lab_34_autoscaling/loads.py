@@ -45,6 +45,11 @@ LOADS = {
     "bursts": Load([900, 900, 900, 200, 200] * 4 + [200] * 20, tasks=13, budget=470),
     "rush": Load([min(round(400 * 1.06**n), 1_900) for n in range(MINUTES)], tasks=6, budget=720),
 }
+OVERLOADS = {
+    "a sale that is forecast to bring 5,000 requests per second": _sale(10, 5_000, budget=0),
+    "an unannounced rise to 5,000 requests per second": Load([200] * 5 + [5_000] * 35, 3, budget=0),
+}
+"""Loads that no number of tasks can serve. They test only the database's limit."""
 BY_HAND = Load(
     [200] * 10 + [1_200] * 7 + [400] * 8 + [1_600] * 6 + [200] * 9,
     tasks=3,
