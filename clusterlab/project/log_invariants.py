@@ -28,7 +28,8 @@ def ACCEPTED_ENTRIES_STAY(state: GlobalState) -> PredicateResult:  # noqa: N802 
     )
 
 
-def _entry(state: ReplicaState, index: int) -> Any:
+def entry_at(state: ReplicaState, index: int) -> Any:
+    """Return the entry at an index of a replica's log, or None."""
     if isinstance(state.log, Mapping):
         return state.log.get(index)
     log, offset = state.log or (), index - state.snapshot_index - 1
@@ -39,12 +40,12 @@ def missing_copies(states: Mapping[NodeId, ReplicaState], copies: int) -> str:
     """Describe the latest committed entry if fewer than `copies` of these replicas store it."""
     name = max(states, key=lambda name: states[name].commit_index)
     index = states[name].commit_index
-    committed = _entry(states[name], index)
+    committed = entry_at(states[name], index)
 
     def has_it(state: ReplicaState) -> bool:
         if index <= state.snapshot_index:
             return True
-        entry = _entry(state, index)
+        entry = entry_at(state, index)
         return entry is not None and (
             committed is None or split_entry(entry)[1] == split_entry(committed)[1]
         )

@@ -1,6 +1,6 @@
 """The versions of the project's tests, which keep grades reproducible.
 
-A released test keeps its scenario, points and seeds, and changes only if it rejects correct code.
+A released test keeps its scenario, points and seeds, and changes only if it gives a wrong grade.
 A new version adds tests, and may retire some. A version is therefore only a list of tests, and a
 replay command needs no version. A test that is withdrawn from a released version leaves its points
 to a weaker one (see `ProjectTest.replaces`), so that no score drops.

@@ -280,12 +280,11 @@ def test_only_the_failing_test_shows_what_it_printed(capsys):
 
 @pytest.mark.long
 def test_the_project_finds_the_mistake_of_figure_8_in_the_file(tmp_path, capsys):
-    """It shows only if old entries can arrive without the no-op, so it depends on entries_max."""
     text, rule = FINISHED.read_text("utf-8"), " and self.term_at(index) == self.current_term"
     (tmp_path / FILE).write_text(text.replace(rule, ""), encoding="utf-8")
     assert main(["project", "start", str(tmp_path / "store"), "--raft", str(tmp_path / FILE)]) == 0
     assert main(["project", "test", "5/figure_8", "--folder", str(tmp_path / "store")]) == 1
-    assert "SameCommandsInSameOrder is violated" in capsys.readouterr().out
+    assert "commit rule is violated" in capsys.readouterr().out
 
 
 @pytest.mark.usefixtures("save_lab")

@@ -72,6 +72,11 @@ def test_an_exercise_accepts_a_class_that_has_the_answers_to_the_others(exercise
         stop_watchdog()
 
 
+def test_both_reject_the_mistake_of_figure_8():
+    answer = next(m.answer for m in answers("16/commit-rule")[1] if "by counting" in m.feedback)
+    assert "is violated" in project_failure(answer, "5/figure_8", [0])
+
+
 @pytest.mark.parametrize("exercise", ["15/step-down", "15/request-vote"])
 def test_both_reject_a_timer_that_a_hopeless_candidate_can_reset(exercise):
     answer = next(m.answer for m in answers(exercise)[1] if "resets its election" in m.feedback)

@@ -9,7 +9,7 @@ from clusterlab.project.runner import seeds_of
 from clusterlab.project.seeds import run_seed
 from clusterlab.project.stages import STAGES, find_tests
 from tests.effort import THOROUGH
-from tests.project.planted_bugs import BUGS, REFERENCE, edited_source
+from tests.project.planted_bugs import BUGS, REFERENCE, copy_solution, edited_source
 
 PROVIDED = "from clusterlab.project.provided import Replica"
 QUICK = [*(stage.tests[0].id for stage in STAGES), "1/model_check", "6/fuzz"]
@@ -76,6 +76,39 @@ def test_raft_as_in_figure_2_passes_without_a_no_op(edited):
     folder = edited("raft.py", "self.propose(None)", "self.on_heartbeat(Heartbeat())")
     test, system = prepared(folder, "4/follower_catches_up")
     assert [seed for seed in range(10) if run_seed(test, system, seed).failure] == []
+
+
+COMMIT_RULE = " and self.term_at(index) == self.term\n"
+ECHOES_END = {  # a shortened batch makes this leader believe that all of it has arrived
+    "    commit_index: int\n": "    commit_index: int\n    end: int\n",
+    "entries, self.commit_index)": "entries, self.commit_index, prev + len(entries))",
+    "Appended(self.term, matched)": "Appended(self.term, m.end)",
+}
+
+
+@pytest.mark.parametrize("has_rule", [True, False])
+@pytest.mark.parametrize(
+    ("batch", "edits", "seed"),
+    [
+        pytest.param(10**9, {}, 0, id="shortened"),
+        pytest.param(1000, ECHOES_END, 9, id="long backlog", marks=pytest.mark.long),
+    ],
+)
+def test_figure_8_needs_the_commit_rule_with_large_batches(edited, batch, edits, seed, has_rule):
+    folder = edited("raft.py", "BATCH_MAX = 64", f"BATCH_MAX = {batch}")
+    text = (folder / "raft.py").read_text("utf-8")
+    for old, new in (edits if has_rule else edits | {COMMIT_RULE: "\n"}).items():
+        text = text.replace(old, new)
+    (folder / "raft.py").write_text(text, "utf-8")
+    test, system = prepared(folder, "5/figure_8")
+    failure = run_seed(test, system, seed).failure
+    assert failure == "" if has_rule else "commit rule is violated" in failure
+    assert not has_rule or run_seed(test, system, 1).ok
+
+
+@pytest.mark.parametrize("variant", ["paxos", "vr"])
+def test_figure_8_lets_other_protocols_commit_old_entries(tmp_path, variant):
+    assert run_seed(*prepared(copy_solution(tmp_path, variant=variant), "5/figure_8"), 0).ok
 
 
 def test_every_planted_bug_still_matches_the_reference_solution():

@@ -11,6 +11,7 @@ from clusterlab.project import nemeses
 from clusterlab.project.delays import Delays, elect, run_clocks
 from clusterlab.project.log_probe import APPLIES, COMMITTED_ON_MAJORITY
 from clusterlab.project.nemeses import LOSSY, UNRELIABLE
+from clusterlab.project.old_entries import expect_commit_rule
 from clusterlab.project.operations import Submit
 from clusterlab.project.run import ELECTION_MS, OPERATION_MS, ExpectationError, Run
 from clusterlab.project.stage import Stage
@@ -266,6 +267,7 @@ def figure_8(run: Run) -> None:
     run.leader(limit_ms=OPERATION_MS)
     run.work(1)
     _finish(run)
+    expect_commit_rule(run)
 
 
 @RECOVERY.scripted(seeds=15, network=Network(delay_ms=(5, 30)))
