@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from clusterlab.core.errors import OperationFailed, ScenarioError
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.replica import ReplicaState
+from clusterlab.core.signatures import signature_of
 
 if TYPE_CHECKING:
     from clusterlab.check.model.model import Model

@@ -7,6 +7,7 @@ import select
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 
 import pytest
 
@@ -20,6 +21,14 @@ from tests.programs.scenarios import outcome, udp
 START_S = dt.datetime(2026, 1, 1, tzinfo=dt.UTC).timestamp()
 
 
+ZERO = {}
+"""The monotonic time of this process's first reading, which the later ones count from."""
+
+
+def since_first_reading(seconds):
+    return round(seconds - ZERO.setdefault("s", seconds))
+
+
 async def loop_time():
     return asyncio.get_running_loop().time()
 
@@ -29,7 +38,7 @@ def read_clocks():
     wall = [time.time(), time.clock_gettime(time.CLOCK_REALTIME), dt.datetime.now().timestamp()]  # noqa: DTZ005
     monotonic = [time.monotonic(), time.perf_counter(), time.clock_gettime(time.CLOCK_MONOTONIC)]
     monotonic.append(asyncio.run(loop_time()))
-    return {round(each - START_S) for each in wall}, {round(each - 1_000) for each in monotonic}
+    return {round(each - START_S) for each in wall}, {*map(since_first_reading, monotonic)}
 
 
 def test_clocks_under_jumps_drift_pauses_and_restarts():
@@ -42,6 +51,7 @@ def test_clocks_under_jumps_drift_pauses_and_restarts():
             cluster.resume("n1")
         return nodes.call("n1", read_clocks)
 
+    assert nodes.call("n1", read_clocks) == ({0}, {0})
     assert after_ten_seconds() == ({10}, {10})
     cluster.skew("n1", offset_ms=60_000)
     assert after_ten_seconds() == ({80}, {20})
@@ -53,7 +63,22 @@ def test_clocks_under_jumps_drift_pauses_and_restarts():
     cluster.pause("n1")
     assert after_ten_seconds() == ({50}, {60})
     nodes.crash_and_restart("n1")
-    assert after_ten_seconds() == ({60}, {70})
+    assert after_ten_seconds() == ({60}, {0})
+
+
+def read_monotonic():
+    return round(time.monotonic())
+
+
+def test_each_boot_of_each_node_has_its_own_monotonic_zero():
+    def readings(seed):
+        nodes = Nodes(__name__, seed=seed)
+        first = [nodes.call(name, read_monotonic) for name in ("n1", "n2")]
+        nodes.crash_and_restart("n1")
+        return [*first, nodes.call("n1", read_monotonic)]
+
+    assert readings(0) == readings(0)
+    assert min(b - a for a, b in pairwise(sorted(readings(0) + readings(1)))) > 10
 
 
 def receive():
@@ -110,7 +135,7 @@ def poke():
 
 def tick():
     while True:
-        expose(seconds=round(time.monotonic() - 1_000))
+        expose(seconds=since_first_reading(time.monotonic()))
         time.sleep(1)
 
 
@@ -119,6 +144,7 @@ def test_runs_that_differ_only_in_their_jumps_are_told_apart():
     seen = []
     for jump_ms in (0, 5_000):
         nodes = Nodes(__name__)
+        nodes.call("n1", read_clocks)
         nodes.cluster.skew("n1", offset_ms=jump_ms)
         nodes.cluster.run(5_000 - jump_ms)
         seen.append(

@@ -91,7 +91,7 @@ def _boot(kernel: Kernel, limits: Limits, folder: Path) -> Boot:
     tempfile.tempdir = str(folder)
     limits.folder = folder
     kernel.before_waiting = lambda: None
-    kernel.clock.set(now_ms, jumped_ms)
+    kernel.clock.boot(boot.seed, now_ms, jumped_ms)
     kernel.network.boot(boot.name, boot.seed)
     replacements.seed(boot.seed)
     gc.collect()  # later collections then happen at the same points in every run

@@ -1,12 +1,15 @@
 """A program's clocks, which move only when the simulator says so."""
 
 import math
+from random import Random
 
 NS_PER_S = 1_000_000_000
 NS_PER_MS = 1_000_000
 WALL_START_NS = 1_767_225_600 * NS_PER_S
 """Every run starts at midnight UTC on January 1, 2026."""
 MONOTONIC_START_NS = 1_000 * NS_PER_S
+"""The monotonic time while the program is imported, which happens once for all of its nodes."""
+UPTIME_MAX_S = 100_000
 READING_NS = 1_000
 """Reading the clock takes this long, so readings differ and a loop that watches the clock ends."""
 
@@ -15,7 +18,7 @@ class Clock:
     """The wall clock, which follows the node's clock, and a monotonic clock.
 
     As on Linux, the monotonic clock drifts with the wall clock and keeps running while the process
-    is paused, but doesn't jump when the wall clock is set.
+    is paused, but doesn't jump when the wall clock is set. Its zero differs with every boot.
 
     Args:
         speed: How many milliseconds pass for the program in one simulated millisecond.
@@ -27,6 +30,13 @@ class Clock:
         self.now_ns = MONOTONIC_START_NS
         """The monotonic time of the current input."""
         self._last_reading_ns = self._cpu_ns = 0
+
+    def boot(self, seed: int, node_ms: int, jumped_ms: int) -> None:
+        """Start the monotonic clock at an arbitrary time, but after any reading by an import."""
+        self.set(node_ms, jumped_ms)
+        self.now_ns = (
+            MONOTONIC_START_NS + Random(f"clock {seed}").randrange(1, UPTIME_MAX_S) * NS_PER_S
+        )
 
     def set(self, node_ms: int, jumped_ms: int) -> None:
         """Follow the node's clock, which has jumped by a total of `jumped_ms`."""
