@@ -342,7 +342,8 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
         command += [f"--port={port}", "--ServerApp.port_retries=0"]
     if not browser:
         command.append("--no-browser")
-    if not windows.ON_WINDOWS:  # if output is redirected, Jupyter's login shell would reset PATH
+    # If output is redirected, Jupyter's default is a login shell, which would reset PATH.
+    if not windows.ON_WINDOWS and not _has_terminal_settings():
         shell = [os.environ.get("SHELL") or "sh"]
         command.append(f"--ServerApp.terminado_settings=shell_command={shell!r}")
     if _is_wsl():  # a Windows browser can't open Jupyter's redirect file, which has a Linux path
@@ -350,6 +351,17 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
     if _is_root():
         command.append("--allow-root")  # containers, such as Binder's and CI's, run as root
     return command
+
+
+def _has_terminal_settings() -> bool:
+    """Whether the user has settings for Jupyter's terminals, which ours would replace."""
+    from jupyter_core.paths import jupyter_config_path  # noqa: PLC0415 - only needed here
+    from traitlets.config import Application  # noqa: PLC0415 - likewise
+
+    reader = Application(log_level="CRITICAL")  # JupyterLab reports any errors in the files
+    for name in ("jupyter_config", "jupyter_server_config", "jupyter_lab_config"):
+        reader.load_config_file(name, path=jupyter_config_path())
+    return "terminado_settings" in reader.config.ServerApp
 
 
 def _is_wsl() -> bool:

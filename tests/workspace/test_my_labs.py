@@ -219,6 +219,26 @@ def test_a_terminal_is_no_login_shell_because_that_would_reset_the_path(project,
     assert server.terminado_settings == {"shell_command": ["/my shells/zsh"]}
 
 
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        (
+            "jupyter_server_config.py",
+            "c.ServerApp.terminado_settings = {'shell_command': ['dash']}",
+        ),
+        (
+            "jupyter_lab_config.json",
+            '{"ServerApp": {"terminado_settings": {"shell_command": "sh"}}}',
+        ),
+    ],
+)
+def test_a_configured_shell_is_kept(project, monkeypatch, tmp_path, name, text):
+    (tmp_path / name).write_text(text, encoding="utf-8")
+    monkeypatch.setenv("JUPYTER_CONFIG_DIR", str(tmp_path))
+    command = my_labs.jupyter_command(my_labs.copy_lab("00"), browser=False)
+    assert not [word for word in command if "terminado_settings" in word]
+
+
 def test_a_terminal_opens_below_the_notebook():
     folder = my_labs.jupyter_environment(Path())["JUPYTER_CONFIG_PATH"].split(os.pathsep)[0]
     settings = json.loads(Path(folder, "labconfig", "default_setting_overrides.json").read_text())
