@@ -20,9 +20,9 @@ Bundle: TypeAlias = tuple[dict[str, Any], dict[str, Any]]
 """A display's data by MIME type, and its metadata."""
 
 # The fallback must be the output directly after its widget.
-# The first selector names the element around each output in VS Code, nbclassic and Colab.
+# The first selector names the element around each output in VS Code and nbclassic.
 TOGGLE_CSS = """<style>
-:is(.output_container, .output_area, .display_data):has(WIDGETS) + * .cl-still,
+:is(.output_container, .output_area):has(WIDGETS) + * .cl-still,
 .jp-OutputArea-child:has(WIDGETS)
 + .jp-OutputArea-child:has(.cl-still),
 .jp-OutputArea-child:not(:has(WIDGETS)):has(

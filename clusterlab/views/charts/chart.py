@@ -2,7 +2,7 @@
 
 Plotly's HTML output loads its script from a CDN, which fails in an offline classroom. We send only
 the figure's data, which JupyterLab and VS Code render with their own copy of Plotly. Other viewers,
-such as nbclassic, Colab and GitHub, show an SVG image of the chart (see `image.py`).
+such as nbclassic and GitHub, show an SVG image of the chart (see `image.py`).
 
 Plotly doesn't accept CSS variables as colors, but it does pass inline text styles through to the
 browser. To follow the theme, we wrap all text in a styled span and make the backgrounds

@@ -1,4 +1,4 @@
-"""Keeps a live view in sight in editors that have no side panel, such as VS Code and Colab.
+"""Keeps a live view in sight in editors that have no side panel, such as VS Code.
 
 A widget can't leave its cell in these editors. So the kernel displays the view again below each
 cell that the learner runs, and the earlier display gives way to it (see `js/moving_view.js`).
