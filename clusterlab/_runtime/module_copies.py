@@ -5,6 +5,7 @@ a module keep sharing the module's variables.
 """
 
 import sys
+from annotationlib import Format, get_annotations
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import is_dataclass
@@ -66,8 +67,7 @@ def bound_to_module(obj: Any, modules: Collection[str]) -> Reduced | None:
         return None
     names = ("__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__")
     attributes = {name: getattr(obj, name) for name in (*names, "__dict__")}
-    with suppress(NameError):  # annotations are evaluated on demand
-        attributes["__annotations__"] = obj.__annotations__
+    attributes["__annotations__"] = get_annotations(obj, format=Format.FORWARDREF)
     cells = {}
     for index, cell in enumerate(obj.__closure__ or ()):
         with suppress(ValueError):  # the variable has no value yet

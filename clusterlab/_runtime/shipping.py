@@ -22,6 +22,7 @@ from weakref import WeakKeyDictionary
 
 import cloudpickle
 
+from clusterlab._runtime import pickling
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.encoding import global_name
@@ -61,7 +62,7 @@ def dumps_by_value(
     """
     enums = _Enums()
 
-    class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    class Pickler(pickling.Pickler):
         def reducer_override(self, obj: Any) -> Any:
             if (
                 isinstance(obj, type)
@@ -69,14 +70,12 @@ def dumps_by_value(
                 and not is_importable(obj.__module__)
             ):
                 enums.classes.append(obj)
-            fallback: Any = super().reducer_override
-            return override(obj) or _reduce(obj) or fallback(obj)
+            return override(obj) or _reduce(obj) or super().reducer_override(obj)
 
     buffer = io.BytesIO()
-    pickler: Any = Pickler
     try:
         with _pickling, _copying(copied):
-            pickler(buffer).dump(_Both(value, enums))
+            Pickler(buffer).dump(_Both(value, enums))
     except Exception as error:
         raise BadValue(
             f"The nodes can't be sent to another process ({error}). A setting, or a global "

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import sys
 import threading
 import time
@@ -14,6 +13,7 @@ from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster, Condition
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.message import LOCAL_CLIENT
 from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.trace_events import AnyEvent
 
 QUIET_S = 1.0
@@ -95,7 +95,7 @@ class ElapsedTimePrinter:
 def takes_cluster(condition: Callable[..., object]) -> bool:
     """Whether a condition needs the cluster as its argument."""
     try:
-        inspect.signature(condition).bind()
+        signature_of(condition).bind()
     except TypeError:
         return True
     except ValueError:  # some built-in functions have no signature

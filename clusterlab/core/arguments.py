@@ -5,7 +5,6 @@ cover only our own declarations, because a user's annotations need not be accura
 """
 
 import difflib
-import inspect
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
@@ -17,6 +16,7 @@ from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from clusterlab.core.delays import Distribution
 from clusterlab.core.errors import BadValue, is_built_in
 from clusterlab.core.node_support.hooks import NodeHooks
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.values import cached_by_identity, copy_value
 
 _SIMPLE_TYPES: dict[Any, tuple[Any, str]] = {
@@ -105,7 +105,7 @@ def _call_problem(
     name: str, function: Callable[..., Any], args: tuple[Any, ...], keywords: dict[str, Any]
 ) -> str | None:
     """Explain why a method can't be called with these arguments, or return None if it can."""
-    signature = inspect.signature(function)
+    signature = signature_of(function)
     try:
         signature.bind(*args, **keywords)
     except TypeError as error:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import math
 import re
 import unicodedata
@@ -14,6 +13,8 @@ from clusterlab.core.delays import Delay, Exponential, check_delay, mean_ms
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node_support.declarations import annotations_of
+from clusterlab.core.signatures import signature_of
 from clusterlab.protocols.services.messages import Origin
 from clusterlab.protocols.services.requester import Route
 from clusterlab.protocols.services.sizes import paying_for_size
@@ -76,13 +77,13 @@ class Part:
 
     def __new__(cls, *arguments: Any, **named: Any) -> Self:
         """Explain wrong arguments, for which `__init__` would raise a bare TypeError."""
-        _, *parameters = inspect.signature(cls.__init__).parameters.values()
+        _, *parameters = signature_of(cls.__init__).parameters.values()
         if all(p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY) for p in parameters):
             for name in named:
                 check_name(name, (p.name for p in parameters), f"argument of {cls.__name__} named")
             positional = [p.name for p in parameters if p.kind is p.POSITIONAL_OR_KEYWORD]
             if len(arguments) > len(positional):
-                own = (n for n in inspect.get_annotations(cls) if n not in ("_", *positional))
+                own = (n for n in annotations_of(cls) if n not in ("_", *positional))
                 raise ScenarioError(
                     f"{cls.__name__} can't tell what {arguments[len(positional)]!r} is for. Name "
                     f"the argument, as in `{next(own, 'name')}=`. help({cls.__name__}) lists them."

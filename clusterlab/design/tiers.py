@@ -11,6 +11,7 @@ from clusterlab.core.delays import Delay, check_delay
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.spec import Get, Put
 from clusterlab.design.part import MACHINES_MAX, Part, ServerPart, Wiring, numbered
 from clusterlab.protocols.load_balancing.balancer import Balancer
@@ -335,7 +336,7 @@ def _is_handler(function: Any) -> bool:
     if not inspect.isgeneratorfunction(function):
         return False
     try:
-        inspect.signature(function).bind(None)
+        signature_of(function).bind(None)
     except TypeError:
         return False
     return True

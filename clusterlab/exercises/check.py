@@ -14,6 +14,7 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.fields import NEVER_RUNS_ERROR, is_async_or_generator
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.trace import Trace
 from clusterlab.core.withheld import ANSWERS
 from clusterlab.exercises.blame import blames_in
@@ -108,7 +109,7 @@ class ExerciseSkeleton:
         base = exercise.base.__name__
         lines = [f"class My{base}({base}):"]
         for name in exercise.methods:
-            params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
+            params = ", ".join(signature_of(getattr(exercise.base, name)).parameters)
             lines.append(f"    def {name}({params}): ...")
         self._text = "\n".join([*lines, "", f"Reference: {exercise.source}"])
 
@@ -221,7 +222,7 @@ def unwritten(exercise: Exercise, answer: Answer) -> str:
 def first_unwritten(exercise: Exercise, answer: Answer) -> UnwrittenMethod | None:
     """Return the first missing, empty or wrongly declared method, or None if there is none."""
     for name in exercise.methods:
-        params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
+        params = ", ".join(signature_of(getattr(exercise.base, name)).parameters)
         owner = next(cls for cls in answer.__mro__ if name in vars(cls))
         if owner in exercise.base.__mro__:
             return UnwrittenMethod(
@@ -246,10 +247,10 @@ def _has_compatible_signature(written: Any, base: type[Node], name: str) -> bool
     """Whether `written` can replace a method of `base`. It isn't checked if it is static."""
     if not inspect.isfunction(written):
         return True
-    parameters = [*inspect.signature(getattr(base, name)).parameters]
+    parameters = [*signature_of(getattr(base, name)).parameters]
     is_static = isinstance(inspect.getattr_static(base, name), staticmethod)
     for arguments in (parameters, ["self", *parameters] if is_static else parameters):
         with suppress(TypeError):
-            inspect.signature(written).bind(*arguments)
+            signature_of(written).bind(*arguments)
             return True
     return False

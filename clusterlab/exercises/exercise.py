@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.error_messages import format_annotation
@@ -93,7 +94,7 @@ class Exercise(NamedTuple):
         If the base class's module has `from __future__ import annotations`, the annotation appears
         as written, so an alias such as `NodeId` is preserved.
         """
-        annotation = inspect.signature(getattr(self.base, name)).return_annotation
+        annotation = signature_of(getattr(self.base, name)).return_annotation
         if name.startswith("on_") or annotation is inspect.Signature.empty:
             return "None"
         return format_annotation(annotation)

@@ -22,6 +22,7 @@ from typing import Any
 
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.declarations import annotations_of
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.values import copy_value, equal
 from clusterlab.exercises.exercise import Answer, Exercise, ExerciseTest
 from clusterlab.exercises.extrapolation import extrapolate
@@ -88,7 +89,7 @@ def _fits_views(exercise: Exercise, answer: Answer, name: str) -> bool:
     method = getattr(node, name)
     arguments = ("id", node) if name == "describe_change" else ()
     try:
-        inspect.signature(method).bind(*arguments)
+        signature_of(method).bind(*arguments)
     except TypeError:
         return False
     try:

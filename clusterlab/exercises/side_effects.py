@@ -6,6 +6,7 @@ grader calls `run_process` in its sandbox, and judges the writes outside it.
 """
 
 import ast
+import pickle
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeAlias
@@ -113,11 +114,11 @@ def run_process(answer: Any, earlier: list[Write], calls: list[list[Any]]) -> li
 
 def run_copy(answer: Any, earlier: list[Write], calls: list[list[Any]]) -> list[Write]:
     """Run a pickled copy of an answer, as Ray does, so that no variable outlives the process."""
-    import cloudpickle  # noqa: PLC0415 - the sandbox doesn't need it
+    from clusterlab._runtime import pickling  # noqa: PLC0415 - the sandbox doesn't need it
 
     # Unpickling gives an existing class copies of its attributes.
     with restoring_attributes(getattr(answer, "__mro__", ())[:-1]):
-        return run_process(cloudpickle.loads(cloudpickle.dumps(answer)), earlier, calls)
+        return run_process(pickle.loads(pickling.dumps(answer)), earlier, calls)  # noqa: S301 - our own bytes
 
 
 @contextmanager

@@ -1,6 +1,5 @@
 """Find and run experiments by name."""
 
-import inspect
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from functools import cache, partial
@@ -13,6 +12,7 @@ from clusterlab.cluster import default_engine, on_engine
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import by_name, check_name
+from clusterlab.core.signatures import signature_of
 from clusterlab.experiments.base import Experiment, Outcome
 
 
@@ -77,7 +77,7 @@ def find_experiment(name: str) -> type[Experiment]:
 
 
 def _check_options(experiment: type[Experiment], options: Mapping[str, Any]) -> None:
-    parameters = inspect.signature(experiment).parameters
+    parameters = signature_of(experiment).parameters
     if options and not parameters:
         raise ScenarioError(f"{experiment.name} has no options. Remove {', '.join(options)}.")
     for option, value in options.items():

@@ -14,8 +14,7 @@ from functools import partial
 from importlib import import_module
 from typing import Any, NamedTuple
 
-import cloudpickle
-
+from clusterlab._runtime import pickling
 from clusterlab._runtime.context import adopt_once
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
@@ -187,9 +186,9 @@ def _tasks(work: Callable[[Any], Any], pieces: Iterable[Any]) -> Iterator[tuple[
     context = None if is_ours else session.put_context(work)
     for piece in pieces:
         if isinstance(piece, load_ray().ObjectRef):  # Ray passes the object that it refers to
-            yield context, cloudpickle.dumps(partial(work)), piece
+            yield context, pickling.dumps(partial(work)), piece
         else:
-            yield context, cloudpickle.dumps(partial(work, piece))
+            yield context, pickling.dumps(partial(work, piece))
 
 
 def _load_task(context: bytes | None, pickled: bytes, *arguments: Any) -> Callable[[], Any]:

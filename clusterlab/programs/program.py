@@ -1,6 +1,5 @@
 """`Program`, the adapter that a user writes to run an ordinary network program in the simulator."""
 
-import inspect
 import math
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -33,7 +32,8 @@ class Program:
     The simulated environment has these details:
 
     - The clock starts at midnight UTC on January 1, 2026. `time.monotonic` and timeouts drift with
-      the node's clock, but ignore its jumps.
+      the node's clock, but ignore its jumps. The monotonic clock starts at an arbitrary value after
+      each crash and on each node, and a reading during the import may be hours older.
     - The hash seed is fixed, and the run's seed decides the order of directory listings. `id` gives
       a repeatable number for objects that allow weak references, so don't use it as an address.
     - A set of objects has a repeatable order if their classes allow weak references and were
@@ -214,10 +214,10 @@ def _check_adapter(cls: type[Program]) -> None:
         if not Path(folder).is_dir():
             raise ScenarioError(f"{name}.import_from lists {folder}, which is not a folder.")
     for method in ("__init__", "run", "perform", "request", "state", "replica_state"):
-        expected = list(inspect.signature(getattr(Program, method)).parameters)
+        expected = list(signature_of(getattr(Program, method)).parameters)
         expected = ["self"] if method == "__init__" else expected
         try:
-            inspect.signature(getattr(cls, method)).bind(*expected)
+            signature_of(getattr(cls, method)).bind(*expected)
         except TypeError:
             raise ScenarioError(
                 f"{name}.{method} has the wrong parameters. Write `def {method}"

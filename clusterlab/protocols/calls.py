@@ -25,6 +25,7 @@ from clusterlab.core.node_support.components import (
     components_handling,
     has_handler,
 )
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.values import copy_value, equal
 from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.core.values.shapes import attributes
@@ -144,7 +145,7 @@ def procedure[C: "Caller", **P](
                 f"{self} starts the procedure {name}, which a subclass overrides. Give the two "
                 "methods different names."
             )
-        bound = inspect.signature(function).bind(self, *args, **named)
+        bound = signature_of(function).bind(self, *args, **named)
         bound.apply_defaults()
         if bound.kwargs:
             raise BadValue(f"The procedure {name} has keyword-only parameters. Remove the `*`.")

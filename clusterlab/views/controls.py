@@ -1,12 +1,12 @@
 """Turns a function's arguments into controls, for `explorable` and `watch_traffic`."""
 
-import inspect
 import re
 from collections.abc import Callable, Iterable, Mapping
 from itertools import islice
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.signatures import signature_of
 
 VALUES_MAX = 1_000
 
@@ -58,7 +58,7 @@ def defaults_of(
     """Check that the sliders match the function's arguments, and return their default values."""
     if not callable(function):
         raise ScenarioError(f"Pass the function itself without calling it, as in {example}.")
-    signature = inspect.signature(function)
+    signature = signature_of(function)
     try:
         signature.bind(**dict.fromkeys(sliders))
     except TypeError as error:

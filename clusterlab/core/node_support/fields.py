@@ -24,6 +24,7 @@ from clusterlab.core.node_support.declarations import (
     keep_declarations,
 )
 from clusterlab.core.node_support.initial_values import check_default, factory_of
+from clusterlab.core.signatures import signature_of
 
 CONTAINERS = (dict, list, set, frozenset, tuple, deque)
 
@@ -259,7 +260,7 @@ def _check_handlers(cls: type) -> None:
                 )
             allowed = [("t",) if issubclass(m, Timer) else ("src", "m") for m in messages]
         expected = allowed[-1]
-        parameters = inspect.signature(function).parameters
+        parameters = signature_of(function).parameters
         if is_async_or_generator(function):
             raise DeclarationError(f"{cls.__name__}.{name} {NEVER_RUNS_ERROR}")
         if not any(_is_callable_with(function, len(names) + 1) for names in allowed):
@@ -270,7 +271,7 @@ def _check_handlers(cls: type) -> None:
 
 
 def _is_callable_with(function: Callable[..., Any], count: int) -> bool:
-    signature = inspect.signature(function)
+    signature = signature_of(function)
     try:
         signature.bind(*range(count))
     except TypeError:

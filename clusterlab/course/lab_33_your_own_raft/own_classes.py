@@ -3,18 +3,18 @@
 A handler can then use `match`, `isinstance` and `==`, as it does in a cluster.
 """
 
-import inspect
 from collections.abc import Mapping
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import Message, NodeId, Timer
+from clusterlab.core.signatures import signature_of
 from clusterlab.exercises.exercise import Answer
 from clusterlab.protocols.raft import messages
 
 FIELDS: dict[type, tuple[str, ...]] = {
-    ours: tuple(inspect.signature(ours).parameters)
+    ours: tuple(signature_of(ours).parameters)
     for ours in (
         messages.Entry,
         messages.RequestVote,
@@ -35,7 +35,7 @@ def with_own_classes(replica: Answer, names: Mapping[str, Any]) -> Answer:
     """
     classes = {ours: names[ours.__name__] for ours in FIELDS}
     for ours, theirs in classes.items():
-        if set(inspect.signature(theirs).parameters) != set(FIELDS[ours]):
+        if set(signature_of(theirs).parameters) != set(FIELDS[ours]):
             wanted = join_with_and(f"`{name}`" for name in FIELDS[ours])
             raise ClusterlabError(
                 f"The tests create each `{ours.__name__}` themselves, so it must keep "

@@ -13,7 +13,7 @@ from clusterlab.core.node import Node
 from clusterlab.exercises.exercise import Answer
 
 try:
-    from cloudpickle import Pickler  # some checks derive a class of their own from the answer
+    from clusterlab._runtime.pickling import Pickler  # some checks derive a class from the answer
 except ImportError:  # in a browser
     from pickle import Pickler
 

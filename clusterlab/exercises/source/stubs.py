@@ -10,6 +10,7 @@ from typing import Any
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node
+from clusterlab.core.signatures import signature_of
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 
 CALLS_THE_SOLUTION = "answer can't call"
@@ -61,7 +62,7 @@ def replace_with_stubs(
             )
 
         del vars(stub)["__wrapped__"]  # hides the solution
-        vars(stub)["__signature__"] = inspect.signature(part)
+        vars(stub)["__signature__"] = signature_of(part)
         return stub
 
     if not permanently:

@@ -13,6 +13,7 @@ from enum import Enum
 from typing import Any, Literal, NamedTuple, get_args, get_origin
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.node_support.declarations import annotations_of
 from clusterlab.protocols.byzantine.signatures import Signed
 
 FIELDS_MAX = 40
@@ -152,7 +153,7 @@ def _rebuild(
         return dataclasses.replace(value, **changes)
     if hasattr(value, "_fields"):  # a NamedTuple
         parts = zip(value._fields, value, strict=True)
-        types = getattr(type(value), "__annotations__", {})
+        types = annotations_of(type(value))
         return value._make(_rebuild(part, (*path, k), visit, types.get(k)) for k, part in parts)
 
     def item(key: Any, part: Any) -> Any:

@@ -4,7 +4,6 @@ If an invariant is violated, the reference solution replaces one student's answe
 replacing a student's answer makes the violation go away, the report names that student.
 """
 
-import inspect
 import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
@@ -15,6 +14,7 @@ from clusterlab.classroom.grading.checkers.reproducible import shrink_reproducib
 from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.core.errors import ClusterlabError, SandboxFailed, ScenarioError
 from clusterlab.core.node import Node, durable, volatile
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise
@@ -141,5 +141,5 @@ def _dispatcher(name: str, base: type[Node], classes: Sequence[type[Node]]) -> C
 
     defining = next(cls for cls in classes if hasattr(cls, name))
     run.__name__ = run.__qualname__ = name
-    vars(run)["__signature__"] = inspect.signature(getattr(defining, name))
+    vars(run)["__signature__"] = signature_of(getattr(defining, name))
     return run

@@ -21,6 +21,7 @@ from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading.remote.nodes import RemoteEnv, list_effects
 from clusterlab.core.errors import ClusterlabError, UndeclaredField
 from clusterlab.core.node import Message, Node, undeclared_field_message
+from clusterlab.core.signatures import signature_of
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.exercises.courses import PACKAGES, is_protocol_module
@@ -258,7 +259,7 @@ def _initial_value(field: dataclasses.Field[Any]) -> list[Any]:
 
 
 def _describe_method(member: Any, function: types.FunctionType) -> dict[str, Any]:
-    parameters = inspect.signature(function).parameters.values()
+    parameters = signature_of(function).parameters.values()
     return {
         "is_static": isinstance(member, staticmethod | classmethod),
         "is_property": isinstance(member, property),

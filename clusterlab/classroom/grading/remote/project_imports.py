@@ -9,7 +9,6 @@ import ast
 import builtins
 import functools
 import importlib
-import inspect
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -23,6 +22,7 @@ from typing import Any, NoReturn
 
 from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
+from clusterlab.core.signatures import signature_of
 from clusterlab.exercises.source.answer_imports import STANDARD_MODULES, is_display
 from clusterlab.runner.importer import MemoryImporter, register_source
 
@@ -184,7 +184,7 @@ def _guard(function: FunctionType, original: FunctionType | None, provided: Any)
         return original(self, *arguments, **options)
 
     del vars(guard)["__wrapped__"]
-    vars(guard)["__signature__"] = inspect.signature(function)
+    vars(guard)["__signature__"] = signature_of(function)
     return guard
 
 
