@@ -35,8 +35,8 @@ from clusterlab.fuzz.nemesis import (
 
 DELAY_FAULTS = (HoldMessage, ReleaseMessage, DuplicateMessage)
 """The faults with which `LeaderIsolation` and `DelayedMessages` delay a single message."""
-LEADER_FAULTS = (Kill, Restart, Link, Heal, *DELAY_FAULTS)
-"""The faults that `LeaderIsolation` injects."""
+LEADER_FAULTS = (Link, Heal, *DELAY_FAULTS)
+"""The faults that `LeaderIsolation` injects. It also restarts the servers that may crash."""
 SERVERS_MAX = 100
 """A schedule may set every link's conditions after each `Heal`, so its size is quadratic."""
 
@@ -122,7 +122,8 @@ def plan_faults(
             for at_ms, fault in schedule
             if not isinstance(fault, Kill | Restart) or fault.node in crashable
         ]
-    if len(servers) > 2 and allows(*LEADER_FAULTS) and not (lost_disks or swarm.delay_interval_ms):
+    may_isolate = allows(*LEADER_FAULTS) and faults.failures != "crash-stop"
+    if len(servers) > 2 and may_isolate and not (lost_disks or swarm.delay_interval_ms):
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
     schedule = [(at_ms, fault) for at_ms, fault in schedule if allows(type(fault))]
     return swarm, sorted(schedule, key=lambda entry: entry[0])

@@ -327,7 +327,7 @@ def test_a_traceback_is_shown_up_to_its_exception(fail, name):
     [
         ({}, {}, ["runs with crashes"]),
         ({"crashable": 0}, {}, []),
-        ({"reliable": True}, {}, []),
+        ({"links": "reliable", "failures": "none"}, {}, []),
         ({}, {"crashes": 1}, []),
         ({"crashable": ["c"]}, {"crashes": 1}, ["crashes of c, because of clients=0"]),
         (
