@@ -14,11 +14,11 @@ narrows this window. To close the window, the disk itself has to check a fencing
 from typing import Any
 
 from clusterlab.core.display import draw
-from clusterlab.core.node import Node, NodeId
+from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.lock_service import LockClient, LockService
 from clusterlab.protocols.records import PRIMARY
-from clusterlab.protocols.shared_storage import DiskServer, Storage
+from clusterlab.protocols.shared_storage import DiskServer, DiskSilent, Storage
 
 __all__ = ["Leased"]
 
@@ -29,6 +29,8 @@ class Leased(LockClient, DiskServer):
     >>> [node.id for node in Leased.with_disk()]
     ['n1', 'n2', 'lock', 'disk']
     """
+
+    _retried: tuple[int, bool, int] | None = volatile(None)  # the last disk request that timed out
 
     @classmethod
     def with_disk(cls, storage: type[Storage] = Storage, **options: Any) -> list[Node]:
@@ -55,6 +57,16 @@ class Leased(LockClient, DiskServer):
     def unlocked(self) -> None:
         """Stop accepting requests. Writes that were already sent to the disk can't be recalled."""
         self.unmount()
+
+    def on_disk_silent(self, t: DiskSilent) -> None:
+        """Retry a disk request once. Then give up the lock, as the partner may reach the disk."""
+        request = (self.epoch, self.mounting, self.written)
+        if request == self._retried:
+            self._retried = None
+            self.give_up_lock()
+        else:
+            self._retried = request
+            super().on_disk_silent(t)
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Check the lease, and accept the request only if the lease is still valid."""

@@ -246,12 +246,21 @@ class LockClient(Node):
 
     def open_session(self) -> None:
         """Request a new session, which starts without the lock."""
+        self._forget_session()
+        self.send(self.service, OpenSession(self.now_ms))
+        self.set_timer(KeepAliveDue(), self.keep_alive_ms)
+
+    def give_up_lock(self) -> None:
+        """Let the session expire, and leave the lock to the other nodes for `grace_ms`."""
+        self._forget_session()
+        self.unlocked()
+        self.set_timer(KeepAliveDue(), self.grace_ms)
+
+    def _forget_session(self) -> None:
         self.session = self.token = None
         self.asked_ms = self.now_ms
         self.cancel_timer(LeaseOver())
         self.cancel_timer(GraceOver())
-        self.send(self.service, OpenSession(self.now_ms))
-        self.set_timer(KeepAliveDue(), self.keep_alive_ms)
 
     def on_session_opened(self, src: NodeId, m: SessionOpened) -> None:
         """Start the session's first lease, and try to acquire the lock."""

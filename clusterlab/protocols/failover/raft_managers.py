@@ -11,7 +11,7 @@ it holds a lease from a manager. The cost is a slower failover, because the mana
 the lease to expire before they promote another server. They must not renew it while they wait: the
 primary may still hear them, although its replies are lost. A deposed manager must also stop
 renewing the lease. With CheckQuorum, a partitioned Raft leader steps down within two election
-timeouts.
+timeouts. A leader that reaches no store steps down too, because no lease is renewed while it leads.
 
 A lease is safe only if clock drift is bounded and no process pauses between checking the lease and
 writing. This one also assumes that a renewal is never badly delayed, because the primary counts it
@@ -25,7 +25,7 @@ from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.protocols.failover.manager import STARTUP_TIMEOUT_FACTOR
 from clusterlab.protocols.raft.check_quorum import CheckQuorum
-from clusterlab.protocols.raft.messages import LEADER, Command, Entry
+from clusterlab.protocols.raft.messages import LEADER, Command, ElectionTimeout, Entry
 from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replicated_log import Lead, LeaderSilent, Led, OrderDue
 from clusterlab.protocols.replication.modes import Asynchronous
@@ -59,6 +59,7 @@ class ElectedManager(CheckQuorum):
     lease_ms: int | None = None
 
     decisions: int = volatile(0)  # failovers that this manager has proposed
+    _awaits_any_store: bool = volatile(False)  # no store has replied since a lease ran out
 
     delay_range_settings = ("election_timeout_ms",)
 
@@ -74,6 +75,7 @@ class ElectedManager(CheckQuorum):
     def clear_leader_state(self) -> None:
         """Stop monitoring the primary."""
         super().clear_leader_state()
+        self._awaits_any_store = False
         for timer in (OrderDue(), LeaderSilent(), LeaseRunsOut()):
             self.cancel_timer(timer)
 
@@ -93,17 +95,23 @@ class ElectedManager(CheckQuorum):
 
     def on_led(self, src: NodeId, m: Led) -> None:
         """Reset the failure timer, because the primary has replied."""
+        self._awaits_any_store = False
         if self.role == LEADER and (m.epoch, src) == self.current_primary():
             self.set_timer(LeaderSilent(), self.failure_timeout_ms)
 
     def on_leader_silent(self, t: LeaderSilent) -> None:
         """Replace the unresponsive primary.
 
-        If it has a lease, stop renewing the lease, and wait for it to expire first.
+        If it has a lease, stop renewing the lease, and wait for it to expire first. If no store
+        has replied since the last failover, step down, because another manager may reach them.
         """
         self.note("suspects", self.current_primary()[1])
         if self.lease_ms is None:
             self.fail_over()
+        elif self._awaits_any_store:
+            self.leader_id = None
+            self.become_follower()
+            self.set_timer(ElectionTimeout(), 2 * self.election_timeout_ms[1])  # others go first
         else:
             self.cancel_timer(OrderDue())
             # The previous Raft leader may have kept renewing the lease until it stepped down.
@@ -111,6 +119,7 @@ class ElectedManager(CheckQuorum):
 
     def on_lease_runs_out(self, t: LeaseRunsOut) -> None:
         """Replace the old primary, which must have stopped serving by now."""
+        self._awaits_any_store = True
         self.fail_over()
         self.set_timer(OrderDue(), self.announce_ms)
 

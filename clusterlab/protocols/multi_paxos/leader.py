@@ -51,6 +51,7 @@ class Leadership(Acceptor):
     recovered: int = volatile(0)  # the last slot recovered in phase 1
     received: tuple[Command, ...] = volatile(())  # commands waiting for the next round
     renewed_ms: dict[NodeId, int] = volatile({})  # acceptor -> when its lease was requested
+    elected_ms: int = volatile(0)  # when this replica became leader, if it uses leases
 
     why_phrases: ClassVar = {
         "become_leader": "{node} had won phase 1, and had to propose every open slot again",
@@ -105,6 +106,8 @@ class Leadership(Acceptor):
         self.role = LEADER
         self.leader_id = self.id
         self.note("leader", self.promised)
+        if self.lease_ms is not None:
+            self.elected_ms = self.now_ms
         reports, self.promises = list(self.promises.values()), {}
         last = max(report.first + len(report.accepted) - 1 for report in reports)
         self.recovered = max(last, self.executed)
@@ -208,8 +211,19 @@ class Leadership(Acceptor):
     # --- Heartbeats ----------------------------------------------------------------------------
 
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
-        """Retransmit unacknowledged rounds, propose queued commands and send a heartbeat."""
-        if self.role == LEADER:
+        """Retransmit unacknowledged rounds, propose queued commands and send a heartbeat.
+
+        A leader that uses leases steps down instead if no quorum grants them any longer.
+        """
+        if self.role != LEADER:
+            return
+        if self.has_lost_quorum():
+            # The acceptors that still get heartbeats would renew their leases forever, and the
+            # other replicas may need their promises to elect a leader.
+            self.note("quorum lost", self.promised)
+            self.leader_id = None
+            self.become_follower()
+        else:
             self.retransmit_rounds()
             self.propose_received()
             self.broadcast_heartbeat()
@@ -268,9 +282,22 @@ class Leadership(Acceptor):
             return False
         # Assume the worst case: this clock is as slow as allowed, and the acceptors' clocks are as
         # fast as allowed.
-        shortest_ms = self.lease_ms / self.clock_ratio
+        return self.was_renewed_within(self.lease_ms / self.clock_ratio)
+
+    def has_lost_quorum(self) -> bool:
+        """Return whether no quorum has granted a lease for two of the longest election timeouts.
+
+        A shorter gap between leases is normal on a slow or lossy network.
+        """
+        if self.lease_ms is None:
+            return False
+        limit_ms = 2 * self.election_timeout_ms[1]
+        return self.now_ms - self.elected_ms >= limit_ms and not self.was_renewed_within(limit_ms)
+
+    def was_renewed_within(self, period_ms: float) -> bool:
+        """Return whether a quorum has granted leases that were requested in the last period."""
         now = self.now_ms
-        granters = [peer for peer, sent in self.renewed_ms.items() if now - sent < shortest_ms]
+        granters = [peer for peer, sent in self.renewed_ms.items() if now - sent < period_ms]
         return self.has_phase_2_quorum([self.id, *granters])
 
 

@@ -30,8 +30,9 @@ class MultiPaxos(Leadership):
             0, the leader batches the requests that arrive at the same time. If None, the leader
             doesn't wait, which makes traces easier to follow.
         lease_ms: The duration of the leader's lease, during which it serves reads from its local
-            state. The lease must not exceed the shortest election timeout. If None, reads go
-            through the log like writes, and no clocks are read.
+            state. The lease must not exceed the shortest election timeout. A leader that can't
+            renew it with a quorum steps down. If None, reads go through the log like writes, and
+            no clocks are read.
         clock_ratio: The maximum ratio between the fastest and the slowest clock rate. Leases are
             safe only if this bound holds and no clock jumps.
     """
