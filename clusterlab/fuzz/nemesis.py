@@ -307,7 +307,7 @@ def draw_clock_errors(
 ) -> Schedule:
     """Generate repeated clock adjustments that keep each clock within `error_ms` of true time."""
     schedule: Schedule = []
-    for name in servers:
+    for name in servers if error_ms else ():
         at_ms = 0.0
         while at_ms < until_ms:
             schedule.append((at_ms, Skew(name, random.randint(-error_ms, error_ms))))

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.check.search.report import ProgressReporter, Report, with_assumptions
@@ -183,8 +184,17 @@ class FuzzReport(Result):
 
     @builtins.property
     def assumptions(self) -> str:
-        """The system model under which the models were checked."""
-        return "; or ".join(dict.fromkeys(model.faults.assumptions() for model in self.fuzzed))
+        """The system models of the runs. One in which fewer properties were checked says so."""
+        checked: dict[str, set[str]] = {}
+        for model in self.fuzzed:
+            names = checked.setdefault(model.faults.assumptions(), set())
+            names.update(prop.name for prop in model.properties if prop.kind != "sometimes")
+            names.update([LINEARIZABLE] if model.spec else [])
+        every = set().union(*checked.values())
+        return "; or ".join(
+            phrase if names == every else f"{phrase} (only for some properties)"
+            for phrase, names in checked.items()
+        )
 
     @builtins.property
     def seed(self) -> int | None:

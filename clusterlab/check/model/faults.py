@@ -85,8 +85,10 @@ class Faults:
         without: Fault classes that never occur, such as `(Pause,)`. To rule out crashes or
             restarts, use `failures`, and to rule out all loss or all reordering, use `links`.
         clock_ratio: The maximum ratio between the fastest and slowest clock rates, for protocols
-            that assume bounded drift, such as leases. If it is set, clocks don't jump.
+            that assume bounded drift, such as leases. If it is set, clocks start equal and
+            don't jump.
         clock_error_ms: The maximum error of any clock, for protocols that assume such a bound.
+            With 0, the clocks are synchronized.
         fault_phase_ms: How long the fuzzer injects faults, in simulated milliseconds.
         tolerated_failures: The number of servers that may stay down after the fault phase, while
             the fuzzer waits for the liveness properties.
@@ -308,6 +310,8 @@ def describe_timing(faults: Faults) -> str:
 
 def describe_clocks(faults: Faults) -> str:
     """State the declared bounds on the clocks, or return "" if there are none."""
+    if faults.clock_error_ms == 0:
+        return "synchronized clocks"
     bounds = []
     if faults.clock_ratio == 1:
         bounds.append("equal clock rates")

@@ -28,5 +28,5 @@ def cassandra_model(node: type[Any], size: int) -> Model:
         partial(node.group, size, write="QUORUM", read="QUORUM", **times),
         clients=non_retrying_clients,
         properties=(REGULARITY_AT_END, acknowledged_writes_survive(read_quorum_values), ANSWERED),
-        faults=Faults(clock_ratio=1.0),
+        faults=Faults(clock_error_ms=0),
     )

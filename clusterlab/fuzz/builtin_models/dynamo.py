@@ -209,7 +209,7 @@ def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator
     if issubclass(node, QuorumStore) and not issubclass(node, AtomicStore | Coordinator):
         three = replace(target.models(node, size)[0], network=UNRULY)
         by_clock = with_options(three, order="clock", read_repair=False)
-        yield replace(by_clock, faults=Faults(clock_ratio=1.0))
+        yield replace(by_clock, faults=Faults(clock_error_ms=0))
         yield replace(with_options(three, order="counter", write_back=True), spec=KeyValue())
 
 
@@ -268,7 +268,7 @@ def tombstone_model(node: type[Any], size: int) -> Model:
         clients=partial(quorum_clients, work=with_deletes),
         properties=(DELETES_ARE_KEPT, TOMBSTONES_ARE_COLLECTED, ANSWERED),
         spec=KeyValue(),
-        faults=Faults(fault_phase_ms=1_000, clock_ratio=1.0),
+        faults=Faults(fault_phase_ms=1_000, clock_error_ms=0),
     )
 
 

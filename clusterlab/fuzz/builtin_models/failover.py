@@ -68,7 +68,7 @@ ONE_PRIMARY_STORE = always(
 
 @target("failover-elected", Leased, rules=(*STORE_RULES, *RAFT_RULES), roles=(ElectedManager,))
 def elected_failover_model(node: type[Any], size: int) -> Model:
-    """At most one primary. Assumes no pauses, no held messages and synchronized clocks."""
+    """At most one primary. Assumes no pauses, no held messages and equal clock rates."""
     return key_value_model(
         partial(behind_managers, node, size, lease_ms=node.lease_ms),
         properties=(ONE_PRIMARY_STORE, ANSWERED),

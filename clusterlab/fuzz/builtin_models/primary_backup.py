@@ -176,7 +176,7 @@ def pair_models(node: type[Any], _: None) -> Models:
     """At most one primary. Assumes no pauses and no lost or late messages."""
     properties = (invariants.ONE_WRITER_PER_EPOCH, ANSWERED)
     delays = Faults(links="reliable", failures="none", clock_ratio=1.0, without=(Pause,))
-    crashes = Faults(links="fifo", crashable=1, delay_max_ms=15, clock_ratio=1.0)
+    crashes = Faults(links="fifo", crashable=1, delay_max_ms=15)
     may_lose_writes = issubclass(node, AsynchronousPair)
     return (
         # Late messages can cause split brain, so check only that the pair recovers.

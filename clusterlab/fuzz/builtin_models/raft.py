@@ -336,9 +336,8 @@ def _with_clock_bound(model: Model) -> Model:
     server = model.servers()[0]
     if not isinstance(server, LeaseReads) or model.faults.clock_ratio is not None:
         return model
-    if server.clock_rate_bound >= CLOCK_RATIO_MAX:
-        return model
-    return replace(model, faults=replace(model.faults, clock_ratio=server.clock_rate_bound))
+    ratio = min(server.clock_rate_bound, CLOCK_RATIO_MAX)
+    return replace(model, faults=replace(model.faults, clock_ratio=ratio))
 
 
 def _with_own_quorums(model: Model) -> Model:
@@ -643,7 +642,7 @@ def with_disk_corruption(model: Model, voters_min: int) -> Model:
 
 @target("raft-membership", LeasedRaft, sizes=(None,), variants=_variants, rules=RAFT_RULES)
 def membership_models(node: type[Any], size: int | None) -> Models:
-    """Raft with membership changes. Leases assume clock rates within 4x."""
+    """Raft with membership changes. Leases assume bounded clock drift."""
     voters = ("n1", "n2", "n3")[:size]
     models = transfer_models(node, size or 5, voters=voters, clock_rate_bound=CLOCK_RATIO_MAX)
     return (*(with_membership_changes(model) for model in models), lease_read_model(node, size))
@@ -651,7 +650,7 @@ def membership_models(node: type[Any], size: int | None) -> Models:
 
 @target("raft-complete", CompleteRaft, sizes=(None,), variants=_variants, rules=RAFT_RULES)
 def complete_raft_models(node: type[Any], size: int | None) -> Models:
-    """Raft with every extension enabled, plus disk corruption."""
+    """Raft with every extension enabled, plus disk corruption. Assumes bounded clock drift."""
     options = {"clock_rate_bound": CLOCK_RATIO_MAX, "sync_ms": (1, 60), "sync_entries_max": 2}
     three_voters = transfer_models(node, size or 4, voters=("n1", "n2", "n3")[:size], **options)[0]
     five_voters, fixed_membership = transfer_models(node, size or 5, **options)[1:]
