@@ -23,6 +23,7 @@ For agreement on a sequence of values (§3), see `multi_paxos`.
 from collections.abc import Collection
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
+from clusterlab.core.arguments import declared_type
 from clusterlab.core.delays import scaled
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
@@ -237,6 +238,18 @@ class Acceptor(Node):
         promised = _as_ballot(given.get("promised") or ZERO)
         promised = max(promised, accepted.ballot) if accepted else promised
         return {**given, "promised": promised, "accepted": accepted}
+
+    def unexpanded_initial_state(self) -> dict[str, Any]:
+        """Return the promise and the vote, if either was assigned as a number or a plain pair.
+
+        :meta private:
+        """
+        state = {"promised": self.promised, "accepted": self.accepted}
+        if any(declared_type(type(self), name) is Any for name in state):
+            return {}  # a subclass has declared ballots of its own
+        vote = self.accepted
+        is_vote = vote is None or (isinstance(vote, Proposal) and isinstance(vote.ballot, Ballot))
+        return {} if is_vote and isinstance(self.promised, Ballot) else state
 
     def status(self) -> dict[str, Any]:
         label = f"promised {self.promised}" if self.promised != ZERO else "no promise"

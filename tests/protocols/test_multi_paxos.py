@@ -372,7 +372,7 @@ def test_a_round_stays_intact_when_a_snapshot_covers_part_of_it() -> None:
 
 # --- the lease: "Paxos Made Live" ---
 
-LEASE = {"lease_ms": 100, "clock_ratio": 1.25}
+LEASE = {"lease_ms": 100, "clock_ratio": 1.25, "election_timeout_ms": (500, 1_000)}
 
 
 def leased() -> ReplicaBench:

@@ -5,13 +5,15 @@ for nodes that break a rule.
 """
 
 import itertools
+from typing import Any
 
 import pytest
 
-from clusterlab import WORLD, Invoke, Invoked, Message, Returned
+from clusterlab import WORLD, BadValue, Cluster, Invoke, Invoked, Message, Returned
 from clusterlab.protocols.paxos import (
     Accept,
     Accepted,
+    Acceptor,
     Nack,
     Prepare,
     Promise,
@@ -370,3 +372,22 @@ def test_status_shows_the_role_and_ballot():
         (receive_promises(proposer(), "a1", "a2"), "proposing 1.p1"),
     ):
         assert bench.node.status()["label"] == label
+
+
+@pytest.mark.parametrize(
+    "state", [{"accepted": (3, "X")}, {"promised": 3}, {"promised": (3, "p1")}], ids=str
+)
+def test_assigned_shorthand_means_what_it_means_in_the_constructor(state: dict[str, Any]) -> None:
+    given, assigned = Acceptor("a1", learners=(), **state), Acceptor("a2", learners=())
+    for name, value in state.items():
+        setattr(assigned, name, value)
+    with Cluster([given, assigned], engine="sim") as cluster:
+        for name in ("promised", "accepted"):
+            assert repr(cluster.state("a2")[name]) == repr(cluster.state("a1")[name])
+
+
+def test_an_assigned_vote_without_a_ballot_is_refused() -> None:
+    acceptor: Any = Acceptor("a1", learners=())
+    acceptor.accepted = "X"
+    with pytest.raises(BadValue, match="needs a ballot and a value"):
+        Cluster([acceptor], engine="sim")
