@@ -161,7 +161,7 @@ def openings(host: Host, page: str, name: str) -> dict[str, Any]:
 
     They are valid for a visitor none of whose records starts with one of the prefixes in `unless`.
     """
-    unless = {"interview": ["answered "], "problem": ["problem "]}.get(page, [])
+    unless = {"interview": ["answered "], "problem": ["problem ", "self-test "]}.get(page, [])
     if page == "design-interview" and not name:
         unless = [f"passed {record}" for record in DESIGN_CHALLENGES.values()]
     count = OPENINGS if page == "interview" or name in ("", *SUBJECTS) else 2

@@ -52,7 +52,9 @@ class ProblemPage(Activity):
         title = "Self-test" if is_test else "Practice problems"
         if self._turn is None:
             first, *rest = self._session.summary()
-            form = ui.ending("Take the test again" if is_test else "More problems")
+            is_complete = len(self._session.results) == self._session.count
+            again = "Take the test again" if is_complete else "Continue the test"
+            form = ui.ending(again if is_test else "More problems")
             head = ui.head(title, first)
             return Frame(title, "summary", head, ui.paragraphs(*rest), form, is_over=True)
         heading, problem = self._turn

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from functools import cache
+from itertools import takewhile
 from pathlib import Path
 from random import Random
 from typing import TypedDict, final
@@ -14,6 +15,8 @@ from clusterlab.workspace import progress
 from clusterlab.workspace.lab_list import listed_labs
 
 NAME = "self-test"
+UNFINISHED = "unfinished"
+"""The name of the progress record that has an attempt's answers so far."""
 UNSURE = "I don't know."
 
 
@@ -36,11 +39,18 @@ def entries() -> dict[str, Entry]:
 
 
 class SelfTest(Session):
-    """A session that asks every question, and gives feedback only at the end."""
+    """A session that asks every question, and gives feedback only at the end.
+
+    Each answer is saved, so a new session continues an attempt that wasn't finished.
+    """
 
     def __init__(self) -> None:
         super().__init__(count=len(entries()))
         self._earlier = progress.latest_value("self-test", NAME)
+        for _, name, saved in progress.records_of("self-test")[-1:]:
+            if name == UNFINISHED and isinstance(saved, dict):
+                answered = takewhile(saved.__contains__, [*entries()][:-1])
+                self.results = [saved[question] is True for question in answered]
 
     def next_turn(self) -> Turn | None:
         """Return the next question, or None at the end."""
@@ -59,12 +69,15 @@ class SelfTest(Session):
         if len(self.results) == self.count:
             correct = [name for name, ok in zip(entries(), self.results, strict=True) if ok]
             progress.add_record("self-test", NAME, correct)
+        else:
+            answered = dict(zip(entries(), self.results, strict=False))
+            progress.add_record("self-test", UNFINISHED, answered)
         return []
 
     def summary(self) -> list[str]:
         """Return the score and the labs to study. After a repeated test, explain the misses."""
         if len(self.results) != self.count:
-            return ["The self-test wasn't finished, so it has no result."]
+            return ["The self-test has no result yet. Next time, it continues where you stopped."]
         missed = [e for e, ok in zip(entries().values(), self.results, strict=True) if not ok]
         score = f"You answered {sum(self.results)} of {self.count} questions correctly."
         if not missed:

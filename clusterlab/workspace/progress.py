@@ -146,7 +146,8 @@ def add_record(kind: Kind, name: str, value: Any = None) -> None:
         value: For a question, the name of the option (a position is converted to its name). For an
             interview question, the points scored and the points possible. For an incident, the
             steps taken so far. For a problem, whether it was solved. For the self-test, the names
-            of the questions that were answered correctly. For a level, the fewest `moves` that
+            of the questions that were answered correctly, or while it is `unfinished`, whether each
+            answer so far was correct. For a level, the fewest `moves` that
             broke it, and whether it was `fixed`. For `labeled`, the history's name. For an
             exercise, the answer's `fingerprint`.
     """

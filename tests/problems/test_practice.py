@@ -92,6 +92,17 @@ def test_the_self_test_recommends_labs_and_explains_only_the_second_time():
     assert all(text in second for text in ("10 of 12", "Last time, it was 8", "fencing"))
 
 
+def test_the_self_test_keeps_its_answers_when_its_cell_is_rerun():
+    for number, entry in enumerate(entries().values(), 1):
+        card = practice("self-test")
+        assert repr(card) == f"Question {number} of 12"
+        card.inputs[0].controls[0].value = entry["wrong"][0] if number == 2 else entry["correct"]
+        card.check()
+    assert "11 of 12" in card.feedback
+    assert "Last time" not in card.feedback
+    assert repr(practice("self-test")) == "Question 1 of 12"
+
+
 def test_each_option_of_the_self_test_can_be_chosen_by_its_text_or_its_number():
     test = SelfTest()
     while turn := test.next_turn():
