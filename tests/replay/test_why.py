@@ -357,7 +357,8 @@ def test_a_split_brain_is_traced_from_the_partition_to_each_kind_of_damage():
 
     pair.heal()
     pair.run(200)
-    lost = causes(pair.trace, ask="stake", name="seat 7", kind="lost")[0]
+    lost, _, other_sale, *_ = causes(pair.trace, ask="stake", name="seat 7", kind="lost")
+    assert (other_sale.kind, other_sale.facts["operation"]) == ("sold", Buy(7, "Bob"))
     assert (lost.facts["operation"], lost.facts["leader"]) == (Buy(7, "Ada"), "n2")
     assert (lost.kind, lost.facts["why"].kind) == ("written too late", "partition")
     assert kinds(causes(pair.trace, ask="replaced", node="n1", index=2))[0] == "discarded ticket"

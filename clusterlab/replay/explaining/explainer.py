@@ -360,10 +360,17 @@ class Explainer:
 
     def _stake(self, name: str, seq: int, kind: object) -> Found:
         """Explain the damage to something that clients were granted, or else who has it."""
-        for mark in sorted(self.damage, key=lambda mark: (mark.kind != kind, -mark.seq)):
-            own = [at for at in mark.operations if getattr(self._operation(at), "key", 0) == name]
-            if own and mark.seq <= seq:
-                return self._damage(mark, own)
+
+        def orders(mark: Damage) -> list[int]:
+            return [at for at in mark.operations if getattr(self._operation(at), "key", 0) == name]
+
+        marks = [mark for mark in self.damage if mark.seq <= seq and orders(mark)]
+        if marks:
+            mark = min(marks, key=lambda mark: (mark.kind != kind, -mark.seq))
+            title, causes = self._damage(mark, orders(mark))
+            buyers = {at for other in marks if other.kind == "oversold" for at in orders(other)}
+            others = why_results.sales(self.history, sorted(buyers.difference(orders(mark))))
+            return title, [*causes[:2], *others, *causes[2:]]
         for event in self.history.back_from(seq):
             if event.kind == "return" and event.data["value"] is True:
                 served = why_results.served_by(self.history, event)

@@ -166,6 +166,11 @@ def _sale(served: Served) -> Cause:
     return cause(kind, served.reply, node=served.server, operation=served.operation)
 
 
+def sales(history: StepHistory, invoked: Sequence[int]) -> list[Cause]:
+    """Return the replies that settled the orders which began at these events."""
+    return [_sale(served) for seq in invoked if (served := _served(history, history.trace[seq]))]
+
+
 # --- Damage ---
 
 
