@@ -138,7 +138,7 @@ class QuestionWidget(ResponsiveWidget):
         """The question with its answer, in HTML."""
         options = [escape(option) for option in self.options]
         if self.chosen >= 0:
-            options[self.chosen] = f"<b>{options[self.chosen]}</b>"
+            options[self.chosen] += " <i>(your choice)</i>"
         listed = "".join(f"<li>{option}</li>" for option in options)
         listed = f"<ul>{listed}</ul>" if self._shows_options else ""
         feedback = self.said if self.chosen >= 0 else paragraph("Run this cell to answer.")

@@ -43,7 +43,7 @@ def shown(output: Locator, text: str) -> str:
 def choose(output: Locator, turn: int) -> str:
     option = output.get_by_role("radio").nth(turn)
     option.click()
-    return f"<b>{option.text_content()}</b>"
+    return f"{option.text_content()} <i>(your choice)</i>"
 
 
 def classify(output: Locator, turn: int) -> str:
