@@ -287,8 +287,8 @@ class ClusterView(ResponsiveWidget):
         return self._given
 
     def _refresh_fallback(self) -> None:
-        if self.feed is not None and not self.feed.cluster.has_processes:
-            self._given = self.shown_trace  # follow a rewind; other engines may be slow to ask
+        if self.feed is not None and self.feed.cluster.can_rewind:
+            self._given = self.shown_trace  # follow a rewind; real servers may be slow to ask
         self._fallback.refresh()
 
     def _state_after(self, trace: Trace) -> State:

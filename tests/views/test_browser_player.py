@@ -371,6 +371,38 @@ def live_screen(show_page, *, can_rewind):
     return show_page(trace, message=message, live=True, run="first", unfold=["details"])
 
 
+def test_the_past_invites_only_a_click_that_works_and_waits_for_a_slow_rewind(show_page):
+    builder = TraceBuilder()
+    builder.at(10).add("n5", "pause")
+    builder.at(20).add("n5", "resume")
+    builder.at(30).set_state("n1", "leader")
+    message = {**replay_message(builder.trace, chapters=()), "can_rewind": True}
+    message["has_processes"] = True
+    screen = show_page(builder.trace, message=message, live=True, run="first")
+    note = screen.page.locator(".cl-past:visible")
+    screen.js("view.goToTime(15)")
+    screen.wait(50)
+    expect(note).to_contain_text("can't continue from here, because n5 is paused")
+    expect(note.get_by_role("button")).to_have_text("Back to live")
+    screen.node("n2").click()
+    assert screen.status.startswith("Nothing changed.")
+    assert not screen.sent
+
+    screen.js("view.goToTime(25)")
+    screen.wait(50)
+    note.get_by_role("button", name="Continue from here").click()
+    screen.js("void (view.receivedAt -= 20000)")
+    screen.wait(50)
+    assert screen.status.startswith("Going back to")
+    expect(screen.page.get_by_text("isn't responding")).to_have_count(0)
+    discarded = {"kept": 2, "text": "Went back to 25 ms."}
+    screen.send_to_page({**message, "live": True, "to": None, "run": "2", "discarded": discarded})
+    expect(screen.page.locator(".cl-highlight")).to_have_text("Went back to 25 ms.")
+    screen.js("void (view.receivedAt -= 20000)")
+    screen.wait(50)
+    expect(screen.page.get_by_text("isn't responding").first).to_be_visible()
+
+
 def test_an_action_in_the_past_continues_from_there(show_page):
     screen = live_screen(show_page, can_rewind=True)
     note = screen.page.locator(".cl-past:visible")

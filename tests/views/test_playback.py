@@ -212,9 +212,23 @@ def test_the_view_says_what_going_back_has_discarded(watched, engine):
     assert past["discarded"]["kept"] == before["seq"] + 1
     assert re.fullmatch(
         rf"Went back to {cluster.now_ms:,.0f} ms. Discarded: \d+ ms, 1 fault \(kill n1\) and "
-        r"1 completed operation \(Buy\(1, 'Ada'\)\). c1 hadn't joined yet.",
+        r"1 completed operation \(Ada wants seat 1\). c1 hadn't joined yet.",
         past["discarded"]["text"],
     )
+    assert past["has_processes"] == (engine == "live")
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_the_saved_picture_follows_a_rewind(watched, displayed, engine):
+    view = settled_raft(watched, engine, size=3)
+    view.widget._ipython_display_()
+    before = view.shown
+    view.widget._receive(None, {"do": "kill", "node": "n1"}, None)
+    view.do("hold_clock")  # waits for the kill
+    view.widget._refresh_fallback()
+    assert "n1 is down" in view.widget._fallback._update[0]["text/html"]
+    view.widget._receive(None, {"do": "rewind", "from": before}, None)
+    assert "n1 is down" not in view.widget._fallback._update[0]["text/html"]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -243,7 +257,7 @@ def test_the_view_names_a_discarded_request_that_had_no_result_yet(watched):
     view.do("request")
     view.do("rewind", **{"from": before})
     past = [one for one in view.outbox if one["type"] == "past"][-1]
-    assert "1 unconfirmed operation (Buy(1, 'Ada'))" in past["discarded"]["text"]
+    assert "1 unconfirmed operation (Ada wants seat 1)" in past["discarded"]["text"]
 
 
 def test_a_cell_that_repairs_a_paused_cluster_ends_the_caption(watched):

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from clusterlab.core.display.reprs import format_call
+from clusterlab.core.display.sentences import declared_sentence
 from clusterlab.core.display.words import join_with_and, pluralize, truncate
 from clusterlab.core.history import History
 from clusterlab.core.marks import Place
@@ -25,8 +26,8 @@ def describe_discarded(old: Trace, new: Trace, place: Place) -> dict[str, Any]:
     losses = [
         f"{gone_ms:,.0f} ms" if gone_ms >= 1 else pluralize(len(gone), "event"),
         *_counted(faults, "fault"),
-        *_counted([format_call(one.call) for one in returned], "completed operation"),
-        *_counted([format_call(one.call) for one in others], "unconfirmed operation"),
+        *_counted([_describe_call(one.call) for one in returned], "completed operation"),
+        *_counted([_describe_call(one.call) for one in others], "unconfirmed operation"),
     ]
     text = f"Went back to {at_ms:,.0f} ms."
     if gone:
@@ -34,6 +35,10 @@ def describe_discarded(old: Trace, new: Trace, place: Place) -> dict[str, Any]:
     if left := [node for node in _nodes(old) if node not in _nodes(new)]:
         text += f" {join_with_and(left)} hadn't joined yet."
     return {"kept": kept, "text": text}
+
+
+def _describe_call(call: object) -> str:
+    return declared_sentence(call) or format_call(call)
 
 
 def _describe_fault(event: AnyEvent) -> str:

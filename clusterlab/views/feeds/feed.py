@@ -262,6 +262,7 @@ class Feed:
                 "can_pace": self._commander.can_pace,
                 "can_request": self._commander.can_pace and takes_requests(trace.nodes),
                 "can_rewind": self._commander.may_rewind,
+                "has_processes": self.cluster.has_processes,
                 "speed": self._commander.speed,
                 "unfold": self._unfold,
                 "old_runs": self._old_runs,

@@ -38,6 +38,7 @@ const RETRY_MS = 400;
 const RETRY_MS_MAX = 3200;
 const KEEPALIVE_MS = 30000; // how often a live view reminds the kernel that it is still open
 const SILENT_MS = 10000; // the kernel sends a message every second, so this much silence means trouble
+const REWIND_SILENT_MS = 90000; // but it sends none during a rewind, which may have to start processes
 const UNSEEN_AFTER_MS = 2000; // the kernel isn't told about a view that is only briefly out of sight
 const STEP_MS = 500; // the time between frames if the user prefers reduced motion
 const REWOUND_STAYS_MS = 15000;
@@ -128,7 +129,7 @@ export class ClusterView {
     else if (content.type === "why" && content.to === this.id) this.why.receive(content);
     else if (content.type === "present") this.toPresent();
     else if (content.type === "missed") this.showMissed(content);
-    else if (content.type === "error") this.status.error(content.text);
+    else if (content.type === "error") this.showError(content.text);
     else if (content.type === "stopped") this.stop();
     else if (content.type === "notice") this.status.announce("kernel", content.text);
   }
@@ -139,6 +140,7 @@ export class ClusterView {
     const again = this.clock;
     const isRewound = again && past.live && past.run !== this.past.run;
     this.end();
+    this.isGoingBack = false;
     this.past = past;
     this.live = past.live;
     if (this.live && !past.stopped) this.readyTimer = setInterval(() => this.keepAlive(), KEEPALIVE_MS);
@@ -183,10 +185,15 @@ export class ClusterView {
     this.game?.show(past.game);
     if (this.live && again && !again.following && !isRewound) this.goToTime(again.shown);
     if (!this.live && !this.finding) this.clock.playing = past.start === "play" && !this.motion.matches;
-    if (past.discarded) this.status.keep(past.discarded.text, false, REWOUND_STAYS_MS);
+    if (past.discarded) this.status.highlight(past.discarded.text, REWOUND_STAYS_MS);
     else this.status.write(this.live ? "" : this.describeLeftOut(), false);
     if (past.stopped) this.stop();
     if (!again) keepInView(past.fresh ? this.host.closest(".jp-Cell") : null);
+  }
+
+  showError(text) {
+    this.isGoingBack = false;
+    this.status.error(text);
   }
 
   // A click has reached the kernel too late for its moment. Show that moment, where repeating the click goes back.
@@ -252,6 +259,19 @@ export class ClusterView {
   // Whether the view shows an earlier moment of a cluster that is still running.
   get isInPast() {
     return this.live && !this.clock.following && !this.game;
+  }
+
+  // Why the cluster can't continue from the moment that is shown, as far as the view can tell, or "" if it can. The
+  // kernel decides with `check_resumable`.
+  get obstacle() {
+    if (!this.past.can_rewind || !this.past.has_processes) return "";
+    const nodes = [...this.model.nodes.values()];
+    const [cause] = [
+      ...nodes.filter(({ paused }) => paused).map(({ name }) => `${name} is paused`),
+      ...nodes.filter(({ disk }) => ["lies", "damaged"].includes(disk)).map(({ name }) => `${name}'s disk is faulty`),
+      ...[...this.model.flying.values()].filter(({ held }) => held !== null).map(() => "a message is held"),
+    ];
+    return cause ? `Real processes can't continue from here, because ${cause}.` : "";
   }
 
   // Whether "Why?" keeps the view of a running cluster at one moment.
@@ -407,8 +427,12 @@ export class ClusterView {
     } else if (content.do === "undo") {
       this.toEnd();
       this.channel.send(content);
+    } else if (this.obstacle) {
+      this.status.error(`Nothing changed. ${this.obstacle} Go further back, or press Live.`);
+      return;
     } else if (this.past.can_rewind) {
       this.clock.hold();
+      this.isGoingBack = true;
       this.channel.send({ ...content, from: shown });
     } else {
       const advice = this.channel.isLed?.() ? "Wait for your teacher" : "Press Live";
@@ -474,7 +498,7 @@ export class ClusterView {
     this.lastTick = at;
     this.status.flush();
     if (!this.timeline) return;
-    if (this.live && at - this.receivedAt > SILENT_MS) {
+    if (this.live && at - this.receivedAt > (this.isGoingBack ? REWIND_SILENT_MS : SILENT_MS)) {
       this.silent = true;
       this.stop();
     }

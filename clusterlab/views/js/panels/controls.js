@@ -188,6 +188,12 @@ export class Status {
     this.keep(text, true, ERROR_STAYS_MS);
   }
 
+  // Report a change that the learner mustn't overlook.
+  highlight(text, forMs) {
+    this.keep(text, false, forMs);
+    this.element.classList.add("cl-highlight");
+  }
+
   // Write a text that the announcements of events don't replace for a while.
   keep(text, isError, forMs) {
     this.waiting.clear();
@@ -228,6 +234,7 @@ export class Status {
     this.shown = new Map();
     put(this.element, "data-reply", Boolean(text));
     this.element.classList.toggle("cl-error", isError);
+    this.element.classList.remove("cl-highlight");
     this.element.textContent = text;
   }
 }

@@ -123,7 +123,7 @@ export class WhyPanel {
         : this.say("This page has no answer for this moment.");
     }
     if (view.lost) return this.say("The kernel has stopped, so it can't answer. Run the cell again.");
-    this.waiting = setTimeout(() => this.say("Rerunning the code … A running cell may have to finish first."), SLOW_MS);
+    this.waiting = setTimeout(() => this.say("Rerunning the code to find out …"), SLOW_MS);
     const asked = { seq: view.cursor.seq, moment: view.cursor.seq, ...question };
     view.channel.send({ do: "why", view: view.id, number: this.number, question: asked });
   }
