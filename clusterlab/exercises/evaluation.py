@@ -17,7 +17,7 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
 from clusterlab.core.trace import Trace
-from clusterlab.exercises.catalog import answers, mistakes, rules
+from clusterlab.exercises.catalog import answers, rules
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import (
     Answer,
@@ -218,7 +218,7 @@ class _Evaluation:
         # After an exception, the few calls recorded up to that point could match any known mistake,
         # unless the mistake has to raise that exception too.
         if has_finished or self.recorder.has_raised:
-            verdict = replace(verdict, mistake=self._known_mistake(verdict))
+            verdict = replace(verdict, mistake=self._known_mistake())
         # A stub's error can arrive through a search or from the grader's sandbox, as text only.
         if CALLS_THE_SOLUTION in verdict.sentence:
             return verdict
@@ -231,17 +231,18 @@ class _Evaluation:
             )
         return failed(cause) if cause else verdict
 
-    def _known_mistake(self, verdict: Feedback) -> str:
+    def _known_mistake(self) -> str:
         """Return the feedback for the first known mistake that acts like the answer, or ""."""
-        if verdict.property == HANDLERS_SUCCEED:
-            # If the recorded calls are all correct, they say nothing about an exception elsewhere.
-            correct_answers, _ = answers(self.exercise.name)
-            if any(self.recorder.same(correct) for correct in correct_answers):
-                return ""
-        for mistake in mistakes(self.exercise.name):
-            if self.recorder.same(mistake.answer):
-                return mistake.feedback
-        return ""
+        correct_answers, mistakes = answers(self.exercise.name)
+        # If the recorded calls are all correct, the failure has another cause. The calls would then
+        # match every known mistake that they happen not to expose.
+        if any(map(self._acts_like, correct_answers)):
+            return ""
+        return next((one.feedback for one in mistakes if self._acts_like(one.answer)), "")
+
+    def _acts_like(self, other: Answer) -> bool:
+        """Whether a class has the answer's outcome in every recorded call, and in a restart."""
+        return {*other._durable} == {*self.answer._durable} and self.recorder.same(other)
 
 
 def _with_counters(verdict: Feedback, frozen: Collection[str]) -> Feedback:

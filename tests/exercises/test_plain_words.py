@@ -21,6 +21,10 @@ from clusterlab.workspace.lab_tasks import text_of
 
 FOLDERS = [lab.folder for lab in labs()]
 WORDS_MAX = 35
+ABOUT_SOURCE = re.compile(
+    r"\b(compares|checks|calls|looks (at|for|only)|assumes|splits|slices|uses `|is reversed)"
+)
+"""Words that claim how an answer is written, which its behavior doesn't reveal."""
 
 
 def test_every_known_mistake_gets_one_plain_sentence():
@@ -35,6 +39,7 @@ def test_every_known_mistake_gets_one_plain_sentence():
     for text in texts:
         assert re.fullmatch(r"[A-Z][^.?!`]*\.", re.sub(r"`[^`]+`", "Code", text)), text
         assert len(text.split()) <= WORDS_MAX, text
+        assert not ABOUT_SOURCE.search(re.split(r", (?:but|so|which) |: ", text)[0]), text
 
 
 def test_the_verbs_of_a_failed_comparison_are_words_and_not_names_from_the_code():
@@ -109,17 +114,17 @@ def test_an_error_from_the_sandbox_is_part_of_a_whole_sentence():
         GeneratedTests("votes", lambda: [test])(Raises, print)
 
 
-@pytest.mark.extra(except_for=["15/election-restriction-compares only the last terms"])
+@pytest.mark.extra(except_for=["15/election-restriction-any log that ends in the same term"])
 @pytest.mark.parametrize(
     ("name", "mistake"),
     [
         ("05/manager", "promotes the first server that replies"),
-        ("09/witness", "doesn't check the claimant's log"),
-        ("09/witness", "compares only log lengths"),
-        ("09/witness", "compares only the last epochs"),
+        ("09/witness", "the claimant's log is behind"),
+        ("09/witness", "the longer log whatever its last epoch"),
+        ("09/witness", "a shorter log that ends in the same epoch"),
         ("15/election-restriction", "treats every log as up-to-date"),
-        ("15/election-restriction", "compares only the lengths"),
-        ("15/election-restriction", "compares only the last terms"),
+        ("15/election-restriction", "the lengths of the logs alone"),
+        ("15/election-restriction", "any log that ends in the same term"),
         ("16/append-entries", "never deletes conflicting entries"),
         ("16/commit-rule", "by counting replicas"),
     ],

@@ -1,4 +1,5 @@
 from contextlib import suppress
+from typing import NamedTuple
 
 import pytest
 
@@ -125,4 +126,19 @@ def test_an_exception_outside_the_exercises_methods_is_no_known_mistake():
     exercise = find_exercise("14/acceptor")
     verdict = check_in_place(exercise._replace(tests=(), checks=exercise.checks[:1]), Misspelled)
     assert "acepted" in verdict.sentence
+    assert not verdict.mistake
+
+
+def test_correct_calls_are_no_evidence_of_a_known_mistake():
+    """The test fails for another reason, and its one call is also that of many wrong answers."""
+
+    class Unrelated(NamedTuple):
+        description: str = "something else holds"
+
+        def problem(self, answer, *, settles=True):
+            return exercise.tests[0].problem(answer, settles=settles) or "It doesn't."
+
+    exercise = find_exercise("14/acceptor")
+    verdict = check_in_place(exercise._replace(tests=(Unrelated(),), checks=()), acceptor())
+    assert "It doesn't." in verdict.sentence
     assert not verdict.mistake

@@ -82,11 +82,11 @@ def test_the_runs_of_raft_reach_the_states_that_handwritten_tests_miss():
         ("15/step-down", "only if it wasn't a follower", "should be None, but it is 'n"),
         ("15/request-vote", "reject each other forever", "should answer yes, but it answers no"),
         ("15/election-restriction", "its committed entries", "should answer no, but it answers"),
-        ("16/append-entries", "at `prev` instead", "can't delete committed entry"),
+        ("16/append-entries", "tries to delete committed", "can't delete committed entry"),
         ("16/commit-rule", "cluster of one server", "is the only server in its cluster"),
         ("07/deadline", "after a restart", "KeyError"),
         ("05/manager", "empty log", "length 0"),
-        ("09/fencing", "which server is writing", "should send Fenced(newest=3) to n1"),
+        ("09/fencing", "before its latest mount", "should send Fenced(newest=3) to n1"),
         ("11/coordinator", "answers twice", "should return None"),
         ("14/proposer", "has abandoned", "has no ballot in progress"),
         ("24/controller", "by several pods", "makes none of these changes"),
@@ -114,7 +114,7 @@ def test_correct_answers_may_make_other_choices_than_the_reference(name):
         ("05/manager", "equal replies", "report the same log", "should promote no server yet"),
         ("16/commit-rule", "long log", "end of its log", "should be 271, but it is 0"),
         ("15/request-vote", "hundreds of terms", "with `is`", "should answer yes"),
-        ("12/merge", "sorted by tag", "tags as strings", "The tags of x are (2, 'c2', 1) for"),
+        ("12/merge", "sorted by tag", "not as strings", "The tags of x are (2, 'c2', 1) for"),
     ],
 )
 def test_a_shortcut_that_works_in_small_cases_fails(name, check, words, expected):
