@@ -57,6 +57,8 @@ GreetedOnce 2
 
 import inspect
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from itertools import chain, combinations
 from typing import Any
 
@@ -106,7 +108,8 @@ from clusterlab.check.vacuity import (
     require_all_applicable,
     require_any_applicable,
 )
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.errors import LimitReached, ScenarioError, is_built_in
 from clusterlab.core.faults import CorruptDisk
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
@@ -115,6 +118,12 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.story import describe_input
 
 STATES_MAX = 5_000_000
+COUNTING_STATES_MIN = 20_000
+"""A second search, which counts messages, may visit this many states, or as many as the first."""
+REDELIVERY_REMARK = (
+    "Fair-loss links can duplicate any message, so in this run each delivered message is still in "
+    "`state.messages`. If your algorithm assumes otherwise, use Faults(links='reliable')."
+)
 PARTITIONED_NODES_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
@@ -307,6 +316,41 @@ def _explore(
             or watch.problems()
             or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
         )
+    if bounds.network is None and rules.network.redelivers and not one_order:
+        return _with_messages_counted(model, report, evaluator.message_readers())
+    return report
+
+
+def _with_messages_counted(model: Model, report: Report, readers: Collection[str]) -> Report:
+    """Complete a search of the default network, if the user's invariants read its messages.
+
+    That network never removes or repeats an entry of `state.messages`, but a running cluster does.
+    """
+    invariants = [
+        prop
+        for prop in model.properties
+        if prop.kind == "always" and prop.name in readers and not is_built_in(prop.predicate)
+    ]
+    names = {prop.name for prop in invariants}
+    if report.verdict == "violated" and report.property in names:
+        report.remark = REDELIVERY_REMARK
+    if report.verdict != "holds" or not invariants or model.bounds.after:
+        return report
+    states_max = max(COUNTING_STATES_MIN, report.states)
+    bounds = replace(model.bounds, network="multiset", losses=None, duplicates=1)
+    bounds = replace(bounds, states_max=min(states_max, bounds.states_max or states_max))
+    with suppress(LimitReached):
+        counted = _explore(
+            replace(model, properties=tuple(invariants), bounds=bounds),
+            progress=False,
+            check_determinism=False,
+            allow_vacuous=True,
+        )
+        if counted.verdict == "violated" or counted.interrupted:
+            return counted
+        if counted.verdict == "holds":
+            report.set_network_readers = tuple(name for name in readers if name not in names)
+            report.not_covered += (f"more than one duplicate, for {join_with_and(sorted(names))}",)
     return report
 
 

@@ -138,8 +138,8 @@ class GlobalState(Mapping[NodeId, NodeView]):
         In the simulator, the fuzzer and the model checker's "multiset" and "fifo" networks, these
         are the messages in flight, including those that are held or wait at a paused node. In the
         model checker's default network, "set", a message can arrive again, so it stays here after
-        delivery. A rule about a quiet network (`not state.messages`) therefore needs
-        `Bounds(network="multiset")`.
+        delivery. Unless the bounds name that network, an invariant that reads messages is therefore
+        checked in the "multiset" network too.
         """
         self.messages_were_read = True
         return self._get_messages()

@@ -29,7 +29,7 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
-from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
+from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError, error_location
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
@@ -323,10 +323,12 @@ def call_user_code(name: str, function: Callable[..., Any], *arguments: Any) -> 
     """Call a user's function, and convert any exception into a descriptive ScenarioError."""
     try:
         return function(*arguments)
-    except ClusterlabError:
-        raise
     except Exception as error:
         module = str(getattr(getattr(function, "func", function), "__module__", ""))
+        # A user's property that reads `now_ms`, for example, must not pass for a failed handler.
+        misuses_node = isinstance(error, BadValue) and not module.startswith("clusterlab.")
+        if isinstance(error, ClusterlabError) and not misuses_node:
+            raise
         if module.startswith(("clusterlab.check.invariants", "clusterlab.fuzz")):
             raise ScenarioError(
                 f"Property {name} raised {type(error).__name__} ({error}){error_location(error)}. "

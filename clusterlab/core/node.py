@@ -511,7 +511,8 @@ class Node(NodeBase, NodeHooks):
     def _current_env(self) -> Env:
         if self._env is None:
             raise BadValue(
-                f"{self} can use now_ms and choose only inside a handler. Move the call into one."
+                f"{self} can use now_ms and choose only inside a handler. To use the value "
+                "elsewhere, let a handler store it in a field."
             )
         return self._env
 

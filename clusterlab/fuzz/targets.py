@@ -9,9 +9,10 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
+from types import ModuleType
 
 from clusterlab.check.model.model import Model
-from clusterlab.core.errors import ScenarioError, error_location
+from clusterlab.core.errors import ScenarioError, error_location, is_user_code
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.fuzz import builtin_models
@@ -201,14 +202,36 @@ def user_class(target_name: str) -> type[Node] | None:
     return loaded if isinstance(loaded, type) else None
 
 
+def _import_from_here(name: str) -> ModuleType:
+    """Import a module as a script in the working directory would.
+
+    Afterward, that directory is searched last, so that its files can't hide Python's modules.
+    """
+    here = str(Path.cwd())
+    sys.path.insert(0, here)
+    try:
+        return importlib.import_module(name)
+    finally:
+        sys.path.remove(here)
+        if here not in sys.path:
+            sys.path.append(here)
+
+
+def _check_not_hidden(name: str, module: ModuleType) -> None:
+    """Raise ScenarioError if Python found another module instead of the user's file."""
+    own, found = Path(f"{name}.py"), getattr(module, "__file__", None)
+    if own.is_file() and not (found and is_user_code(found)):
+        raise ScenarioError(
+            f"{own} has the same name as a module that Python has already loaded, so it can't be "
+            f"imported. Rename your file, for example to my_{own}."
+        )
+
+
 def _load(name: str) -> type[Node] | tuple[Model, ...]:
     """Import a node class or models from `module:NAME`, searching the working directory too."""
     module_name, _, class_name = name.partition(":")
-    here = str(Path.cwd())
-    if here not in sys.path:
-        sys.path.insert(0, here)
     try:
-        module = importlib.import_module(module_name)
+        module = _import_from_here(module_name)
     except ImportError as error:
         raise ScenarioError(
             f"Cannot import {module_name} ({error}). Give the name of an installed module or a "
@@ -218,6 +241,7 @@ def _load(name: str) -> type[Node] | tuple[Model, ...]:
         raise ScenarioError(
             f"Importing {module_name} raised {type(error).__name__}{error_location(error)}: {error}"
         ) from error
+    _check_not_hidden(module_name, module)
     named = getattr(module, class_name, None)
     models = named if isinstance(named, tuple) else (named,)
     if models and all(isinstance(model, Model) for model in models):

@@ -3,6 +3,7 @@
 import json
 import multiprocessing
 import socket
+import sys
 from itertools import count
 from unittest.mock import Mock
 
@@ -168,3 +169,26 @@ def test_a_terminal_shows_the_verdict_again_below_the_statistics(monkeypatch, ca
     assert statistics
     assert "HELD" in first
     assert last == first
+
+
+PASSING_MODEL = """
+from clusterlab import Model, Node
+
+MODEL = Model([Node("a")], properties=lambda state: True)
+"""
+
+
+def test_a_file_named_like_a_loaded_module_is_refused_by_name(tmp_path, monkeypatch, command):
+    (tmp_path / "token.py").write_text(PASSING_MODEL, encoding="utf-8")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    assert "Rename your file, for example to my_token.py" in command("check", "token:MODEL", code=2)
+
+
+@pytest.mark.long
+def test_an_unrelated_file_hides_no_module_from_the_workers(tmp_path, monkeypatch, command):
+    (tmp_path / "beside_queue.py").write_text(PASSING_MODEL, encoding="utf-8")
+    (tmp_path / "queue.py").write_text("raise ImportError('the wrong queue')", encoding="utf-8")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [entry for entry in sys.path if entry])
+    assert "Ran 4 seeds" in command("check", "beside_queue:MODEL", "--seeds", "4", "--workers", "2")

@@ -5,6 +5,7 @@ state that the other two may show.
 """
 
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 import pytest
@@ -16,12 +17,13 @@ from clusterlab import (
     Message,
     Model,
     Node,
+    ScenarioError,
     Timer,
     always,
     durable,
     explore,
 )
-from clusterlab.core.faults import Kill, Pause
+from clusterlab.core.faults import Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, play_scenario, run_seed, shrink_run
 
 BANKS = range(24)
@@ -154,6 +156,24 @@ def test_the_searches_agree(seed):
         else:
             rerun = run_seed(model, seed=run.seed, schedule=shrunk.schedule)
             assert rerun.violation[:2] == shrunk.violation[:2]
+
+
+def test_the_model_checker_counts_the_duplicates_of_fair_loss_links():
+    """Its default network has no second copy of a message, so it needs a second search."""
+    model = depositors(
+        properties=always("Few", lambda state: len(state.messages) <= 3),
+        bounds=Bounds(constraint=lambda node: node.received <= 2),
+    )
+    schedule = [(0, Link("b", "a", duplicate=1, delay_ms=9000))]
+    assert not run_seed(model, seed=0, schedule=schedule).ok
+    assert explore(model).property == "Few"
+
+
+def test_a_property_that_reads_the_clock_is_not_blamed_on_a_handler():
+    model = replace(bank(0), properties=always("Early", lambda state: state["a"].now_ms < 9))
+    for search in (explore, partial(run_seed, seed=0)):
+        with pytest.raises(ScenarioError, match=r"Property Early .* store it in a field"):
+            search(model)
 
 
 def test_the_banks_include_correct_and_faulty_ones():

@@ -201,7 +201,9 @@ election_bug(
 )(FreesItsVote)
 
 
-@election_bug("R11", "nebula PR #2419", VOTE_IDEMPOTENT, 2, (3, 1), (4, 0))
+@election_bug(
+    "R11", "nebula PR #2419", VOTE_IDEMPOTENT, 2, (3, 1), (4, 0), bounds=Bounds(network="set")
+)
 class RefusesARepeatedRequest(Raft):
     """Rejects a duplicate of a vote request that it has granted."""
 
