@@ -324,7 +324,7 @@ def _explore(
 def _with_messages_counted(model: Model, report: Report, readers: Collection[str]) -> Report:
     """Complete a search of the default network, if the user's invariants read its messages.
 
-    That network never removes or repeats an entry of `state.messages`, but a running cluster does.
+    That network never removes an entry of `state.messages`, but a running cluster does.
     """
     invariants = [
         prop

@@ -24,7 +24,7 @@ from clusterlab import (
     explore,
 )
 from clusterlab.core.faults import Kill, Link, Pause
-from clusterlab.fuzz import Counterexample, play_scenario, run_seed, shrink_run
+from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
 
 BANKS = range(24)
 FUZZ_SEEDS = (*range(4), *range(-8, 0))
@@ -158,15 +158,21 @@ def test_the_searches_agree(seed):
             assert rerun.violation[:2] == shrunk.violation[:2]
 
 
-def test_the_model_checker_counts_the_duplicates_of_fair_loss_links():
-    """Its default network has no second copy of a message, so it needs a second search."""
+def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
+    """The model checker's default network keeps every message, so it needs a second search."""
+
+    def nothing_lost(state):
+        held = sum(node.balance - node.deposited for node in state.nodes)
+        return held + 5 * len(state.messages) >= 200 or "money is missing"
+
     model = depositors(
-        properties=always("Few", lambda state: len(state.messages) <= 3),
+        invoke=[("a", Deposit(5))],
+        properties=nothing_lost,
         bounds=Bounds(constraint=lambda node: node.received <= 2),
     )
-    schedule = [(0, Link("b", "a", duplicate=1, delay_ms=9000))]
-    assert not run_seed(model, seed=0, schedule=schedule).ok
-    assert explore(model).property == "Few"
+    run = run_seed(model, seed=0, schedule=[(0, Link("a", "b", loss=1))])
+    assert explore(model).explanation == run.violation.explanation == "money is missing"
+    assert "The last message to be lost was Transfer(amount=5" in str(diagnose(model, run))
 
 
 def test_a_property_that_reads_the_clock_is_not_blamed_on_a_handler():
@@ -182,12 +188,9 @@ def test_the_banks_include_correct_and_faulty_ones():
 
 
 def depositors(**options):
+    options.setdefault("invoke", [("a", Deposit(5)), ("b", Deposit(5)), ("b", Deposit(5))])
     branch = {"pays": False, "hops": 0, "faulty_transfer": 0, "error": 0}
-    return Model(
-        [Branch("a", peer="b", **branch), Branch("b", peer="a", **branch)],
-        invoke=[("a", Deposit(5)), ("b", Deposit(5)), ("b", Deposit(5))],
-        **options,
-    )
+    return Model([Branch("a", peer="b", **branch), Branch("b", peer="a", **branch)], **options)
 
 
 @pytest.mark.parametrize("fault", [Kill("b"), Pause("b")], ids=["down", "paused"])
