@@ -1,14 +1,16 @@
 """Stages Figure 8 of the Raft paper for a leader that sends its old entries along with a no-op.
 
 Such a leader shows the mistake only when a batch ends before the no-op. Some runs have a backlog
-that most leaders split. A limit can exceed any backlog, so the test also shortens a batch itself.
+that many leaders split. A limit can exceed any backlog, so the test also shortens a batch itself.
 
 A protocol need not survive a message that it didn't send, for example if its leader remembers what
 each batch held. So only one outcome counts: the leader commits an old entry that its follower has
 stored, and a later leader overwrites it. A Raft that has the commit rule never commits that entry.
 """
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import fields, replace
 
 from clusterlab.core.display.words import pluralize
@@ -23,13 +25,29 @@ from clusterlab.project.operations import Submit
 from clusterlab.project.run import ExpectationError, Run
 from clusterlab.project.traffic import Sent
 
-BACKLOGS = (*[1] * 9, 1100)
-"""How many old entries precede `LAST`, by case. The long backlog is rare because it is slow."""
+BACKLOGS = (*[1] * 9, 300)
+"""How many old entries precede `LAST`, by case.
+
+A leader may resend its whole backlog with each proposal, so more would risk the CPU time limit.
+"""
 OLD, LAST, RIVAL = "old-", "last-old", "rival"
 """The commands. Those that precede `LAST` are numbered, as in "old-1"."""
 WAIT_MS = 500
 """How long the leader gets to send a batch, or to commit."""
-INCONCLUSIVE = (ExpectationError, NodeError, ViolationError)
+
+errors_are_excused = ContextVar("errors_are_excused", default=False)
+"""Tells the grader's sandbox, which remembers errors, that one wouldn't fail the test now."""
+
+
+@contextmanager
+def _attempt() -> Iterator[None]:
+    """End the block at the first error or violation, without failing the test."""
+    token = errors_are_excused.set(True)
+    try:
+        with suppress(ExpectationError, NodeError, ViolationError):
+            yield
+    finally:
+        errors_are_excused.reset(token)
 
 
 def expect_commit_rule(run: Run) -> None:
@@ -37,16 +55,15 @@ def expect_commit_rule(run: Run) -> None:
 
     This must end a test, because it may leave the cluster in any state.
     """
-    driver = Driver(run)
-    try:
+    driver, command = Driver(run), ""
+    with _attempt():
         leader, rival, follower = _diverge(driver)
         is_shortened = _replicate_without_last(driver, leader, follower)
-    except INCONCLUSIVE:
-        return
-    if not (command := _committed_old_entry(run, leader, follower)):
+        command = _committed_old_entry(run, leader, follower)
+    if not command:
         return
     epoch, index = run.state(leader).epoch, run.state(leader).commit_index
-    with suppress(*INCONCLUSIVE):
+    with _attempt():
         run.crash(leader)
         run.restart(rival)
         driver.set_clocks([follower], 1.0)

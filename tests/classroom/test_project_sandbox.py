@@ -98,6 +98,19 @@ def test_a_mistake_gets_the_same_result_as_without_the_sandbox(test, edit, tmp_p
     assert outcome(result) == outcome(without_sandbox(edited(*edit), tmp_path, test, seeds))
 
 
+@pytest.mark.long
+def test_a_correct_raft_may_refuse_a_batch_that_the_test_has_shortened():
+    files = edited("raft.py", "    commit_index: int\n", "    commit_index: int\n    count: int\n")
+    for old, new in (
+        ("entries, self.commit_index)", "entries, self.commit_index, len(entries))"),
+        ("m.prev_index + len(m.entries)", "m.prev_index + [*range(len(m.entries) + 1)][m.count]"),
+    ):
+        assert old in files["raft.py"]
+        files["raft.py"] = files["raft.py"].replace(old, new)
+    (result,) = graded(files, "5/figure_8", seeds=[0, 1])
+    assert result["passed"]
+
+
 PROCEDURES = """
 from clusterlab import component
 from clusterlab.protocols.calls import Caller, CallReply, procedure

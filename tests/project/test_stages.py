@@ -91,7 +91,7 @@ ECHOES_END = {  # a shortened batch makes this leader believe that all of it has
     ("batch", "edits", "seed"),
     [
         pytest.param(10**9, {}, 0, id="shortened"),
-        pytest.param(1000, ECHOES_END, 9, id="long backlog", marks=pytest.mark.long),
+        pytest.param(256, ECHOES_END, 9, id="long backlog"),
     ],
 )
 def test_figure_8_needs_the_commit_rule_with_large_batches(edited, batch, edits, seed, has_rule):

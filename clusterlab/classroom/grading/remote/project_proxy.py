@@ -32,6 +32,7 @@ from clusterlab.core.values import copy_value
 from clusterlab.project import client, operations
 from clusterlab.project.client import OperationDue, ProjectClient
 from clusterlab.project.code import Code
+from clusterlab.project.old_entries import errors_are_excused
 from clusterlab.project.systems import CLIENTS
 from clusterlab.runner.codec import trusted_class
 from clusterlab.runner.rpc import GARBLED, LIMITS, RemoteError, Sandbox
@@ -131,7 +132,8 @@ class SandboxedCode(Code):
 
     def fail(self, message: str) -> NoReturn:
         """Fail the test."""
-        self.problem = self.problem or message
+        if not errors_are_excused.get():
+            self.problem = self.problem or message
         raise NodeError(message)
 
     def _call(self, method: str, *arguments: Any, **options: Any) -> Any:
