@@ -137,7 +137,7 @@ def test_the_package_declares_what_it_imports_and_imports_what_it_declares() -> 
     ]
     assert [(name, path) for name, path in undeclared if really_imports(path, name)] == []
     started_as_programs = {"ipykernel", "jupyterlab", "pytest"}
-    only_for_its_upper_bound = {"argon2-cffi-bindings", "jsonschema"}
+    only_for_its_upper_bound = {"argon2-cffi-bindings", "jsonschema", "nbconvert"}
     assert declared() - dict(imported).keys() <= started_as_programs | only_for_its_upper_bound
 
 

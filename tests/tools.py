@@ -49,6 +49,7 @@ TOOLS = {
     ),
     "grades": Tool("grade thirty generated submissions", ["tests.sample_class"]),
     "lowest": Tool("test with the oldest dependencies that are allowed", ["tests.lowest"]),
+    "wheels": Tool("check that no supported platform needs a compiler", ["tests.wheels"]),
     "windows": Tool("test a Windows Python under Wine, with pytest's options", ["tests.windows"]),
     "browsers": Tool("test the built site in Firefox and WebKit", ["tests.website.other_browsers"]),
     "binder": Tool("run lab 00 as Binder would", ["tests.binder"]),

@@ -124,6 +124,7 @@ CI = (
             "make golden ARGS='-k scenario'",
             "git diff --exit-code",
             "make lock",
+            "make tool ARGS=wheels",
             "make tool ARGS='set-urls someone'",
             "make clean",
         ),
