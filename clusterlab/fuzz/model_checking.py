@@ -343,7 +343,7 @@ def _search(model: Model, bounds: Bounds, states_max: int, *, one_order: bool = 
     if report.interrupted:
         raise KeyboardInterrupt
     if report.verdict == "violated" and bounds.clients not in (None, len(model.cluster()[1])):
-        _confirm(model, bounds, report)
+        return _confirmed(model, bounds, report)
     return report
 
 
@@ -356,7 +356,7 @@ def _explore(model: Model, bounds: Bounds, states_max: int, *, one_order: bool =
     return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
 
 
-def _confirm(model: Model, bounds: Bounds, report: Report) -> None:
+def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
     """Repeat a counterexample with all clients present, since their absence may have caused it."""
     repeated = _explore(model, replace(bounds, clients=None, after=report.path, depth_max=0), 1)
     if repeated.verdict != "violated":
@@ -364,6 +364,13 @@ def _confirm(model: Model, bounds: Bounds, report: Report) -> None:
             "The violation appears only when some clients are left out of the search, so it isn't "
             "a real counterexample. Check this model with all of its clients."
         )
+    return replace(
+        repeated,
+        states=report.states,
+        transitions=report.transitions,
+        depth=report.depth,
+        seconds=report.seconds,
+    )
 
 
 def _call_limit(calls: int, constraint: _Constraint | None) -> _Constraint:

@@ -25,6 +25,7 @@ from clusterlab import (
 )
 from clusterlab.core.faults import Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
+from clusterlab.fuzz.model_checking import check_models
 
 BANKS = range(24)
 FUZZ_SEEDS = (*range(4), *range(-8, 0))
@@ -198,6 +199,17 @@ def test_each_operation_arrives_once_when_its_node_is_back(fault):
     run = run_seed(depositors(), seed=0, schedule=[(0, fault)])
     invokes = [event for event in run.trace.of("deliver") if event.data["src"] == WORLD]
     assert [event.node for event in invokes] == ["a", "b", "b"]
+
+
+def test_a_search_without_the_clients_shows_its_counterexample_with_them():
+    def conserved(state):
+        total = sum(node.balance for node in state.nodes)
+        return total % 100 == 0 or f"the total is {total}"
+
+    branch = {"peer": "a", "hops": 0, "faulty_transfer": 0, "error": 0}
+    clients = [Branch("b", pays=False, **branch)]
+    model = Model([Branch("a", pays=True, **branch)], clients=clients, properties=conserved)
+    assert check_models([model], 1_000).counterexample.explanation == "the total is 190"
 
 
 def test_a_model_can_ask_for_its_operations_again():
