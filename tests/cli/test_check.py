@@ -11,7 +11,6 @@ import pytest
 
 from clusterlab import Trace, cli
 from clusterlab.check.invariants import raft
-from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.targets import find_models
@@ -72,7 +71,8 @@ def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
         tmp_path / "clusterlab.course.planted_bugs.raft_election.ForgetsItsVote-0-shortest.txt"
     )
     assert f"The scenario is in {scenario}" in output
-    found = play_scenario(scenario, ForgetsItsVote.group(3), raft.SAFETY)
+    servers, clients = find_models(target, size=3)[0].cluster()
+    found = play_scenario(scenario, [*servers, *clients], raft.SAFETY)
     assert found.violation is not None
     assert len(found.path) == 2
     assert Trace.load(scenario.with_suffix(".jsonl")).digest() == found.trace.digest()
