@@ -74,8 +74,6 @@ PURE_PARTS = {"core", "protocols"}
 IMPURE = {"asyncio", "concurrent", "datetime", "multiprocessing", "os", "random", "secrets"} | {
     "socket", "subprocess", "tempfile", "threading", "time", "uuid",
 }  # fmt: skip
-DETECTOR = "chardet"
-"""The one library that `core` uses. It is imported only for a file that needs it."""
 
 
 def modules(package: Path) -> dict[str, Path]:
@@ -132,7 +130,7 @@ def problem(part: str, name: str, package: Path) -> str | None:
             return f"{part or root} may not import {target or root}"
     elif part in PURE_PARTS and root in IMPURE:
         return f"{part} must stay pure and may not import {root}"
-    elif part in PURE_PARTS and root not in sys.stdlib_module_names | {DETECTOR, "lazy_loader"}:
+    elif part in PURE_PARTS and root not in sys.stdlib_module_names | {"lazy_loader"}:
         return f"{part} may import the standard library, not {root}"
     return None
 

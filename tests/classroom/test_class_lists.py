@@ -153,12 +153,9 @@ def test_a_row_that_was_mistaken_for_a_header_can_still_get_a_grade(read):
         ("mac_roman", ["Jörg Müller", "José Núñez"]),
     ],
 )
-def test_a_legacy_encoding_is_guessed_with_a_warning(read, encoding, names):
-    class_list = read("Name;ID\r\n" + "".join(f"{name};4711\r\n" for name in names), encoding)
-    assert [student.name for student in class_list.students.values()] == names
-    (warning,) = class_list.warnings
-    assert "isn't encoded in UTF-8" in warning
-    assert names[0] in warning
+def test_a_code_page_is_refused_instead_of_guessed(read, encoding, names):
+    with pytest.raises(ScenarioError, match=r'line 2 of .* save the file as "CSV UTF-8"'):
+        read("Name;ID\r\n" + "".join(f"{name};4711\r\n" for name in names), encoding)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
@@ -167,18 +164,9 @@ def test_unicode_needs_no_warning(read, encoding):
     assert (listed(class_list), class_list.warnings) == ([("Paweł Żak", "4711")], [])
 
 
-@pytest.mark.parametrize(
-    ("row", "message"),
-    [
-        ("Pawe? ?ak,1", "garbled names"),
-        ("JÃ¶rg Wu,1", "garbled names"),
-        ("J\ufffdrg Wu,1", "garbled names"),
-        ("Jörg Wu,2.03011E+11", "a spreadsheet rounded"),
-    ],
-)
-def test_earlier_damage_is_reported(read, row, message):
-    (warning,) = read(f"Name,ID\n{row}\n").warnings
-    assert message in warning
+def test_a_rounded_id_is_reported(read):
+    (warning,) = read("Name,ID\nJörg Wu,2.03011E+11\n").warnings
+    assert "a spreadsheet rounded" in warning
 
 
 @pytest.mark.parametrize(
@@ -188,7 +176,10 @@ def test_earlier_damage_is_reported(read, row, message):
         (b"\xd0\xcf\x11\xe0", "is a workbook"),
         (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\x01\0\0\0\x01\0\x08\x06", "not a text file"),
         ("Name,ID\nPaweł Żak,4711\n".encode("utf-16-le"), "not a text file"),
-        ("Name\nPaweł Żak\n".encode() + "Jörg Weiß\n".encode("cp1252"), "mixes UTF-8 with"),
+        ("Name\nPaweł Żak\n".encode() + "Jörg Weiß\n".encode("cp1252"), "line 3 of"),
+        ("Name,ID\nPawe? ?ak,1\n", "garbled names"),
+        ("Name,ID\nJÃ¶rg Wu,1\n", "garbled names"),
+        ("Name,ID\nJ\ufffdrg Wu,1\n", "garbled names"),
         (f"```csv\nName,ID\n{ROWS}```\n", "Markdown"),
         ("<html><table><tr><td>Mia", "is HTML"),
         ('[{"name": "Mia"}]', "JSON"),
@@ -203,9 +194,9 @@ def test_another_kind_of_file_is_refused(read, content, message):
 
 
 def test_handing_out_hunts_prints_the_warnings(read, tmp_path, capsys):
-    path = read("Name;ID\nPaweł Śliwiński;1\n", "cp1250").path
+    path = read("Name;ID\nPaweł Śliwiński;2.03011E+11\n").path
     task = '[[tasks]]\nkind = "bug-hunt"\nname = "h"\npoints = 1'
     (tmp_path / "hw.toml").write_text(f'title = "H"\nsecret = "{"x" * 16}"\n{task}')
     options = [tmp_path / "hw.toml", "--class", path, "--to", tmp_path / "hunts"]
     assert main(["course", "hunts", *map(str, options)]) == 0
-    assert "isn't encoded in UTF-8" in capsys.readouterr().out
+    assert "a spreadsheet rounded" in capsys.readouterr().out

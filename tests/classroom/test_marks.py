@@ -60,12 +60,22 @@ def marked(tmp_path):
     return tmp_path
 
 
-@pytest.mark.parametrize(("delimiter", "encoding"), [(";", "cp1252"), ("\t", "utf-16")])
+@pytest.mark.parametrize(("delimiter", "encoding"), [(";", "utf-8-sig"), ("\t", "utf-16")])
 def test_marks_are_read_as_spreadsheets_save_them(marked, delimiter, encoding):
     reverse = {"order": lambda items: [*items][::-1]}
     enter(marked, {"Ben": "3,5"}, delimiter=delimiter, encoding=encoding, **reverse)
     assert regrade(marked) == [2, 3.5, 0]
     assert regrade(marked, CLASS | {"Cem": ("d", "Stuck")}) == [2, 3.5, 0, 0]
+    assert regrade(marked) == [2, 3.5, 0]
+
+
+def test_marks_in_a_code_page_are_refused_and_count_once_they_are_saved_as_utf8(marked):
+    enter(marked, {"Ben": "Très bien"}, column="comment", encoding="cp1252")
+    before = (path := marked / "marks.csv").read_bytes()
+    with pytest.raises(ScenarioError, match='save the file as "CSV UTF-8"'):
+        regrade(marked)
+    assert path.read_bytes() == before
+    path.write_bytes(before.decode("cp1252").encode("utf-8-sig"))
     assert regrade(marked) == [2, 3.5, 0]
 
 

@@ -162,7 +162,7 @@ def test_names_and_code_stay_text_and_a_sheet_has_no_answers():
     ("text", "encoding"),
     [
         ("learner,questions,correct\nZoë,5,3.5\n'=A1,4,4\nBo,5,\nGone,5,1", "utf-8"),
-        ("Marks\n\nCorrect;Learner;Questions\n3,5;Zoë;5\n;;\n4;=A1;4\n;Bo;5\n1;Gone;5", "cp1252"),
+        ("Marks\n\nCorrect;Learner;Questions\n3,5;Zoë;5\n;;\n4;=A1;4\n;Bo;5\n1;Gone;5", "utf-8"),
         ("learner\tquestions\tcorrect\nZoë\t5\t3,5\n=A1\t4\t4\nBo\t5\nGone\t5\t1", "utf-16"),
     ],
 )

@@ -76,9 +76,6 @@ def dated(read: int, date: str) -> str:
 SPELLINGS: dict[str, Callable[[int], str | bytes]] = {
     "semicolons": lambda read: table(operations(read), ";"),
     "tabs, UTF-16": lambda read: table(operations(read), "\t").encode("utf-16"),
-    "in a code page": lambda read: table(
-        [{**row, "key": "Größe"} for row in operations(read)], ";"
-    ).encode("cp1252"),
     "bars": lambda read: table(operations(read), "|"),
     "other columns first": lambda read: table(operations(read), ",", COLUMNS[::-1]),
     "saved by a spreadsheet": lambda read: (
@@ -225,8 +222,9 @@ def test_ambiguous_input_is_refused_with_its_cause(
     assert "Traceback" not in capsys.readouterr().err
 
 
-def test_json_that_is_not_utf8_is_refused(tmp_path: Path) -> None:
-    (tmp_path / "history").write_bytes('{"op": "write",\n"value": "Doğan"}'.encode("cp1254"))
+@pytest.mark.parametrize("text", ['{"op": "write",\n"value": "Doğan"}', "op,value\nwrite,Doğan"])
+def test_a_history_that_is_not_utf8_is_refused(tmp_path: Path, text: str) -> None:
+    (tmp_path / "history").write_bytes(text.encode("cp1254"))
     with pytest.raises(ScenarioError, match=r"line 2 .* with the encoding UTF-8"):
         check_file(tmp_path / "history", "register")
 

@@ -39,7 +39,6 @@ class MarksFile:
         self.path = path
         _refuse_newer_workbook(path)
         self._sheet = read_titled(path, _NEEDED) if path.exists() else TitledSheet(_OURS, {})
-        self.warnings = [*self._sheet.warnings]
         self._old: dict[str, Row] = {}
         self._where: dict[str, str] = {}
         self._new: dict[str, Row] = {}
@@ -166,7 +165,6 @@ class MarksFile:
 
     def notes(self) -> Iterator[str]:
         """After `apply`, yield what the teacher should know about the file."""
-        yield from self.warnings
         unsure = [row for row in self._new.values() if row["points"] == UNSURE]
         for row in unsure:
             yield (

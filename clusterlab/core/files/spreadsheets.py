@@ -1,6 +1,5 @@
-"""Read tables that spreadsheets and shells saved, which declare neither encoding nor delimiter."""
+"""Read tables that spreadsheets and shells saved, which don't declare their delimiter."""
 
-import codecs
 import csv
 import io
 import re
@@ -14,38 +13,10 @@ from clusterlab.core.errors import ClusterlabError
 
 SAVE_AS_UTF8 = 'save the file as "CSV UTF-8"'
 
-_CODE_PAGES = (
-    *(f"cp{number}" for number in (874, 932, 949, 950, *range(1250, 1259))),
-    *("gbk", "mac_roman"),
-)
-"""The encodings in which Excel saves a plain CSV file, depending on the system's language."""
 _DELIMITERS = "\t;|,"
 _DECLARED = re.compile(rf'"?sep=([{_DELIMITERS}])"?[;,\t]*\s*', re.IGNORECASE)
 """A first line such as `sep=;`, which tells Excel the delimiter."""
 _SAMPLE_ROWS = 200
-
-
-def decode_code_page(raw: bytes, name: str, error: type[ClusterlabError]) -> tuple[str, str]:
-    """Decode a file that isn't Unicode. Return its text and a warning, since no guess is certain.
-
-    The detector sees only the cells that aren't ASCII, because the others would outweigh them.
-    """
-    import chardet  # noqa: PLC0415 - few files need it
-
-    cells = [cell for cell in re.split(rb"[\r\n\t;,]", raw) if not cell.isascii()]
-    in_utf8 = sum(cell.decode(errors="ignore").encode() == cell for cell in cells)
-    if raw.startswith(codecs.BOM_UTF8) or 2 * in_utf8 >= len(cells):
-        raise error(f"{name} mixes UTF-8 with another encoding: {SAVE_AS_UTF8}.")
-    encoding = chardet.detect(b"\n".join(cells), include_encodings=_CODE_PAGES)["encoding"]
-    try:
-        text = raw.decode(encoding or "utf-8")
-    except UnicodeDecodeError:
-        raise error(f"{name} is not text in a known encoding: {SAVE_AS_UTF8}.") from None
-    example = next(cell for cell in re.split(r"[\r\n\t;,]", text) if not cell.isascii())
-    return text, (
-        f"{name} isn't encoded in UTF-8. It was read as {encoding}, which gives "
-        f"{example.strip()[:80]!r}. If any letter is wrong, {SAVE_AS_UTF8}"
-    )
 
 
 class Row(NamedTuple):

@@ -110,11 +110,6 @@ def entries_of(text: str, name: str, report: Report | None = None) -> list[Entry
     return [normalized(form) for form in forms]
 
 
-def has_maps(text: str) -> bool:
-    """Whether text is EDN or JSON, rather than a log or a table."""
-    return _parser(_cleaned(text)) is not None
-
-
 def sample_of(file: IO[str], size: int) -> str:
     """A well-formed sample of about `size` characters from the beginning of a large file."""
     head = _cleaned(file.read(size))

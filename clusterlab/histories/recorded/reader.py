@@ -40,7 +40,6 @@ from pathlib import Path
 from typing import cast
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.files.spreadsheets import decode_code_page
 from clusterlab.core.files.text import decode_text, open_text
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
@@ -64,7 +63,6 @@ from clusterlab.histories.recorded.fields import CLIENT
 from clusterlab.histories.recorded.formats import (
     Entry,
     entries_of,
-    has_maps,
     normalize_name,
     sample_of,
 )
@@ -132,6 +130,13 @@ def _operations(
         )
 
 
+def _require_utf8(text: str) -> str:
+    """Return text that was read with `surrogateescape`, or raise the error that names its line."""
+    if text.isascii() or not re.search(r"[\udc80-\udcff]", text):
+        return text
+    return decode_text(text.encode(errors="surrogateescape"))
+
+
 class Reader:
     """Reads a history up to the point where the meaning of its values depends on the check.
 
@@ -173,7 +178,7 @@ class Reader:
                         f"{path} is a zip file or a workbook: unpack it, or save it as CSV."
                     )
                 if len(head) < LARGE_CHARS:
-                    return self._decoded(head)
+                    return _require_utf8(head)
                 if not is_trace(head):
                     file.seek(0)
                     sampler = Reader(
@@ -181,22 +186,11 @@ class Reader:
                     )
                     sampler._check_sample(sample_of(file, SAMPLE_CHARS), check_sample)
                 file.seek(0)
-                return self._decoded(file.read())
+                return _require_utf8(file.read())
         except OSError as error:
             raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
         except UnicodeDecodeError as error:
             raise TraceError(f"cannot read {path}: {error}.") from error
-
-    def _decoded(self, text: str) -> str:
-        """Decode the bytes that aren't UTF-8, which only tables and logs may have."""
-        if text.isascii() or not re.search(r"[\udc80-\udcff]", text):
-            return text
-        raw = text.encode(errors="surrogateescape")
-        if has_maps(text):
-            return decode_text(raw)  # raises the error that names the line
-        text, warning = decode_code_page(raw, self.name, TraceError)
-        self.report.remarks[warning] = 1
-        return text
 
     def _check_sample(self, sample: str, check: Callable[[list[RawOperation]], object]) -> None:
         with self.reading():

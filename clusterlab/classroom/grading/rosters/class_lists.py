@@ -98,13 +98,14 @@ class ClassList:
         column: The title of a column that the file should have, which helps to find the header.
 
     Raises:
-        ScenarioError: If the file can't be read, or is empty.
+        ScenarioError: If the file can't be read, is empty, or has garbled names.
     """
 
     def __init__(self, path: Path, column: str | None = None) -> None:
         self.path = path
         sheet = read_sheet(path, _is_title)
-        self.delimiter, self.encoding, self.warnings = sheet[1:]
+        self.delimiter, self.encoding = sheet.delimiter, sheet.encoding
+        self.warnings: list[str] = []
         lines = [n for n, row in enumerate(sheet.rows) if _filled(row)]
         if not lines:
             raise ScenarioError(f"{path} is empty: write one student in each row.")
@@ -131,7 +132,7 @@ class ClassList:
         self.titles = [cell.strip() if self.header >= 0 else "" for cell in self.rows[self.header]]
         self.students = self._read_students(body)
         """Each student, by row. `other_ids` has all of the student's IDs and email addresses."""
-        self._warn_of_damage()
+        self._check_for_damage()
 
     def _quoted(self, row: int) -> str:
         return repr(printable(" ".join(_filled(self.rows[row])))[:80])
@@ -295,12 +296,13 @@ class ClassList:
                 self._skip(n)
         return students
 
-    def _warn_of_damage(self) -> None:
+    def _check_for_damage(self) -> None:
         students = self.students.values()
         if name := next((student.name for student in students if is_garbled(student.name)), None):
-            self.warnings.append(
+            raise ScenarioError(
                 f"{self.path} has garbled names, such as {name!r}, because it was once saved in "
-                f"the wrong encoding. Export the list again, and {SAVE_AS_UTF8}."
+                "an encoding that lacks or changes their letters. Correct the names or export the "
+                f"list again, and {SAVE_AS_UTF8}."
             )
         ids = (value for student in students for value in student.other_ids)
         if number := next(

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.spreadsheets import SAVE_AS_UTF8, decode_code_page, split_rows
+from clusterlab.core.files.spreadsheets import SAVE_AS_UTF8, split_rows
 from clusterlab.core.files.text import UTF16_BOMS, decode_text
 
 _OTHER_FORMATS = {
@@ -28,11 +28,10 @@ class Sheet(NamedTuple):
     delimiter: str
     encoding: str
     """The encoding in which to save a copy."""
-    warnings: list[str]
 
 
 def read_sheet(path: Path, is_title: Callable[[str], bool]) -> Sheet:
-    """Read a CSV file with any common delimiter and encoding.
+    """Read a CSV file in UTF-8 or UTF-16, with any common delimiter.
 
     `is_title` recognizes the titles of columns, which help to find the delimiter.
 
@@ -46,13 +45,20 @@ def read_sheet(path: Path, is_title: Callable[[str], bool]) -> Sheet:
     for signature, kind in _OTHER_FORMATS.items():
         if raw.startswith(signature):
             raise ScenarioError(f"{path} is {kind}: {SAVE_AS_UTF8}.")
+    not_text = ScenarioError(f"{path} is not a text file in a known encoding: {SAVE_AS_UTF8}.")
     try:
-        text, warnings = decode_text(raw), []
-    except UnicodeDecodeError:
-        text, warning = decode_code_page(raw, str(path), ScenarioError)
-        warnings = [f"{warning}."]
+        text = decode_text(raw)
+    except UnicodeDecodeError as error:
+        if b"\0" in raw:
+            raise not_text from None
+        line = len((error.object[: error.start] + b".").splitlines())
+        raise ScenarioError(
+            f"line {line} of {path} has a letter that isn't encoded in UTF-8. Excel's plain "
+            '"CSV" format uses an encoding that depends on the computer, so the letter could be '
+            f"misread. Open the file in the program that saved it, and {SAVE_AS_UTF8}."
+        ) from None
     if re.search("[\0-\x08]", text):
-        raise ScenarioError(f"{path} is not a text file in a known encoding: {SAVE_AS_UTF8}.")
+        raise not_text
     text = text.translate(_INVISIBLE)
     if _MARKUP.match(text):
         raise ScenarioError(f"{path} is HTML, XML, Markdown or JSON: {SAVE_AS_UTF8}.")
@@ -61,7 +67,6 @@ def read_sheet(path: Path, is_title: Callable[[str], bool]) -> Sheet:
         [row.cells for row in rows],
         delimiter.replace("|", ","),  # spreadsheet programs can't open a table with bars
         "utf-16" if raw.startswith(UTF16_BOMS) else "utf-8-sig",
-        warnings,
     )
 
 
@@ -73,7 +78,6 @@ class TitledSheet(NamedTuple):
     """The cells of each row below the titles, by the row's number."""
     delimiter: str = ","
     encoding: str = "utf-8-sig"
-    warnings: Sequence[str] = ()
 
 
 def read_titled(path: Path, needed: Sequence[str]) -> TitledSheet:
@@ -101,7 +105,7 @@ def read_titled(path: Path, needed: Sequence[str]) -> TitledSheet:
             )
         if row != rows[header]:
             titled[number] = dict(zip(titles, [*row, *[""] * len(titles)], strict=False))
-    return TitledSheet(titles, titled, sheet.delimiter, sheet.encoding, sheet.warnings)
+    return TitledSheet(titles, titled, sheet.delimiter, sheet.encoding)
 
 
 def to_number(cell: str) -> float | None:
