@@ -23,15 +23,15 @@ FIRST_CELL: dict[str, Any] = {
 QUESTIONS = """\
 # Your questions. One with the name of a built-in question replaces that question.
 # If a run answers your questions, add a questions.py with a function for each of them.
-# A notebook asks this example with predict("{number}/example").
+# Uncomment this example, and a notebook can ask it with predict("{number}/example").
 
-["{number}/example"]
-question = "Are two of four servers a majority?"
-options.yes = "Yes, because they are half of the cluster."
-options.no = "No, it takes three."
-answer = "no"
-hints.yes = "What could the other two do at the same time?"
-explanation = "Any two majorities must have a server in common."
+# ["{number}/example"]
+# question = "Are two of four servers a majority?"
+# options.yes = "Yes, because they are half of the cluster."
+# options.no = "No, it takes three."
+# answer = "no"
+# hints.yes = "What could the other two do at the same time?"
+# explanation = "Any two majorities must have a server in common."
 """
 
 

@@ -24,10 +24,10 @@ from urllib.parse import unquote
 
 from clusterlab._authoring import trial
 from clusterlab._authoring.rehearsal import CellResult, rehearse
-from clusterlab._authoring.release import as_text, release
+from clusterlab._authoring.release import as_text, cell_text, release
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, has_files, read_text
-from clusterlab.exercises.catalog import exercises_in, labs, questions, rules
+from clusterlab.exercises.catalog import exercises_in, home_of, labs, questions, rules
 from clusterlab.exercises.courses import (
     BUILT_IN,
     CHECKSUMS,
@@ -62,6 +62,11 @@ BUILT_IN_LABS = "built-in-labs"
 """The folder of a student version that has the built-in labs, if a notebook links to them."""
 _LINK = re.compile(r"""(?:\]\(|\b(?:src|href)=["'])(?![a-z]+:|/)([^\s#"')]+)""")
 _CODE = re.compile(r"(`+).+?\1", re.DOTALL)
+_WITH_ANSWERS = re.compile(
+    r"<details><summary><b>Show the algorithm, which contains.*?</details>",
+    re.DOTALL,
+)
+"""The folded sections of the built-in labs that solve an exercise."""
 _FOR_STUDENTS = 'audience = "students"'
 _DISPOSABLE = {CHECKSUMS, "__pycache__", ".ipynb_checkpoints", ".DS_Store", "Thumbs.db"}
 
@@ -147,13 +152,23 @@ def student_files(course: Course) -> dict[str, bytes]:
     for path in _notebooks(course):
         folder = f"labs/{path.parent.name}"
         try:
-            texts[f"{folder}/{path.name}"] = as_text(release(_read_notebook(path)))
+            texts[f"{folder}/{path.name}"] = _without_answers(release(_read_notebook(path)))
         except ScenarioError as error:
             raise ScenarioError(f"{path}: {error}") from error
         for figure in path.parent.glob("figures/*"):
             if figure.suffix.lower() in FIGURES:
                 figures[f"{folder}/figures/{figure.name}"] = figure.read_bytes()
     return {name: text.encode() for name, text in texts.items()} | figures
+
+
+def _without_answers(notebook: dict[str, Any]) -> str:
+    """The text of a notebook without the sections that solve a built-in exercise."""
+    note = "*This section is left out, because it contains an exercise's answer.*"
+    cells = [
+        cell | {"source": _WITH_ANSWERS.sub(note, cell_text(cell["source"]))}
+        for cell in notebook["cells"]
+    ]
+    return as_text(notebook | {"cells": cells})
 
 
 def leaks(files: Mapping[str, bytes], private: Mapping[str, str]) -> list[str]:
@@ -336,6 +351,11 @@ def _try_labs(course: Course, files: dict[str, bytes], say: Callable[[str], None
             for cell, result in zip(cells, wanted, strict=True):
                 if result.replays:
                     say(f"Students get a recorded run in {cell.name}.")
+    if built_in := sorted(n for n in checked if (home := home_of(n)) and home.course == BUILT_IN):
+        yield (
+            f"Students can look up the solutions of the built-in exercises ({', '.join(built_in)}) "
+            "in their installation."
+        )
     for name, exercise in exercises_in(course).items():
         if isinstance(exercise, Exercise) and name not in checked:
             raise ScenarioError(
@@ -413,4 +433,8 @@ def _add_linked_labs(course: Course, files: dict[str, bytes]) -> Iterator[str]:
                 yield f"{path.name} links to {link}, which students don't get."
     if is_linked:  # these labs link to each other, so they all come along
         for path in (*labs_in(folder), *folder.glob("*.md"), *folder.glob("*.svg")):
-            files[f"{BUILT_IN_LABS}/{path.relative_to(folder).as_posix()}"] = path.read_bytes()
+            is_lab = path.suffix == ".ipynb"
+            content = (
+                _without_answers(_read_notebook(path)).encode() if is_lab else path.read_bytes()
+            )
+            files[f"{BUILT_IN_LABS}/{path.relative_to(folder).as_posix()}"] = content

@@ -127,6 +127,14 @@ def added() -> tuple[Course, ...]:
     return tuple(_added.values())
 
 
+def is_in_handout() -> bool:
+    """Whether this process uses the student version of a course, or runs in the folder of one."""
+    here = None
+    with suppress(ScenarioError, OSError):  # another program may have its own course.toml
+        here = find_course(".")
+    return any(course is not None and course.is_for_students for course in (here, *added()))
+
+
 def is_course_module(name: str) -> bool:
     """Whether a module belongs to an added course."""
     return name.partition(".")[0] in PACKAGES

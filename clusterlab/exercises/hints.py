@@ -1,8 +1,8 @@
 """Help for a learner who is stuck: an exercise's hints, and its worked solution.
 
 The hints are in the lab's `hints.toml`. The worked solution is the exercise's cell in the lab's
-solution notebook. Failed attempts are counted in memory only, so that asking for help leaves no
-record in the progress file and can't affect a grade.
+solution notebook, and is never offered in a teacher's handout. Failed attempts are counted in
+memory only, so that asking for help leaves no record in the progress file and can't affect a grade.
 """
 
 import inspect
@@ -16,6 +16,7 @@ from typing import Any, TypedDict
 
 from clusterlab.core.files.content import content_error, load, require_one_of
 from clusterlab.exercises.catalog import exercises, home_of, labs
+from clusterlab.exercises.courses import is_in_handout
 from clusterlab.exercises.feedback import Feedback, Help
 
 HINTS_MIN, HINTS_MAX = 2, 4
@@ -40,7 +41,7 @@ def with_help(feedback: Feedback, answer: Any, *, is_attempt: bool = True) -> Fe
     name = feedback.exercise
     if is_attempt:
         _failed[name].add(fingerprint(answer))
-    solution = worked_solution(name)
+    solution = "" if is_in_handout() else worked_solution(name)
     attempts_left = max(0, ATTEMPTS - len(_failed[name])) if solution else 0
     return replace(
         feedback, help=Help(hints(name), "" if attempts_left else solution, attempts_left)
