@@ -73,6 +73,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--names", action="store_true", help="show students' names on the class summary page"
     )
     parser.add_argument(
+        "--release-hidden-tests",
+        action="store_true",
+        help="after the deadline, show the hidden tests that answers fail in the students' "
+        "reports and the class summary",
+    )
+    parser.add_argument(
         "--together",
         metavar="EXERCISE",
         help="instead of grading, run five students' answers to this exercise as one cluster",

@@ -23,7 +23,14 @@ from clusterlab.exercises.courses import is_course_module
 from clusterlab.exercises.exercise import Answer, Exercise, Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.hints import with_help
-from clusterlab.exercises.parts import verdict_for_student, verdict_on_part
+from clusterlab.exercises.parts import (
+    added_fields,
+    borrowed_methods,
+    check_alone,
+    methods_of_other_parts,
+    noting_teachers,
+    verdict_for_student,
+)
 from clusterlab.exercises.running.loop_limit import HandlerTimeout, limiting_loops
 from clusterlab.exercises.running.packed_nodes import unpack
 from clusterlab.exercises.source.fingerprint import fingerprint
@@ -165,9 +172,15 @@ def _verdict_on_part(exercise: Exercise, answer: Answer) -> tuple[Feedback, Answ
         )
         return _verdict_on(exercise, ran[-1])
 
-    classes = [vars(cls) for cls in answer.__mro__ if cls not in exercise.base.__mro__]
-    verdict = verdict_on_part(exercise, answer, classes, whole, check_with)
-    return verdict, answer if verdict.trace is whole.trace else ran[-1]
+    if whole.ok:
+        return whole, answer
+    others, borrowed = methods_of_other_parts(exercise), borrowed_methods(exercise, answer)
+    if borrowed:
+        classes = [vars(cls) for cls in answer.__mro__ if cls not in exercise.base.__mro__]
+        given, alone = check_alone(exercise, classes, borrowed, check_with)
+        if alone.ok or not added_fields(exercise, answer):
+            return noting_teachers(exercise, alone, given if alone.ok else others), ran[-1]
+    return noting_teachers(exercise, whole, [n for n in others if n not in borrowed]), answer
 
 
 def _verdict_on(exercise: Exercise, answer: Answer) -> Feedback:

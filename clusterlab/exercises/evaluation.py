@@ -106,6 +106,16 @@ def description_of(test: object) -> str:
     return getattr(test, "description", "")
 
 
+def test_names(exercise: Exercise) -> list[str]:
+    """The descriptions of an exercise's tests and checks."""
+    return [*dict.fromkeys(filter(None, map(description_of, (*exercise.tests, *exercise.checks))))]
+
+
+def test_named_in(exercise: Exercise, verdict: Feedback) -> str:
+    """The description of the test that an answer failed, or "" if it failed in another way."""
+    return next((name for name in test_names(exercise) if f"“{name}”" in verdict.sentence), "")
+
+
 class _Evaluation:
     """Runs the checks while observing the answer, and then chooses the most helpful feedback."""
 

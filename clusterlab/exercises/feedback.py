@@ -77,6 +77,12 @@ class Grading(NamedTuple):
     """Whether the check was cut short. Such a verdict isn't cached."""
     ungraded: str | None = None
     """If the grader itself failed, the reason. The task then gets no score."""
+    given: Sequence[str] = ()
+    """The methods of a homework's other parts that ran in the teacher's version."""
+    doubt: str = ""
+    """If another part of the homework may be to blame for the failure, the reason."""
+    is_about_later_parts: bool = False
+    """Whether the doubt ends if a public test fails, because those don't need the later parts."""
     results: Sequence[dict[str, Any]] | None = None
     """For a project's stage that ran to its end, the fields of each test's `ProjectResult`."""
     parts: Sequence[Any] = ()
@@ -221,14 +227,15 @@ class Feedback(Result):
             lines += ["Your code printed:", *(f"  {line}" for line in self.printed)]
         return "\n".join(lines)
 
-    def as_html(self) -> str:
-        """Return the feedback as HTML.
+    def as_html(self, *, is_final: bool = False) -> str:
+        """Return the feedback as HTML. A final verdict doesn't suggest another attempt.
 
         :meta private:
         """
         color = _GREEN if self.ok else _ORANGE
         mark = "✓" if self.ok else "✗"
-        parts = [f"<b style='color:{color}'>{mark}</b> <b>{escape(self.headline)}</b>"]
+        headline = f"{self.exercise}: not passed." if is_final and not self.ok else self.headline
+        parts = [f"<b style='color:{color}'>{mark}</b> <b>{escape(headline)}</b>"]
         texts = filter(None, (self.mistake, *self.sentence.split("\n")))
         parts += (f"<div style='margin:4px 0'>{prose_html(text)}</div>" for text in texts)
         if self.warning:

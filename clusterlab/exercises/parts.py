@@ -4,7 +4,8 @@ The answer to one part may contain the student's answers to the others, usually 
 It is first checked as it is, because the parts may share fields that the student has added. If it
 fails, it is checked again with the teacher's version of the other parts, so that a mistake costs
 only the part that it is in. The grader also accepts a passing answer to a later part, if it passes
-the checks of this one (see `classroom/grading/tasks/exercise.py`).
+the checks of this one (see `classroom/grading/tasks/exercise.py`), and gives no grade if it can't
+tell the parts apart (see `classroom/grading/checkers/parts.py`).
 
 A student version has no solutions to substitute, so its feedback names the other parts instead.
 """
@@ -76,44 +77,44 @@ def _overrides_in_other_parts(exercise: Exercise, classes: Iterable[Collection[s
     )
 
 
-def verdict_on_part(
+def added_fields(exercise: Exercise, answer: Answer) -> list[str]:
+    """Return the fields that the student has declared. The teacher's methods don't update them."""
+    base = exercise.base.__dataclass_fields__
+    return [name for name, one in answer.__dataclass_fields__.items() if base.get(name) is not one]
+
+
+def check_alone(
     exercise: Exercise,
-    answer: Answer,
     classes: Iterable[Collection[str]],
-    whole: Feedback,
+    given: tuple[str, ...],
     check: Callable[[tuple[str, ...]], Feedback],
-) -> Feedback:
-    """Return the verdict on an answer without the blame for its other parts.
+) -> tuple[tuple[str, ...], Feedback]:
+    """Check a part without the student's other parts. Return the replaced methods and the verdict.
 
     Args:
         exercise: The part that is being checked.
-        answer: The student's class.
-        classes: The names in that class, and in each of the student's classes that it extends.
-        whole: The verdict on the class as it is.
+        classes: The names in the student's class, and in each of their classes that it extends.
+        given: The methods of the other parts.
         check: Checks the class with the teacher's version of the named methods.
     """
-    others, borrowed = methods_of_other_parts(exercise), borrowed_methods(exercise, answer)
-    if not whole.ok and borrowed:
-        alone = check(borrowed)
-        if not alone.ok and (overrides := _overrides_in_other_parts(exercise, classes)):
-            borrowed = (*borrowed, *overrides)
-            alone = check(borrowed)
-        if alone.grading.ungraded:
-            return alone
-        if alone.ok:
-            note = (
-                f"your {_names(exercise.methods)} with the teacher's {_names(borrowed)}, so that a "
-                "mistake in another part costs no points here"
-            )
-            return replace(alone, coverage=(*alone.coverage, note))
-        # The teacher's methods don't update the student's fields, which may be why they failed.
-        base = exercise.base.__dataclass_fields__
-        if all(base.get(name) is field for name, field in answer.__dataclass_fields__.items()):
-            whole, borrowed = alone, ()
-    if not (given := [name for name in others if name not in borrowed]) or not _has_run(whole):
-        return whole
-    note = f"This check ran your {_names(exercise.methods)} with the teacher's {_names(given)}."
-    return replace(whole, sentence=f"{whole.sentence} {note}")
+    alone = check(given)
+    if not alone.ok and (overrides := _overrides_in_other_parts(exercise, classes)):
+        given = (*given, *overrides)
+        alone = check(given)
+    return given, alone
+
+
+def noting_teachers(exercise: Exercise, verdict: Feedback, given: Collection[str]) -> Feedback:
+    """Add to a verdict that it was reached with the teacher's version of some methods."""
+    if not given:
+        return verdict
+    mixture = f"your {_names(exercise.methods)} with the teacher's {_names(given)}"
+    if verdict.ok:
+        note = f"{mixture}, so that a mistake in another part costs no points here"
+        return replace(verdict, coverage=(*verdict.coverage, note))
+    if not _has_run(verdict):
+        return verdict
+    return replace(verdict, sentence=f"{verdict.sentence} This check ran {mixture}.")
 
 
 def verdict_for_student(exercise: Exercise, answer: Answer, whole: Feedback) -> Feedback:

@@ -59,6 +59,8 @@ ARGUMENT_MAX = 600
 The limit is generous because learners need to see the input.
 """
 
+NOT_IDEMPOTENT = "must be idempotent"
+"""Identifies the failure of a test whose last message changed the state each time it arrived."""
 UNIT_TEST_FAILED = "a step by hand"
 """The property name that is reported if an answer fails a generated unit test."""
 
@@ -198,7 +200,7 @@ class UnitTest:
         fields = join_with_and(f"`{name}`" for name in sorted(growing))
         return (
             f"{fields} {change} each time the same {type(last.msg).__name__} arrives again. "
-            "The network can duplicate messages, so your handler must be idempotent: a duplicate "
+            f"The network can duplicate messages, so your handler {NOT_IDEMPOTENT}: a duplicate "
             "must not change the state."
         )
 

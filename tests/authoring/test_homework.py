@@ -25,8 +25,10 @@ from clusterlab.classroom.grading.tasks.written import WrittenTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises import catalog, courses
-from clusterlab.exercises.hints import hints
+from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.hints import hints, with_help
 from clusterlab.exercises.source.answer_code import find_attempts
+from clusterlab.experiments.question import read
 from clusterlab.notebook.prediction import check_prediction
 from tests.own_course import forgetting_courses, new_course
 from tests.sample_class import notebook
@@ -228,6 +230,12 @@ def test_each_part_is_graded_and_reported_on_its_own(course, monkeypatch):
         "colon": correct.replace("else:", "else"),
         "wrong": correct + "        if self.id == 'n1':\n            self.send('n2', Grant())\n",
     }
+    answers["both"] = answers["wrong"].replace(FIRST[True], FIRST[False])
+    answers["entangled"] = (
+        OWN_FLAG.replace("if src in self.owed", "if False")
+        .replace("Grant(), self.deferred", "Grant(), self.owed")
+        .replace(FIRST[True], FIRST[False])
+    )
     (folder := course.parent / "in").mkdir()
     for name, code in answers.items():
         first, second = code.split("class Second")
@@ -243,12 +251,19 @@ def test_each_part_is_graded_and_reported_on_its_own(course, monkeypatch):
             row["learner"]: (row["60/request"], row["60/release"]) for row in csv.DictReader(file)
         }
     passed = {name: [points != "0" for points in row] for name, row in rows.items()}
-    assert passed == {"flag": [True, True], "colon": [False, True], "wrong": [True, False]}
+    expected = {"flag": [True, True], "colon": [False, True], "wrong": [True, False]}
+    assert expected.items() <= passed.items()
     assert (course / "graded/flag.html").read_text("utf-8").count("class Second") == 2
     report = (course / "graded/wrong.html").read_text("utf-8")
     assert "breaks the rule that at most one node" in report  # impossible with an empty part 1
-    assert "your answer to 60/request" in report
-    assert "with the teacher" in (course / "graded/private/wrong.html").read_text("utf-8")
+    assert "with the teacher" in report
+    assert "your answer to 60/request" not in report
+    assert "self.deferred = []" not in report
+    assert rows["both"] == ("0", "0")
+    assert rows["entangled"] == ("0", "not graded")
+    with (course / "graded/marks.csv").open(encoding="utf-8-sig") as file:
+        groups = {(row["task"], row["learner"]): row["group"] for row in csv.DictReader(file)}
+    assert groups["60/release", "both"] == groups["60/release", "wrong"]
 
 
 @pytest.mark.long
@@ -360,6 +375,9 @@ def test_an_exercise_that_was_cut_from_an_adapted_lab_does_not_count(course, mon
 def test_an_adapted_lab_keeps_its_content_and_links(course):
     assert main(["course", "adapt", "15", "--course", str(course)]) == 0
     catalog._labs.cache_clear()
+    path = course / "ds101/lab_15_raft_election/questions.toml"
+    assert read(path) == {}
+    path.write_text(path.read_text("utf-8").partition("\n\n")[2].replace("# ", ""), "utf-8")
     assert {"15/example", "15/same-timeout"} <= catalog.questions("15").keys()
     assert hints("15/step-down")
     assert catalog.mistakes("15/step-down")
@@ -376,7 +394,19 @@ def test_an_adapted_lab_keeps_its_content_and_links(course):
         in files["labs/15_raft_election/15_raft_election.ipynb"]
     )
     assert "built-in-labs/16_raft_replication/16_raft_replication.ipynb" in files
+    assert [name for name, content in files.items() if b"Show the algorithm" in content] == []
     assert main(["course", "adapt", "15", "--course", str(course)]) != 0
+
+
+def test_a_handout_offers_no_worked_solution_of_a_built_in_exercise(course, monkeypatch):
+    def offers_solution():
+        offer = with_help(Feedback("15/step-down", False, "Wrong."), None, is_attempt=False).help
+        return bool(offer.solution or offer.attempts_left)
+
+    monkeypatch.chdir(course)
+    assert offers_solution()
+    (course / "course.toml").write_text('package = "ds101"\naudience = "students"', "utf-8")
+    assert not offers_solution()
 
 
 def test_an_answer_in_the_questions_cell_is_shown_to_the_teacher(course):

@@ -23,9 +23,9 @@ CLASS = {"Ann": ("a", "Unsafe"), "Ben": ("b", "Unsafe"), "Zoë": ("c", "Stuck")}
 GROUP = "GROUP of 2"
 
 
-def regrade(folder, answers=CLASS, worth=5):
-    """Return the totals of a class in which each student has some code and its outcome."""
-    grades = [
+def grades_of(answers, worth=5):
+    """Return the grades of a class in which each student has some code and its outcome."""
+    return [
         Grade(
             StudentWork(name, False, {}),
             {},
@@ -35,8 +35,12 @@ def regrade(folder, answers=CLASS, worth=5):
         )
         for name, (code, outcome) in answers.items()
     ]
+
+
+def regrade(folder, answers=CLASS, worth=5):
+    """Return the totals of such a class, with the marks in a folder."""
     marks = MarksFile(folder / "marks.csv")
-    grades = marks.apply(grades)
+    grades = marks.apply(grades_of(answers, worth))
     marks.save(folder)
     return [grade.total if grade.has_total else None for grade in grades]
 
@@ -84,6 +88,18 @@ def test_marks_that_were_saved_as_a_workbook_are_not_ignored(marked):
     os.utime(marked / "marks.csv", (0, 0))
     with pytest.raises(ScenarioError, match="only the CSV file is read"):
         regrade(marked)
+
+
+def test_a_groups_comment_goes_only_with_its_points(marked):
+    enter(marked, {GROUP: "Off by one."}, column="comment")
+    ann, ben, _ = MarksFile(marked / "marks.csv").apply(grades_of(CLASS))
+    assert (ann.marks["t"].comment, ben.marks["t"].comment) == ("Off by one.", "")
+
+
+def test_an_unused_row_is_labeled_once(marked):
+    for name in ("Cem", "Dee", "Eve"):
+        regrade(marked, {name: ("d", "Passed")})
+    assert "Not used: Not used" not in (marked / "marks.csv").read_text(encoding="utf-8")
 
 
 def test_a_mark_never_moves_to_another_answer(marked):
@@ -171,7 +187,7 @@ EXERCISES = (Exercise("50/best", Best, ("on_offer",), TESTS, (), ""),)
 """
 HOMEWORK = """
 title = "Homework"
-due = 2030-01-31T23:59:00
+due = 2999-01-31T23:59:00
 late_percent = 10
 tasks = [
   { kind = "exercise", name = "50/best", points = 6, test_points = { higher = 2, unheard-of = 3 } },
@@ -209,11 +225,11 @@ def test_a_homework_from_canvas_is_marked_and_returned(tmp_path, monkeypatch, ca
     monkeypatch.chdir(tmp_path)
     out = tmp_path / "graded"
 
-    def grade():
+    command = ["grade", "in", "--assignment", "homework.toml", "--class", "roster.csv", "--json"]
+
+    def grade(*options):
         with forgetting_courses():
-            main(
-                ["grade", "in", "--assignment", "homework.toml", "--class", "roster.csv", "--json"]
-            )
+            main([*command, *options])
         return {row["name"]: row["points"] for row in json.loads(capsys.readouterr().out)}
 
     assert grade() == {"Ann Lee": None, "Ben Cole": None}
@@ -233,3 +249,13 @@ def test_a_homework_from_canvas_is_marked_and_returned(tmp_path, monkeypatch, ca
     for page in (cell["source"], *(path.read_text("utf-8") for path in out.glob("*.html"))):
         assert "unheard-of" not in page
         assert "Model." not in page
+    assert "unheard-of" in (out / "private/class.html").read_text("utf-8")
+
+    with forgetting_courses():
+        assert main([*command, "--release-hidden-tests"]) == 2
+    assert "ends only on 2999-01-31" in capsys.readouterr().err
+    (tmp_path / "homework.toml").write_text(HOMEWORK.replace("2999", "2020"), "utf-8")
+    assert grade("--release-hidden-tests") == {"Ann Lee": 3, "Ben Cole": 5}
+    assert "unheard-of" in (out / "class.html").read_text("utf-8")
+    with zipfile.ZipFile(out / "canvas-feedback.zip") as archive:
+        assert b"unheard-of" in archive.read("coleben_LATE_2_8_lab.ipynb")

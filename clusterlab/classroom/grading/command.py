@@ -17,7 +17,7 @@ from rich.progress import Progress, track
 
 from clusterlab.classroom.grading.checkers.mixed_clusters import fuzz_target_for
 from clusterlab.classroom.grading.checkers.pool import Request, cache_key, check_all
-from clusterlab.classroom.grading.grades import Grade, StudentWork
+from clusterlab.classroom.grading.grades import FAILS_HIDDEN, Grade, StudentWork
 from clusterlab.classroom.grading.marks import FILE as MARKS_FILE
 from clusterlab.classroom.grading.marks import MarksFile
 from clusterlab.classroom.grading.platforms.feedback import save_feedback
@@ -26,7 +26,11 @@ from clusterlab.classroom.grading.reports import class_summary, pages, tables
 from clusterlab.classroom.grading.rosters.roster import Roster
 from clusterlab.classroom.grading.scoring import course_digests, grade_class
 from clusterlab.classroom.grading.submissions.archives import OLD_VERDICTS, PRIVATE, VERDICTS
-from clusterlab.classroom.grading.submissions.deadlines import mark_late, with_penalty
+from clusterlab.classroom.grading.submissions.deadlines import (
+    mark_late,
+    require_past_due,
+    with_penalty,
+)
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.reading import ClassWork, read_class
 from clusterlab.classroom.grading.tasks import labs
@@ -80,6 +84,8 @@ def _prepare(
     title = assignment.title if assignment and options.csv else None
     roster = None if options.roster is None else Roster(options.roster, options.column, title)
     _check_gradebook_path(roster, options.csv)
+    if options.release_hidden_tests and assignment:
+        require_past_due(assignment, roster)
     groups = Roster(options.groups) if options.groups else None
     reading = _tracker("Reading submissions")
     tasks: Sequence[Task]
@@ -157,6 +163,7 @@ def run(options: argparse.Namespace) -> int:
             class_.warnings.append(f"{name} has a mark for the quiz, but no submission.")
     if roster is not None and options.csv is not None:
         class_.warnings.extend(roster.changed_grades(grades))
+    grades = [grade.revealed() for grade in grades] if options.release_hidden_tests else grades
     notes = _notes(class_, grades, roster)
     done = {grade.work.learner for grade in grades}
     missing = [work.name for work in class_.works if work.learner not in done]
@@ -175,7 +182,7 @@ def run(options: argparse.Namespace) -> int:
             "haven't been graded yet. Run the same command to continue."
         )
         return 130
-    console.print(*_next_steps(grades, failures, feedback, options.out), sep="\n")
+    console.print(*_next_steps(grades, failures, feedback, options), sep="\n")
     if failures:
         return 3
     if options.quiz is not None and _write_quizzes(class_.works, tasks, roster, options, console):
@@ -184,8 +191,9 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _next_steps(
-    grades: Sequence[Grade], failures: int, feedback: Sequence[str], out: Path
+    grades: Sequence[Grade], failures: int, feedback: Sequence[str], options: argparse.Namespace
 ) -> Iterator[str]:
+    out = options.out
     yield (
         f"The reports are in {out}: index.html lists the grades, and class.html summarizes the "
         f"mistakes and predictions.\nTo give points and comments, read {out / pages.MARKING}, fill "
@@ -193,10 +201,14 @@ def _next_steps(
     )
     unmarked = Counter(task for g in grades if not g.work.is_ambiguous for task in g.unmarked)
     yield from () if unmarked else feedback
-    yield (
-        f"Give students only their own page, and never {out / PRIVATE} or {MARKS_FILE}, which "
-        "reveal hidden tests."
-    )
+    yield f"Give students only their own page, and never {out / PRIVATE} or {MARKS_FILE}."
+    if options.release_hidden_tests:
+        yield "The students' pages and class.html now show the hidden tests that answers fail."
+    elif any(one.sentence == FAILS_HIDDEN for grade in grades for one in grade.tasks.values()):
+        yield (
+            f"Some answers fail only a hidden test, which {out / pages.FULL_SUMMARY} shows. To "
+            "show it to the students after the deadline, add --release-hidden-tests."
+        )
     if failures:
         yield (
             f"The totals of {failures} of {len(grades)} students are blank, for the reasons listed "
@@ -306,10 +318,15 @@ def _save(
 ) -> list[str]:
     """Write the reports and the tables, and return a warning for each edited table."""
     pages.save_pages(grades, options.out, notes, _tracker("Writing reports"))
-    summary = class_summary.summary_html(grades, names=options.names)
+    summary = partial(class_summary.summary_html, grades, names=options.names)
     marking = class_summary.marking_html(grades, tasks, str(options.out / MARKS_FILE))
     for name, title, body in (
-        ("class.html", "Class summary", summary),
+        ("class.html", "Class summary", summary(hidden_tests=options.release_hidden_tests)),
+        (
+            pages.FULL_SUMMARY,
+            "Class summary with hidden tests",
+            summary(hidden_tests=True, root="../"),
+        ),
         (pages.MARKING, "Marking", marking),
     ):
         save_text("the class summary", options.out / name, [pages.html_page(title, body)])

@@ -13,6 +13,7 @@ from clusterlab.exercises.source.answer_code import Attempt
 LATE_PENALTY = "late penalty"
 """The name under which the penalty is listed with the tasks."""
 PASSED, ON_TIME = "Passed", "On time"
+ONLY_HIDDEN = "Fails only a hidden test"
 FAILS_HIDDEN = "Your answer passes the public tests, but fails a hidden test."
 
 
@@ -95,6 +96,14 @@ class Answer(NamedTuple):
     images: tuple[str, ...] = ()
     is_written: bool = False
 
+    @property
+    def full_outcome(self) -> str:
+        """The outcome, and the title that the students read if that is another one."""
+        title = self.public_outcome.partition("\n")[0]
+        if self.outcome.startswith(title):
+            return self.outcome
+        return f"{self.outcome}\nTheir reports say: {title}."
+
 
 class Mark(NamedTuple):
     """What the teacher has entered for an answer, or for its group."""
@@ -121,6 +130,11 @@ class Grade(NamedTuple):
     """The teacher's feedback for the tasks that have hidden tests or secret seeds."""
     answers: Mapping[str, Answer] = {}
     marks: Mapping[str, Mark] = {}
+
+    def revealed(self) -> Grade:
+        """The same grade with the teacher's feedback, which shows the hidden tests."""
+        graded = {task: one for task, one in self.details.items() if task in self.tasks}
+        return self._replace(tasks=self.tasks | graded)
 
     @property
     def unmarked(self) -> list[str]:

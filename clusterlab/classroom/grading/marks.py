@@ -23,7 +23,7 @@ UNSURE = "?"
 _OURS = ("task", "learner", "automatic", "out of", "points", "comment", "answer", "key", "group")
 """The columns. Any that the teacher adds are kept."""
 _NEEDED = ("learner", "out of", "points", "comment", "key", "group")
-_UNUSED = "Not used: "
+_UNUSED = "Not used:"
 
 Row = dict[str, str]
 
@@ -79,10 +79,7 @@ class MarksFile:
             shared = self._group_row(group)
             for grade in group.members:
                 own = self._student_row(group, grade, names)
-                points = own["points"] or shared["points"]
-                marks[grade.work.learner][group.task] = Mark(
-                    to_number(points), own["comment"] or shared["comment"], points == UNSURE
-                )
+                marks[grade.work.learner][group.task] = _combined(own, shared)
         return [_with_marks(grade, marks[grade.work.learner]) for grade in grades]
 
     def _group_row(self, group: Group) -> Row:
@@ -134,7 +131,7 @@ class MarksFile:
                     f"{self._where[key]} has {points:g} points. Enter a number from 0 to "
                     f"{answer.worth:g}."
                 )
-        outcome = answer.outcome.replace("\n", ". ", 1)
+        outcome = answer.full_outcome.replace("\n", ". ", 1)
         return row | {
             "task": group.task,
             "automatic": ""
@@ -161,7 +158,8 @@ class MarksFile:
         for key, row in self._old.items():
             has_notes = any(cell for title, cell in row.items() if title not in _OURS)
             if key not in self._new and (self._has_mark(row) or has_notes):
-                yield row | {"answer": _UNUSED + row.get("answer", "").removeprefix(_UNUSED)}
+                answer = row.get("answer", "").replace(_UNUSED, "").strip()
+                yield row | {"answer": f"{_UNUSED} {answer}".strip()}
 
     def notes(self) -> Iterator[str]:
         """After `apply`, yield what the teacher should know about the file."""
@@ -187,6 +185,14 @@ def _refuse_newer_workbook(path: Path) -> None:
                 f"{workbook} is newer than {path.name}, but only the CSV file is read. Save it as "
                 f'"CSV UTF-8" under the name {path.name}, or move it to another folder.'
             )
+
+
+def _combined(own: Row, shared: Row) -> Mark:
+    """A student's mark. A group's comment explains the group's points, and no others."""
+    points = own["points"] or shared["points"]
+    is_exception = shared["points"] and to_number(points) != to_number(shared["points"])
+    comment = own["comment"] or ("" if is_exception else shared["comment"])
+    return Mark(to_number(points), comment, points == UNSURE)
 
 
 def _mark_of(row: Row | None) -> tuple[str, str]:

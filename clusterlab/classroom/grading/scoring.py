@@ -10,7 +10,14 @@ from typing import NamedTuple
 from rich.progress import Progress
 
 from clusterlab.classroom.grading.checkers.pool import Request, cache_key, check_all
-from clusterlab.classroom.grading.grades import FAILS_HIDDEN, PASSED, Answer, Grade, StudentWork
+from clusterlab.classroom.grading.grades import (
+    FAILS_HIDDEN,
+    ONLY_HIDDEN,
+    PASSED,
+    Answer,
+    Grade,
+    StudentWork,
+)
 from clusterlab.classroom.grading.reports.mistakes import digest
 from clusterlab.classroom.grading.submissions.archives import printable
 from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_lacking
@@ -158,8 +165,10 @@ def _verdict(task: Task, entry: KeyedCandidate, known: Mapping[str, Feedback]) -
         if result.grading.ungraded is not None:
             return result
     passed = [name for name, result in results.items() if result.ok]
+    doubts = (each.grading for each in (verdict, *results.values()) if each.grading.doubt)
+    grading = next(doubts, verdict.grading)._replace(given=verdict.grading.given)
     share = sum(task.test_points()[name] for name in passed) / task.points
-    return replace(verdict, grading=verdict.grading._replace(share=share, parts=passed))
+    return replace(verdict, grading=grading._replace(share=share, parts=passed))
 
 
 def _attempted(
@@ -193,6 +202,7 @@ def _public_check(
     if candidate.public_request is None or candidate.error or known[key].ok:
         return []
     request = candidate.public_request | {"courses": candidate.request["courses"]}
+    request["given"] = known[key].grading.given
     return [KeyedCandidate(Candidate(request), f"{key}-public")]
 
 
@@ -237,6 +247,21 @@ def _outcome(
     return _Outcome(verdict, for_student, entry.candidate)
 
 
+def _doubt_about_parts(
+    task: Task, answers: list[KeyedCandidate], known: Mapping[str, Feedback], outcome: _Outcome
+) -> str:
+    """Why another part of the homework may be to blame for a task's failure, or ""."""
+    later_answers = [known.get(key) for answer, key in answers if answer.condition is not None]
+    fails_with_own_later_part = any(
+        verdict is not None and verdict.grading.begun and not (verdict.ok or verdict.grading.doubt)
+        for verdict in later_answers
+    )
+    is_cleared = fails_with_own_later_part or outcome.for_student.sentence != FAILS_HIDDEN
+    gradings = (_verdict(task, entry, known).grading for entry in _attempted(answers, known))
+    doubts = (each.doubt for each in gradings if not (each.is_about_later_parts and is_cleared))
+    return next(filter(None, doubts), "")
+
+
 def _answer(task: Task, outcome: _Outcome) -> Answer:
     """Describe a graded answer, so that it can be grouped with those that fail in the same way."""
     verdict, for_student, candidate = outcome
@@ -244,7 +269,7 @@ def _answer(task: Task, outcome: _Outcome) -> Answer:
         return Answer(task.points, PASSED, PASSED, task.code(candidate))
     private = [task.describe(verdict), verdict.mistake]
     is_hidden = for_student.sentence == FAILS_HIDDEN
-    title = "Fails only a hidden test" if is_hidden else task.describe(for_student)
+    title = ONLY_HIDDEN if is_hidden else task.describe(for_student)
     if task.test_points():
         passed = join_with_and([f"“{name}”" for name in verdict.grading.parts] or ["no test"])
         private.append(f"Earns points for {passed}.")
@@ -286,6 +311,9 @@ def grade_of(
             continue
         verdict = outcome.verdict if outcome else failed("")
         doubt = verdict.sentence if verdict.grading.ungraded is not None else task.doubt(work)
+        if outcome and not doubt and not verdict.ok:
+            doubt = _doubt_about_parts(task, answers, known, outcome)
+            details |= {name: replace(verdict, exercise=name)} if doubt else {}
         if doubt and not verdict.ok:
             ungraded.append(name)
             problems.append(f"{name} is not graded. {doubt}")

@@ -3,12 +3,16 @@
 The proxy goes through the same unit tests, model checking and fuzzing as a class in a notebook.
 """
 
+import inspect
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any
 
 from clusterlab.classroom.grading.checkers.mixed_clusters import check_mixed_cluster
+from clusterlab.classroom.grading.checkers.parts import Checked, verdict_on_part
 from clusterlab.classroom.grading.checkers.reproducible import (
     ReproducibleFuzzCheck,
     evaluate_reproducibly,
@@ -24,46 +28,31 @@ from clusterlab.exercises.check import first_unwritten
 from clusterlab.exercises.courses import added
 from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback, Quiz
 from clusterlab.exercises.feedback import Feedback, Grading, failed
-from clusterlab.exercises.parts import (
-    borrowed_methods,
-    methods_of_other_parts,
-    verdict_for_student,
-    verdict_on_part,
-)
+from clusterlab.exercises.parts import borrowed_methods, methods_of_other_parts, noting_teachers
 from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.source.answer_code import Source
 from clusterlab.exercises.source.markers import with_blank_secrets
-from clusterlab.exercises.source.stubs import replace_with_stubs
+from clusterlab.exercises.source.stubs import forget_original, replace_with_stubs
 from clusterlab.exercises.student_checks import without_reference
 from clusterlab.runner.importer import register_source
 from clusterlab.runner.timeouts import stop_watchdog
 
 
-class _Checked(NamedTuple):
-    """A verdict. If the class has run, also its proxy and the methods of each student's class."""
-
-    verdict: Feedback
-    answer: Answer | None = None
-    classes: Sequence[Sequence[str]] = ()
-
-
-def _check_class(exercise: Exercise, source: Source, only: str, *, is_public: bool) -> Feedback:
-    """Check an answer. This modifies the exercise's base class in this process."""
-    whole, answer, classes = _check_in_sandbox(exercise, source, only)
-    if answer is None:
-        return whole
-    if is_public:
-        return verdict_for_student(exercise, answer, whole)
-
-    def check_with(given: tuple[str, ...]) -> Feedback:
-        return _check_in_sandbox(exercise, source, only, given).verdict
-
-    return verdict_on_part(exercise, answer, classes, whole, check_with)
+@contextmanager
+def _with_stubs(exercise: Exercise) -> Iterator[None]:
+    """Remove an exercise's solution from its base class, until another part may need it."""
+    base, parts = exercise.base, (*exercise.methods, *exercise.hidden)
+    methods = {name: inspect.getattr_static(base, name) for name in parts if isinstance(name, str)}
+    replace_with_stubs(base, parts)
+    try:
+        yield
+    finally:
+        for name, method in methods.items():
+            setattr(base, name, method)
+        forget_original(base)
 
 
-def _check_in_sandbox(
-    exercise: Exercise, source: Source, only: str, given: tuple[str, ...] = ()
-) -> _Checked:
+def _check_class(source: Source, exercise: Exercise, given: tuple[str, ...], only: str) -> Checked:
     """Check a class with the teacher's `given` methods."""
     with AnswerSandbox.for_exercise(exercise, source, given) as sandbox:
         try:
@@ -71,18 +60,17 @@ def _check_in_sandbox(
             classes = [[*map(str, names)] for names in sandbox.loaded["classes"]]
             missing = first_unwritten(exercise, answer)
         except ClusterlabError as error:
-            return _Checked(failed(str(error)))
+            return Checked(failed(str(error)))
         except MALFORMED as error:
-            return _Checked(failed(f"The grader could not load your class ({error})."))
+            return Checked(failed(f"The grader could not load your class ({error})."))
         if missing:
             grading = Grading(begun=missing.has_wrong_parameters)
-            return _Checked(failed(missing.message, grading=grading))
-        if not given:  # otherwise, the first check has done this
-            replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
+            return Checked(failed(missing.message, grading=grading))
         name = answer.__name__
         if {*methods_of_other_parts(exercise)} - {*borrowed_methods(exercise, answer)}:
             answer.__name__ = exercise.base.__name__  # some of its code isn't the student's
-        verdict = evaluate_reproducibly(exercise, answer, only)
+        with _with_stubs(exercise):
+            verdict = evaluate_reproducibly(exercise, answer, only)
         answer.__name__ = name
         stop_watchdog()
         problem = sandbox.impurity()
@@ -91,7 +79,7 @@ def _check_in_sandbox(
                 problem = sandbox.nondeterminism()
             except NodeError as error:
                 problem = str(error)
-        return _Checked(failed(problem) if problem else verdict, answer, classes)
+        return Checked(failed(problem) if problem else verdict, answer, classes)
 
 
 def _check_quiz(quiz: Quiz, source: Source) -> Feedback:
@@ -165,6 +153,8 @@ def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> Fee
         return check_mixed_cluster(exercise, answers)
     if "first_seed" in request:
         exercise = with_secret_seeds(exercise, request["first_seed"])
-    return _check_class(
-        exercise, Source(*request["source"]), request.get("only", ""), is_public=is_public
-    )
+    source, only = Source(*request["source"]), request.get("only", "")
+    if not is_public:
+        return verdict_on_part(exercise, source, only, partial(_check_class, source))
+    given = tuple(request.get("given", ()))
+    return noting_teachers(exercise, _check_class(source, exercise, given, only).verdict, given)

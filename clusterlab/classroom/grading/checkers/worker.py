@@ -16,7 +16,7 @@ from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed, Sc
 from clusterlab.core.files.text import read_text
 from clusterlab.exercises.courses import MANIFEST, find_course, use_course
 from clusterlab.exercises.feedback import Feedback, failed
-from clusterlab.exercises.source.markers import student_modules
+from clusterlab.exercises.source.markers import student_modules, without_hidden_tests
 from clusterlab.runner.connection import Connection
 
 DEFAULT_CHECKER = "clusterlab.classroom.grading.checkers.exercise:check_answer"
@@ -30,7 +30,8 @@ def main() -> None:
         try:
             for location, _ in request.get("courses", ()):
                 if request.get("is_public"):
-                    use_course(stack.enter_context(_student_version(location)))
+                    public = _public_version(location, has_solutions=bool(request.get("given")))
+                    use_course(stack.enter_context(public))
                 else:
                     use_course(location)
         except ClusterlabError as error:
@@ -40,11 +41,16 @@ def main() -> None:
 
 
 @contextmanager
-def _student_version(location: str) -> Iterator[Path]:
-    """Write a course's code as students get it to a temporary folder, and yield its location."""
+def _public_version(location: str, *, has_solutions: bool) -> Iterator[Path]:
+    """Write a course's code without its hidden tests to a temporary folder, and yield its location.
+
+    The solutions are needed to check one part of a homework with the teacher's other parts.
+    """
     course = find_course(location)
     assert course is not None
     files = student_modules(course)
+    if has_solutions:
+        files = {name: without_hidden_tests(read_text(course.code.parent / name)) for name in files}
     for path in course.files():
         if path.name == "rules.toml":
             files[path.relative_to(course.code.parent).as_posix()] = read_text(path)

@@ -1,7 +1,8 @@
-"""The two pages about the whole class, which group the answers by mistake.
+"""The pages about the whole class, which group the answers by mistake.
 
 The class summary can be shown in a lecture: it has only what the students' own reports say, and
-their predictions. The page for marking also has the hidden tests, names, code and written answers.
+their predictions. The teacher's version of it also has the hidden tests, and the page for marking
+adds the names, code and written answers.
 """
 
 from collections import Counter
@@ -10,9 +11,10 @@ from html import escape
 from itertools import groupby
 from operator import attrgetter
 
-from clusterlab.classroom.grading.grades import FAILS_HIDDEN, Grade, StudentWork
+from clusterlab.classroom.grading.grades import FAILS_HIDDEN, ONLY_HIDDEN, Grade, StudentWork
 from clusterlab.classroom.grading.reports.mistakes import Group, groups_of
 from clusterlab.classroom.grading.reports.pages import (
+    FULL_SUMMARY,
     MARKING,
     answer_html,
     comment_html,
@@ -64,20 +66,44 @@ def _recorded_choices(progress: str) -> dict[tuple[str, str], str]:
     return chosen | reported
 
 
-def summary_html(grades: Sequence[Grade], *, names: bool) -> str:
-    """The body of the class summary. If `names` is false, it is anonymous."""
+def summary_html(
+    grades: Sequence[Grade], *, names: bool, hidden_tests: bool, root: str = ""
+) -> str:
+    """The body of the class summary.
+
+    Args:
+        grades: The grades of the class.
+        names: Whether to name the students.
+        hidden_tests: Whether to show the hidden tests that answers fail.
+        root: The path from this page to the folder of reports.
+    """
     parts = []
     for task, groups in _by_task(grades).items():
         if not groups[0].answer.public_outcome:
             continue
         passed = sum(len(group.members) for group in groups if group.has_passed)
         parts.append(f"<h2>{escape(task)}: {passed} of {len(grades)} passed</h2>")
-        for group in (group for group in groups if not group.has_passed):
+        failing = [group for group in groups if not group.has_passed]
+        for outcome, group in _by_outcome(failing, hidden_tests=hidden_tests):
             listed = ", ".join(grade.work.name for grade in group.members) if names else ""
-            link = f"<p>{escape(listed)} <a href='{MARKING}#{group.key}'>Names and code</a></p>"
-            example = _example_html(group, is_private=False)
-            parts.append(_group_html(group, group.answer.public_outcome, example + link))
+            links = f"<a href='{root}{MARKING}#{group.key}'>Names and code</a>"
+            if outcome.startswith(ONLY_HIDDEN):
+                links = f"<a href='{FULL_SUMMARY}#{group.key}'>Show the hidden test</a> · {links}"
+            example = _example_html(group, outcome, is_private=hidden_tests)
+            parts.append(_group_html(group, outcome, f"{example}<p>{escape(listed)} {links}</p>"))
     return "".join([*parts, *_questions(read_predictions(grade.work for grade in grades))])
+
+
+def _by_outcome(groups: Sequence[Group], *, hidden_tests: bool) -> list[tuple[str, Group]]:
+    """Merge the groups that a summary describes in the same words. The largest come first."""
+    merged: dict[str, Group] = {}
+    for group in groups:
+        is_graded = group.task in group.members[0].tasks
+        outcome = (
+            group.answer.outcome if hidden_tests and is_graded else group.answer.public_outcome
+        )
+        merged.setdefault(outcome, group._replace(members=[])).members.extend(group.members)
+    return sorted(merged.items(), key=lambda pair: -len(pair[1].members))
 
 
 def marking_html(grades: Sequence[Grade], tasks: Sequence[Task], marks_file: str) -> str:
@@ -111,8 +137,8 @@ def _group_to_mark(group: Group) -> str:
     else:
         if group.has_passed:
             members = f"<details><summary>Names and code</summary>{members}</details>"
-        body = _example_html(group, is_private=True) + members
-    return _group_html(group, answer.outcome, body)
+        body = _example_html(group, answer.outcome, is_private=True) + members
+    return _group_html(group, answer.full_outcome, body)
 
 
 def _group_html(group: Group, outcome: str, body: str) -> str:
@@ -123,18 +149,17 @@ def _group_html(group: Group, outcome: str, body: str) -> str:
     return f"<section id='{group.key}'>{heading}{lines}{body}</section>"
 
 
-def _example_html(group: Group, *, is_private: bool) -> str:
+def _example_html(group: Group, outcome: str, *, is_private: bool) -> str:
     """How one member's answer fails. This is the one with the shortest counterexample."""
+    shown = ({**one.tasks, **(one.details if is_private else {})} for one in group.members)
     verdicts = [
-        grade.details.get(group.task, feedback) if is_private else feedback
-        for grade in group.members
-        if (feedback := grade.tasks.get(group.task)) is not None and not feedback.ok
+        each[group.task] for each in shown if group.task in each and not each[group.task].ok
     ]
     if not verdicts:
         return ""
     verdict = min(verdicts, key=lambda one: (one.trace is None, len(one.trace or ())))
     example = verdict.explanation if verdict.trace is not None else verdict.sentence
-    is_new = example.rstrip(".") not in group.answer.public_outcome and example != FAILS_HIDDEN
+    is_new = example.rstrip(".") not in outcome and example != FAILS_HIDDEN
     replay = counterexample_html(verdict)
     return (f"<p>For example: {prose_html(example)}</p>" if is_new else "") + (
         replay and f"<details><summary>Replay the counterexample</summary>{replay}</details>"

@@ -29,6 +29,8 @@ pre { margin: 6px 0; padding: 8px 12px; white-space: pre-wrap; overflow-wrap: an
 img { max-width: 100%; } .comment { white-space: pre-wrap; }
 """
 MARKING = f"{PRIVATE}/marking.html"
+FULL_SUMMARY = f"{PRIVATE}/class.html"
+"""The class summary with the hidden tests."""
 MISSING = "Grading was interrupted. Run the same command to add these students"
 """The heading of the notes that the index starts with."""
 _POLICY = f"{SELF_CONTAINED}; img-src data:"
@@ -58,7 +60,7 @@ def save_pages(
         if grade.details:
             with explain_write_errors("the reports", folder / PRIVATE, alternative="a folder"):
                 (folder / PRIVATE).mkdir(exist_ok=True)
-            page = student_page(grade._replace(tasks={**grade.tasks, **grade.details}))
+            page = student_page(grade.revealed())
             save_text("a report", folder / PRIVATE / f"{name}.html", [page])
             link += f" (<a href='{PRIVATE}/{name}.html'>with hidden tests</a>)"
         links.append(link)
@@ -71,9 +73,11 @@ def save_pages(
         for link, row in zip(links, body, strict=True)
     )
     notes = dict(notes or {})
+    summaries = "<a href='class.html'>Class summary</a> "
+    summaries += f"(<a href='{FULL_SUMMARY}'>with hidden tests</a>)"
     parts = [
         _section(MISSING, notes.pop(MISSING, ())),
-        f"<p><a href='class.html'>Class summary</a> · <a href='{MARKING}'>Marking</a></p>",
+        f"<p>{summaries} · <a href='{MARKING}'>Marking</a></p>",
         *(f"<p>Maximum points: {grade.points_max:g}</p>" for grade in grades[:1]),
         f"<table><tr>{titles}</tr>{lines}</table>",
         *(_section(heading, items) for heading, items in notes.items()),
@@ -109,7 +113,7 @@ def report_html(grade: Grade, *, has_replays: bool = True) -> str:
         if name == LATE_PENALTY and grade.shown(name) == "–":
             continue
         parts += [f"<h2>{escape(name)}: {_points(grade, name)}</h2>", comment_html(grade, name)]
-        parts += [] if feedback is None else [feedback.as_html()]
+        parts += [] if feedback is None else [feedback.as_html(is_final=True)]
         parts += [counterexample_html(feedback)] if feedback is not None and has_replays else []
         parts += [] if answer is None else [answer_html(answer)]
     return f"<div>{''.join(parts)}{_section('Skipped files', work.skipped)}</div>"

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterable, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 
 from clusterlab.classroom.grading.grades import LATE_PENALTY, ON_TIME, Answer, Grade, StudentWork
 from clusterlab.classroom.grading.platforms import moodle
@@ -10,6 +10,7 @@ from clusterlab.classroom.grading.rosters.names import has_id_of, is_same_name
 from clusterlab.classroom.grading.rosters.roster import Roster
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.tasks.assignment import Assignment
+from clusterlab.core.errors import ScenarioError
 
 NAMES_SHOWN = 5
 _WHERE_TIMES_ARE = {
@@ -74,6 +75,20 @@ def mark_late(
     if unclear and assignment.due is not None:
         warnings.append(_time_zone_warning(unclear, assignment.due))
     return marked, warnings
+
+
+def require_past_due(assignment: Assignment, roster: Roster | None) -> None:
+    """Raise ScenarioError if a student may still submit, and so mustn't see the hidden tests."""
+    dates = [assignment.due, *assignment.extensions.values()]
+    if roster is not None:
+        dates += (moodle.dates_in(roster.class_list, row).due for row in roster.class_list.students)
+    # A time without an offset is taken to be in this computer's time zone.
+    ends = [date.astimezone() for date in dates if date is not None]
+    if ends and max(ends) > datetime.now(UTC):
+        raise ScenarioError(
+            f"a due date or an extension ends only on {max(ends):%Y-%m-%d at %H:%M}. Until then, "
+            "leave out --release-hidden-tests, or correct that date."
+        )
 
 
 def with_penalty(grade: Grade, assignment: Assignment) -> Grade:

@@ -18,13 +18,13 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import find_exercise, lab_of, labs, rules
 from clusterlab.exercises.courses import BUILT_IN
-from clusterlab.exercises.evaluation import UNNAMED_PROPERTIES, description_of
+from clusterlab.exercises.evaluation import UNNAMED_PROPERTIES, test_named_in, test_names
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.parts import later_parts
 from clusterlab.exercises.searches import NO_PROGRESS
 from clusterlab.exercises.source.answer_code import Attempt
-from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED
+from clusterlab.exercises.unit_tests import NOT_IDEMPOTENT, UNIT_TEST_FAILED
 from clusterlab.workspace.old_progress import NEW_EXERCISE_NAMES
 from clusterlab.workspace.progress import SUCCESSORS
 
@@ -53,8 +53,7 @@ class ExerciseTask(Task):
 
     def _test_names(self) -> list[str]:
         exercise = find_exercise(self.name)
-        tests = (*exercise.tests, *exercise.checks) if isinstance(exercise, Exercise) else ()
-        return [*dict.fromkeys(filter(None, map(description_of, tests)))]
+        return test_names(exercise) if isinstance(exercise, Exercise) else []
 
     def test_points(self) -> Mapping[str, float]:
         """The points for the tests and checks that the assignment lists by their descriptions."""
@@ -68,8 +67,12 @@ class ExerciseTask(Task):
 
     def describe(self, verdict: Feedback) -> str:
         """Name the rule that an answer breaks, or else the first test that it fails."""
-        broken = verdict.property
-        test = next((name for name in self._test_names() if f"“{name}”" in verdict.sentence), "")
+        exercise, broken = find_exercise(self.name), verdict.property
+        test = test_named_in(exercise, verdict) if isinstance(exercise, Exercise) else ""
+        if "doesn't terminate" in verdict.sentence:
+            return "Doesn't terminate"
+        if NOT_IDEMPOTENT in verdict.sentence:
+            return "Changes its state each time that a duplicate message arrives"
         if rule := rules(self.name).get(broken or ""):
             return f"Breaks the rule that {rule}"
         if test:

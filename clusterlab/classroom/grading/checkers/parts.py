@@ -1,0 +1,188 @@
+"""Decides which part of a homework is to blame when a student's class fails.
+
+`exercises/parts.py` checks a failing part again with the teacher's version of the other parts. That
+failure is the part's own, unless the part needs something that only the student's version does,
+such as updating a field that the student added. Then the failure of the whole class counts if the
+other parts pass their own checks. Otherwise, the parts can't be told apart.
+"""
+
+import ast
+import warnings
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+from clusterlab.core.display.words import join_with_and
+from clusterlab.exercises.evaluation import test_named_in
+from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.parts import (
+    added_fields,
+    borrowed_methods,
+    check_alone,
+    later_parts,
+    methods_of_other_parts,
+    noting_teachers,
+    other_parts,
+)
+from clusterlab.exercises.source.answer_code import Source
+from clusterlab.exercises.source.stubs import CALLS_THE_SOLUTION
+
+
+class Checked(NamedTuple):
+    """A verdict. If the class has run, also its proxy and the methods of each student's class."""
+
+    verdict: Feedback
+    answer: Answer | None = None
+    classes: Sequence[Sequence[str]] = ()
+
+
+type Check = Callable[[Exercise, tuple[str, ...], str], Checked]
+"""Checks the student's class with the teacher's version of some methods, on one test or on all."""
+
+
+def verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check) -> Feedback:
+    """Return the verdict on one part, without the blame for the others."""
+    whole, answer, classes = check(exercise, (), only)
+    if answer is None or whole.ok or not other_parts(exercise):
+        return whole
+    later = later_parts(exercise)
+    earlier = [
+        name for part in other_parts(exercise) if part.name not in later for name in part.methods
+    ]
+    borrowed = borrowed_methods(exercise, answer)
+    replaced = [name for name in methods_of_other_parts(exercise) if name in (*earlier, *borrowed)]
+    given, alone = tuple(replaced), whole
+    if given:
+        given, alone = check_alone(
+            exercise, classes, given, lambda names: check(exercise, names, only).verdict
+        )
+    if alone.ok or alone.grading.ungraded:
+        return noting_teachers(exercise, alone, given)
+    return _Failure(exercise, source, answer, check, whole, alone, given).verdict()
+
+
+@dataclass(frozen=True)
+class _Failure:
+    """A part that fails both in the whole class, and alone with the teacher's `given` methods."""
+
+    exercise: Exercise
+    source: Source
+    answer: Answer
+    check: Check
+    whole: Feedback
+    alone: Feedback
+    given: tuple[str, ...]
+
+    def verdict(self) -> Feedback:
+        """The failure that is this part's own, or else a verdict with a `doubt`."""
+        exercise, borrowed = self.exercise, borrowed_methods(self.exercise, self.answer)
+        others = methods_of_other_parts(exercise)
+        own = noting_teachers(exercise, self.alone, others)
+        own = replace(own, grading=own.grading._replace(given=self.given))
+        written = [part for part in other_parts(exercise) if {*part.methods} & {*borrowed}]
+        if self.alone.property is None and not test_named_in(exercise, self.alone):
+            for part in written:
+                if self.check(part, (), "").verdict.sentence == self.alone.sentence:
+                    return _in_doubt(self.alone, f"It fails for the same reason as {part.name}")
+        if not (need := self._need()) or self._fails_without(others):
+            return own
+        missing = [part.name for part in other_parts(exercise) if part not in written]
+        suspects = [part.name for part in written if not self._passes(part)]
+        suspects += missing if self._shared_fields(others) else []
+        if not suspects:
+            return self.whole
+        reason = f"{need} the answer to {join_with_and(suspects)}, which is wrong or missing"
+        unwritten = {*missing} & {*later_parts(exercise)}
+        return _in_doubt(self.whole, reason, is_about_later_parts={*suspects} <= unwritten)
+
+    def _need(self) -> str:
+        """Why the teacher's methods may have caused the failure, as the start of a sentence."""
+        if fields := self._shared_fields(methods_of_other_parts(self.exercise)):
+            names = join_with_and([f"`{name}`" for name in fields])
+            return f"For {names}, it may rely on"
+        test = test_named_in(self.exercise, self.alone) if self.given else ""
+        if test and self.check(self.exercise, (), test).verdict.ok:
+            return "It passes one of the tests only with"
+        return ""
+
+    def _shared_fields(self, others: Iterable[str]) -> list[str]:
+        """The student's own fields that this part uses, and that another part does or might."""
+        code, base = _Code(self.source), self.exercise.base
+        added = added_fields(self.exercise, self.answer)
+        known = {*dir(base), *base.__dataclass_fields__, *code.functions}
+        fields = code.attributes(self.exercise.methods, self.given) & (
+            {*added} | (code.attributes_of_self - known)
+        )
+        if {*others} <= {*borrowed_methods(self.exercise, self.answer)}:
+            theirs = code.attributes(self.given, self.exercise.methods)
+            fields &= theirs | code.declared_beside(self.given, self.exercise.methods)
+        return sorted(fields)
+
+    def _fails_without(self, others: Iterable[str]) -> bool:
+        """Whether this is the first part, and its test fails before it reaches a later one."""
+        is_first = len(later_parts(self.exercise)) == len(other_parts(self.exercise))
+        if not is_first or not (test := test_named_in(self.exercise, self.alone)):
+            return False
+        stubbed = self.exercise._replace(hidden=(*self.exercise.hidden, *others))
+        verdict = self.check(stubbed, self.given, test).verdict
+        return not verdict.ok and CALLS_THE_SOLUTION not in verdict.sentence
+
+    def _passes(self, part: Exercise) -> bool:
+        """Whether another part passes, with the student's or the teacher's version of this one."""
+        return any(self.check(part, given, "").verdict.ok for given in ((), self.exercise.methods))
+
+
+def _in_doubt(verdict: Feedback, reason: str, *, is_about_later_parts: bool = False) -> Feedback:
+    doubt = (
+        f"{reason}. The grader can't tell the parts apart, so this one has to be marked by hand."
+    )
+    grading = verdict.grading._replace(doubt=doubt, is_about_later_parts=is_about_later_parts)
+    return replace(verdict, grading=grading)
+
+
+class _Code:
+    """The attributes that a student's functions mention, which include all fields that they use."""
+
+    def __init__(self, source: Source) -> None:
+        nodes: list[ast.AST] = []
+        for _, text in source.sources:
+            with warnings.catch_warnings(action="ignore"), suppress(SyntaxError, RecursionError):
+                nodes += ast.walk(ast.parse(text))
+        self._classes = [node for node in nodes if isinstance(node, ast.ClassDef)]
+        self.functions: dict[str, set[str]] = defaultdict(set)
+        """The names in the functions of each name."""
+        self.attributes_of_self = set[str]()
+        for node in nodes:
+            match node:
+                case ast.FunctionDef(name):
+                    self.functions[name].update(*map(_names_in, ast.walk(node)))
+                case ast.Attribute(ast.Name("self"), name):
+                    self.attributes_of_self.add(name)
+
+    def attributes(self, methods: Iterable[str], without: Iterable[str]) -> set[str]:
+        """The names in some methods and in the functions that they call, except for `without`."""
+        found, waiting, skipped = set[str](), [*methods], {*without}
+        while waiting:
+            new = self.functions.get(waiting.pop(), set()) - found - skipped
+            found |= new
+            waiting += new
+        return found
+
+    def declared_beside(self, methods: Iterable[str], without: Iterable[str]) -> set[str]:
+        """The names in the classes that define one of `methods`, and none of `without`."""
+        found = set[str]()
+        for cls in self._classes:
+            defined = {node.name for node in cls.body if isinstance(node, ast.FunctionDef)}
+            if defined & {*methods} and not defined & {*without}:
+                found.update(*map(_names_in, ast.walk(cls)))
+        return found
+
+
+def _names_in(node: ast.AST) -> tuple[str, ...]:
+    match node:
+        case ast.Attribute(attr=name) | ast.Name(name) | ast.Constant(str(name)):
+            return (name,)
+    return ()
