@@ -20,19 +20,22 @@ FIRST_CELL: dict[str, Any] = {
     "outputs": [],
     "execution_count": None,
 }
-QUESTIONS = """\
-# Your questions. One with the name of a built-in question replaces that question.
-# If a run answers your questions, add a questions.py with a function for each of them.
-# Uncomment this example, and a notebook can ask it with predict("{number}/example").
+PACKAGE = '''\
+"""What this course adds to the built-in lab {number}.
 
-# ["{number}/example"]
-# question = "Are two of four servers a majority?"
-# options.yes = "Yes, because they are half of the cluster."
-# options.no = "No, it takes three."
-# answer = "no"
-# hints.yes = "What could the other two do at the same time?"
-# explanation = "Any two majorities must have a server in common."
+Put your questions in a file questions.toml in this folder. One with the name of a built-in question
+replaces that question. If a run answers your questions, add a questions.py with a function for each
+of them. A notebook would ask this example with predict("{number}/example"):
+
+["{number}/example"]
+question = "Are two of four servers a majority?"
+options.yes = "Yes, because they are half of the cluster."
+options.no = "No, it takes three."
+answer = "no"
+hints.yes = "What could the other two do at the same time?"
+explanation = "Any two majorities must have a server in common."
 """
+'''
 
 
 def adapt_lab(course: Course, name: str) -> list[Path]:
@@ -59,8 +62,7 @@ def adapt_lab(course: Course, name: str) -> list[Path]:
     files = {
         folder / lab.name: as_text(notebook),
         **{folder / "figures" / path.name: read_text(path) for path in lab.parent.glob(FIGURES)},
-        package / "__init__.py": f'"""What this course adds to the built-in lab {number}."""\n',
-        package / "questions.toml": QUESTIONS.format(number=number),
+        package / "__init__.py": PACKAGE.format(number=number),
     }
     with explain_write_errors("the lab", course.location, alternative="a folder"):
         for path, text in files.items():

@@ -63,7 +63,7 @@ BUILT_IN_LABS = "built-in-labs"
 _LINK = re.compile(r"""(?:\]\(|\b(?:src|href)=["'])(?![a-z]+:|/)([^\s#"')]+)""")
 _CODE = re.compile(r"(`+).+?\1", re.DOTALL)
 _WITH_ANSWERS = re.compile(
-    r"<details><summary><b>Show the algorithm, which contains.*?</details>",
+    r"<details[^>]*><summary><b>Show the algorithm, which contains.*?</details>",
     re.DOTALL,
 )
 """The folded sections of the built-in labs that solve an exercise."""

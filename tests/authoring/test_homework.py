@@ -28,7 +28,6 @@ from clusterlab.exercises import catalog, courses
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.hints import hints, with_help
 from clusterlab.exercises.source.answer_code import find_attempts
-from clusterlab.experiments.question import read
 from clusterlab.notebook.prediction import check_prediction
 from tests.own_course import forgetting_courses, new_course
 from tests.sample_class import notebook
@@ -376,8 +375,8 @@ def test_an_adapted_lab_keeps_its_content_and_links(course):
     assert main(["course", "adapt", "15", "--course", str(course)]) == 0
     catalog._labs.cache_clear()
     path = course / "ds101/lab_15_raft_election/questions.toml"
-    assert read(path) == {}
-    path.write_text(path.read_text("utf-8").partition("\n\n")[2].replace("# ", ""), "utf-8")
+    example = path.with_name("__init__.py").read_text("utf-8").rpartition("\n\n")[2]
+    path.write_text(example.replace('"""', ""), "utf-8")
     assert {"15/example", "15/same-timeout"} <= catalog.questions("15").keys()
     assert hints("15/step-down")
     assert catalog.mistakes("15/step-down")

@@ -67,7 +67,7 @@ def _recorded_choices(progress: str) -> dict[tuple[str, str], str]:
 
 
 def summary_html(
-    grades: Sequence[Grade], *, names: bool, hidden_tests: bool, root: str = ""
+    grades: Sequence[Grade], *, names: bool, hidden_tests: bool = False, root: str = ""
 ) -> str:
     """The body of the class summary.
 
