@@ -478,7 +478,7 @@ def _rules_and_budgets(
     rules = ModelRules(
         network,
         bounds.timers,
-        "never" if faults.failures == "crash-stop" else faults.restarts,
+        faults.restarts if faults.failures == "crash-recovery" else "never",
         crashable,
         ticks,
         bounds.crashes > 0,
