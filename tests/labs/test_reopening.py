@@ -10,6 +10,7 @@ from html import unescape
 from pathlib import Path
 
 import nbformat.v4 as notebooks
+import psutil
 import pytest
 from playwright.sync_api import Locator, expect
 
@@ -197,10 +198,61 @@ def test_the_file_and_the_grade_agree_with_the_screen_after_a_reload(tmp_path):
     assert passes(handed_in)
 
 
+BUSY_PAGE = """{
+  const set = window.setTimeout.bind(window);
+  window.heldLookups = [];
+  window.setTimeout = (call, ms, ...rest) =>
+    window.heldLookups && new Error().stack.includes("get_model")
+      ? window.heldLookups.push(call)
+      : set(call, ms, ...rest);
+  window.catchUp = () => {
+    for (const call of window.heldLookups) call();
+    window.heldLookups = null;
+  };
+}"""
+"""Holds back the timers with which outputs wait for their widgets, as a busy page does."""
+
+
+def test_widgets_work_after_a_reload_while_the_kernel_and_the_page_are_slow(tmp_path):
+    setup = "from clusterlab import *\ncluster = Cluster(Raft.group(5), engine='sim')"
+    write_notebook(tmp_path, setup, 'predict("00/leader-dies")', "watch(cluster)")
+    with lab_server(tmp_path, "12") as (url, server), browser_page() as page:
+        page.add_init_script(FEW_FRAMES)
+        page.on("dialog", lambda dialog: dialog.accept())
+        card, view = map(page.locator(".jp-Cell-outputArea").nth, (1, 2))
+        page.goto(url)
+        expect(page.get_by_text("Python 3 (ipykernel) | Idle")).to_be_visible()
+        run_all(page)
+        kill(view, 0)
+        page.keyboard.press("Control+s")
+        (path,) = tmp_path.glob("my-labs/*/*.ipynb")
+        wait_until(page, lambda: path.read_bytes().count(b"model_id") == 2, "the saved notebook")
+
+        frames = []
+        page.on("websocket", lambda socket: socket.on("framereceived", lambda f: frames.append(f)))  # noqa: PLW0108 - Playwright can't wrap a built-in method
+        page.add_init_script(BUSY_PAGE)
+        children = psutil.Process(server.pid).children(recursive=True)
+        kernel = next(one for one in children if "ipykernel_launcher" in one.cmdline())
+        kernel.suspend()
+        try:
+            page.reload()
+            page.wait_for_function("window.heldLookups.length >= 2")
+            page.wait_for_timeout(5000)  # longer than the limits in ipywidgets
+        finally:
+            kernel.resume()
+        wait_until(page, lambda: any("update_states" in str(f) for f in frames), "the widgets")
+        wait_for_frames(page, 5)
+        page.evaluate("window.catchUp()")
+        choose(card, 0)
+        shown(card, "Your prediction is saved.")
+        kill(view, 1)
+
+
 def test_input_outlasts_a_restart_and_cleared_outputs(tmp_path):
     board = 'analyze("raft", "1 1 2", "1 1", "1")'
     setup = SETUP.replace("cluster = Cluster(Raft.group(5))", "")
     others = 'decisions.be_the_node("14/late-accept")', 'interview.design("tickets")'
+    others += ('practice("self-test")',)
     path = write_notebook(tmp_path, setup, 'check_exercise("12/histories", {})', board, *others)
     handed_in, progress = tmp_path / "ada.ipynb", tmp_path / "progress.jsonl"
     with (
@@ -208,6 +260,7 @@ def test_input_outlasts_a_restart_and_cleared_outputs(tmp_path):
         browser_page() as page,
     ):
         card, editor, decision, design = map(page.locator(".jp-Cell-outputArea").nth, range(1, 5))
+        self_test = page.locator(".jp-Cell-outputArea").nth(5)
         text, reset = editor.locator("textarea"), editor.get_by_text("Discard my edits")
 
         def is_saved_without_outputs() -> bool:
@@ -251,5 +304,13 @@ def test_input_outlasts_a_restart_and_cleared_outputs(tmp_path):
         reset.click()
         expect(text).to_have_value(given)
         expect(reset).to_be_hidden()
+        self_test.get_by_role("radio").first.check()
+        press(self_test, "Next")
+        shown(self_test, "Question 2 of 12")
+        prompt = page.locator(".jp-InputPrompt").nth(5)
+        prompt.click()
+        page.keyboard.press("Control+Enter")
+        expect(prompt).to_have_text("[7]:")
+        shown(self_test, "Question 2 of 12")
 
     assert passes(handed_in)
