@@ -118,6 +118,28 @@ TYPE_WHILE_SAVING = """async () => {
   };
   await context.save();
 }"""
+SLOW_AUTOSAVE = """async () => {
+  const { context, model } = jupyterapp.shell.currentWidget;
+  const { contents } = jupyterapp.serviceManager;
+  const [{ save }, set] = [contents, window.setTimeout.bind(window)];
+  const sleep = (ms) => new Promise((resolve) => set(resolve, ms));
+  const reaches = (wanted) =>
+    new Promise((resolve) => context.saveState.connect((_, now) => now === wanted && resolve()));
+  let waitMs;
+  window.setTimeout = (call, ms, ...rest) => {
+    if (String(call).includes("_isConnectedCallback")) waitMs = ms;
+    return set(call, ms, ...rest);
+  };
+  contents.save = (...args) => sleep(1000).then(() => save.apply(contents, args));
+  model.sharedModel.addCell({ cell_type: "code" });
+  await reaches("started");
+  const startedAt = Date.now();
+  await reaches("completed");
+  await sleep(0);
+  contents.save = save;
+  return [Date.now() - startedAt, waitMs];
+}"""
+"""Returns how long a slow autosave takes, and how long JupyterLab then waits before the next."""
 FINALE = "my-labs/33_your_own_raft"
 EDIT_FILE = """async ([path, text]) => {
   const editor = await jupyterapp.commands.execute("docmanager:open", { path });
@@ -436,6 +458,9 @@ def check_saved_work(page: Page, address: str) -> None:
     assert len(set(drawn)) == 2, f"two visits draw the same random numbers: {drawn}"
     written = page.locator(f"{NOTEBOOK} .jp-CodeCell").filter(has_text=f"if {RIGHT}:")
     expect(written.first).to_be_visible(timeout=LIMIT_MS)
+    page.wait_for_function("!jupyterapp.shell.currentWidget.model.dirty", timeout=SAVED_MS)
+    took_ms, wait_ms = page.evaluate(SLOW_AUTOSAVE)
+    assert wait_ms <= max(5000, 2 * took_ms), "a slow save holds up the next one"
     page.evaluate(TYPE_WHILE_SAVING)
     page.wait_for_function("!jupyterapp.shell.currentWidget.model.dirty", timeout=SAVED_MS)
     files = saved_work(page, address)

@@ -45,6 +45,19 @@
     },
   });
 
+  // After a save, JupyterLab waits ten times as long as that save took. Here, a save shares the page with the views,
+  // so beside a running cluster on a slow computer, the next edit would stay unsaved for minutes.
+  const promptAutosave = ({ SaveHandler }) => ({
+    id: `${NAME}:prompt-autosave`,
+    activate() {
+      const { _setTimer } = SaveHandler.prototype;
+      SaveHandler.prototype._setTimer = function () {
+        this._multiplier = 1;
+        _setTimer.call(this);
+      };
+    },
+  });
+
   // Move the links that `browser.py` has put in the page to both ends of the menu bar.
   const siteLinks = ({ Widget }) => ({
     id: `${NAME}:site-links`,
@@ -100,6 +113,7 @@
     const plugins = [
       queuingExecutor(notebook),
       changesDuringSaves(documents),
+      promptAutosave(documents),
       siteLinks(widgets),
       siteTheme(apputils, settings),
     ];
