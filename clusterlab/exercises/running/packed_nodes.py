@@ -15,13 +15,13 @@ from clusterlab.exercises.exercise import Answer
 try:
     from clusterlab._runtime.pickling import Pickler  # some checks derive a class from the answer
 except ImportError:  # in a browser
-    from pickle import Pickler
+    from pickle import Pickler  # type: ignore[assignment]
 
 
 def pack(nodes: tuple[Node, ...], answer: Answer) -> str | None:
     """Return the nodes as text, or None if they can't be pickled."""
 
-    class Packer(Pickler):  # type: ignore[misc]
+    class Packer(Pickler):
         def persistent_id(self, value: Any) -> str | None:
             return "answer" if value is answer else None
 
