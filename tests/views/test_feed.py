@@ -222,10 +222,10 @@ def test_an_impossible_command_is_reported(
 def test_an_engine_error_is_forwarded_to_the_view(
     fake: FakeCluster, feed: Feed, recorder: MessageRecorder
 ) -> None:
-    feed.command({"do": "heal"})
+    feed.command({"do": "isolate", "node": "n1"})
     assert recorder.heard == [], "the picture shows it"
     fake.answer = BadFault("this cannot be: do that.")
-    feed.command({"do": "heal"})
+    feed.command({"do": "isolate", "node": "n2"})
     fake.answer = OSError("no such process")
     feed.command({"do": "kill", "node": "n1"})
     assert [m["text"] for m in recorder.of("error")] == [
@@ -235,7 +235,7 @@ def test_an_engine_error_is_forwarded_to_the_view(
     fake.answer = False
     feed.command({"do": "kill", "node": "n1"})
     assert recorder.of("notice")[0]["text"] == "kill n1: nothing changed"
-    assert [fault.kind for fault in fake.applied] == ["heal", "heal", "kill", "kill"]
+    assert [fault.kind for fault in fake.applied] == ["isolate", "isolate", "kill", "kill"]
 
 
 class SlowToRestart(FakeCluster):

@@ -11,7 +11,10 @@ from clusterlab.core.faults import (
     FAULT_CLASSES,
     ActiveFaults,
     Fault,
+    Heal,
+    HoldMessage,
     Link,
+    LinkFault,
 )
 
 Command = Mapping[str, Any]
@@ -45,6 +48,13 @@ COMMANDS: dict[str, Callable[[Command], tuple[Fault, ...]]] = {
     "link": _links,
 }
 """The faults for each command. Most commands have the same name and fields as their fault."""
+
+
+def _is_redundant(fault: Fault, active: ActiveFaults) -> bool:
+    """Whether the network is already as a fault would leave it. An engine records it anyway."""
+    if isinstance(fault, Heal):
+        return not any(isinstance(each, LinkFault | HoldMessage) for each in active)
+    return isinstance(fault, LinkFault) and active.replaced_by(fault) == fault
 
 
 @dataclass
@@ -85,6 +95,8 @@ class UndoStack:
                 for fault in faults:
                     with self._lock:
                         self._read_new_faults()
+                        if _is_redundant(fault, self._active):
+                            continue
                         undone = fault.undo(self._active)
                     if self._cluster.apply(fault):
                         changed, action.reverse = True, (*undone, *action.reverse)
