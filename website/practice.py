@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -27,7 +27,7 @@ from clusterlab.interviews.page_host import Host
 from clusterlab.interviews.questions import ESSENTIALS, LEVELS, topics
 from clusterlab.problems import self_test
 from clusterlab.problems.kinds import KINDS
-from clusterlab.problems.standing import SUBJECTS
+from clusterlab.problems.standing import SUBJECTS, Standing
 from clusterlab.views.page import script
 from clusterlab.workspace.lab_list import listed_labs
 from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
@@ -130,6 +130,11 @@ def build_page(site: Path) -> None:
                 (folder / f"{page}_{name}.json").write_text(text, encoding="utf-8")
     shutil.copyfile(HERE / "sphinx" / "static" / "storage.js", site / PLAY / "storage.js")
     (site / PLAY / "whiteboard.js").write_text(script("whiteboard"), encoding="utf-8")
+    (site / PREPARE.page).write_text(page_html(standing), encoding="utf-8")
+
+
+def page_html(standing: Mapping[str, Standing]) -> str:
+    """Return the page. `standing` is the progress of a new visitor."""
     pages = {
         page: {
             "names": names,
@@ -145,7 +150,7 @@ def build_page(site: Path) -> None:
         "overview": practice_overview.overview(standing),
         "notice": practice_overview.unknown_name(""),
     }
-    html = site_page(
+    return site_page(
         title=PREPARE.name,
         description=DESCRIPTION,
         entrance=PREPARE,
@@ -153,7 +158,6 @@ def build_page(site: Path) -> None:
         styles=STYLES,
         settings=settings,
     )
-    (site / PREPARE.page).write_text(html, encoding="utf-8")
 
 
 def openings(host: Host, page: str, name: str) -> dict[str, Any]:

@@ -64,6 +64,7 @@ def _answer_a_question(page: Page) -> None:
     expect(page.locator(".pr-said")).to_have_text("<b>my notes</b>")
     page.keyboard.press("Space")
     expect(page.get_by_role("checkbox").first).to_be_checked()
+    page.once("dialog", lambda dialog: dialog.accept())
     button(page, "End").click()
     expect(page.locator("h1")).to_contain_text("You covered 1 of")
 
@@ -133,7 +134,8 @@ def _move_the_progress(page: Page, address: str) -> None:
     assert {"answered", "problem"} <= {record["did"] for record in records}
 
 
-def _go_to_the_editor(page: Page) -> None:
+def go_to_the_editor(page: Page) -> None:
+    """Skip the stages of a design interview before the design."""
     onward = page.get_by_role("button", name=re.compile("^(No more questions|Skip|Continue)$"))
     for _ in range(20):
         page.locator(".pr-activity[data-ready]:not([data-busy])").wait_for()
@@ -147,7 +149,7 @@ def _repeat_steps_of_an_interview(page: Page) -> None:
     """A new release may not accept a stored step. The candidate's design must survive that."""
     overview = page.url
     page.evaluate("location.hash = '#/design-interview/tickets'")
-    _go_to_the_editor(page)
+    go_to_the_editor(page)
     page.locator(".cm-content").press("Control+Home")
     page.keyboard.insert_text("# my own design\n")
     page.wait_for_function("localStorage['clusterlab-designs'].includes('my own design')")
@@ -159,7 +161,7 @@ def _repeat_steps_of_an_interview(page: Page) -> None:
     page.reload()
     button(page, "Run").click()
     expect(page.get_by_text("restored exactly")).to_be_visible()
-    _go_to_the_editor(page)
+    go_to_the_editor(page)
     expect(page.locator(".cm-content")).to_contain_text("my own design")
 
 

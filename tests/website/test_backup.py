@@ -62,6 +62,22 @@ def test_both_versions_of_everything_are_kept(site, order):
     assert site.download().keys() == files.keys()
 
 
+@pytest.mark.parametrize("order", [("old", "new"), ("new", "old")])
+@pytest.mark.parametrize(
+    "old_dates", [{}, {"own": "2030-01-01T00:00:00Z"}], ids=["undated", "dated"]
+)
+def test_the_newer_design_is_in_the_editor_and_the_older_becomes_a_copy(site, order, old_dates):
+    dates = {"old": old_dates, "new": {"own": "2031-01-01T00:00:00Z"}}
+    for age in order:
+        report = site.restore(
+            {DESIGNS: {"path": DESIGNS, "content": {"own": age}, "dates": dates[age]}}
+        )
+    files = site.download()
+    assert (files[DESIGNS]["content"], files[DESIGNS]["dates"]) == ({"own": "new"}, dates["new"])
+    assert files["my-labs/design-own-older.py"]["content"] == "old"
+    assert f"{'The backup' if age == 'new' else 'This browser'} has a newer design" in report
+
+
 def test_the_board_s_positions_are_added_and_a_different_one_becomes_a_copy(site):
     board = "analysis-board.json"
     for content in ({"protocol": "raft", "raft": "1; 1"}, {"raft": "2; 2", "paxos": "1; 1"}):
@@ -102,6 +118,14 @@ def test_an_unfinished_session_keeps_the_progress_that_it_started_with(site):
     site.restore(older_work())
     stored = site.page.evaluate("(key) => JSON.parse(localStorage[key])", key)
     assert stored["progress"] == [RECORD, ""]
+
+
+def test_an_unfinished_interview_goes_on_with_a_restored_design(site):
+    key, design = "clusterlab-session:design-interview", "interview/tickets"
+    session = json.dumps({"frame": {"board": {"key": design}}})
+    site.page.evaluate("([key, text]) => localStorage.setItem(key, text)", [key, session])
+    site.restore({DESIGNS: {"path": DESIGNS, "content": {design: "# mine"}}})
+    assert site.page.evaluate("(key) => JSON.parse(localStorage[key]).resumesDesign", key)
 
 
 def test_a_database_that_jupyterlite_has_only_begun_is_completed(site):

@@ -7,6 +7,10 @@ import { ActivityScreen } from "./practice/activity.js";
 import { overviewScreen } from "./practice/overview.js";
 import { Store } from "./practice/store.js";
 
+const VISITED = "visited";
+const ELSEWHERE = `<h1 tabindex="-1">You have continued this in another tab.</h1>
+<button type="button" class="pl-button pl-primary">Continue here</button>`;
+
 const settings = JSON.parse(document.getElementById("clusterlab-data").textContent);
 const urlOf = (file) => new URL(`${settings.folder}/${file}`, location.href).href;
 const python = new PythonWorker(urlOf("game.mjs"), "practice", {
@@ -24,7 +28,7 @@ function notice(content) {
   return { element };
 }
 
-function screenFor(fragment) {
+function screenFor(fragment, isReturn) {
   const [path, query = ""] = fragment.toLowerCase().replace(/^#\/?/, "").replace(/\.$/, "").split("?");
   const route = path.replace(/\/$/, "");
   if (["", "design"].includes(route)) return overviewScreen(site, route === "design");
@@ -32,14 +36,27 @@ function screenFor(fragment) {
   if (!Object.hasOwn(settings.pages, kind)) return notice(settings.notice);
   const page = settings.pages[kind];
   if (!page.names.includes(name)) return notice(page.notice);
-  const isReload = !screen && performance.getEntriesByType("navigation")[0]?.type !== "navigate";
-  return new ActivityScreen(site, { ...page, kind, name, query, route: query ? `${route}?${query}` : route, isReload });
+  return new ActivityScreen(site, { ...page, kind, name, query, route: query ? `${route}?${query}` : route, isReturn });
 }
 
 function navigate() {
-  const isFirst = !screen;
   screen?.close?.();
-  screen = screenFor(location.hash);
+  // A link makes a new entry in the history. Back, Forward and a reload return to one that has been marked.
+  show(screenFor(location.hash, history.state === VISITED));
+  history.replaceState(VISITED, "");
+}
+
+// Only one tab at a time works on a session, so that none can overwrite newer work.
+function giveWay() {
+  if (!screen.isOutdated) return;
+  screen.close();
+  show(notice(ELSEWHERE));
+  screen.element.querySelector("button").onclick = navigate;
+}
+
+function show(next) {
+  const isFirst = !screen;
+  screen = next;
   site.setTitle();
   root.replaceChildren(screen.element);
   root.closest(".pl-game").scrollTop = 0;
@@ -49,5 +66,7 @@ function navigate() {
 
 site.setTitle = (title) => (document.title = [title, siteTitle].filter(Boolean).join(" · "));
 window.addEventListener("hashchange", navigate);
+window.addEventListener("storage", giveWay);
+window.addEventListener("pageshow", giveWay); // a page in the back/forward cache gets no storage events
 window.addEventListener("pagehide", () => screen.save?.());
 navigate();

@@ -43,6 +43,7 @@ document.querySelector("#backup").addEventListener("click", async () => {
     [BOARD_FILE, storage.positions()],
   ])
     if (Object.keys(content).length) files[path] = { path, content };
+  if (files[DESIGNS_FILE]) files[DESIGNS_FILE].dates = storage.designDates();
   if (storage.practiceProgress()) files[storage.PRACTICE_FILE] = storage.practiceFile();
   if (!Object.keys(files).length) return showStatus("This browser has no saved work yet. Run a lab first.");
   const name = `my-labs-${new Date().toLocaleDateString("sv")}.json`; // Swedish dates are year-month-day

@@ -74,11 +74,23 @@ class Files {
     this.report.records += count;
   }
 
-  // Designs and positions have no dates, so the one in the editor stays.
-  addOther(noun, key, suffix, code) {
-    const path = `my-labs/${noun}-${key.replace(/[^\w-]/g, "-")}${suffix}`;
+  // Keep the version of a design or a position that isn't in its editor as a file.
+  setAside({ name, suffix, label, reason }, code) {
+    const path = `my-labs/${name.replace(/[^\w-]/g, "-")}${suffix}`;
+    this.report.copies.push({ reason, path: this.putCopy(path, label, storage.textFile(path, code)) });
+  }
+
+  // Without dates, the version in the editor stays.
+  addUndated(noun, key, suffix, code) {
     const reason = `This browser has another ${noun} for ${key}, which was kept. The backup's version is`;
-    this.report.copies.push({ reason, path: this.putCopy(path, "from-backup", storage.textFile(path, code)) });
+    this.setAside({ name: `${noun}-${key}`, suffix, label: "from-backup", reason }, code);
+  }
+
+  addOlderDesign(key, code, isOwn) {
+    const reason = isOwn
+      ? `The backup has a newer design for ${key}. This browser's version is now`
+      : `This browser has a newer design for ${key}, which was kept. The backup's version is`;
+    this.setAside({ name: `design-${key}`, suffix: ".py", label: "older", reason }, code);
   }
 }
 
@@ -94,6 +106,9 @@ export async function restore(backup) {
   } = backup;
   const own = storage.designs();
   const programs = Object.entries(designs?.content ?? {}).filter(([, code]) => typeof code === "string");
+  const ownDates = storage.designDates();
+  // How much later a design in the backup was changed than the browser's. One without a date is older than any other.
+  const leadOf = (key) => (Date.parse(designs.dates?.[key]) || 0) - (Date.parse(ownDates[key]) || 0);
   const ownTexts = storage.positions();
   const { protocol, ...byProtocol } = board?.content ?? {};
   const texts = Object.entries(byProtocol).filter(([, text]) => text && typeof text === "string");
@@ -110,14 +125,22 @@ export async function restore(backup) {
       else if (file.type !== "directory") report.files++;
     }
     for (const [path, file] of shared) files.reconcile(path, file, released.get(path));
-    for (const [key, code] of programs)
-      if (Object.hasOwn(own, key) && own[key] !== code) files.addOther("design", key, ".py", code);
+    for (const [key, code] of programs.filter(([key, code]) => Object.hasOwn(own, key) && own[key] !== code)) {
+      const lead = leadOf(key);
+      if (lead) files.addOlderDesign(key, lead > 0 ? own[key] : code, lead > 0);
+      else files.addUndated("design", key, ".py", code);
+    }
     for (const [key, text] of texts)
-      if (ownTexts[key] && ownTexts[key] !== text) files.addOther("position", key, ".txt", text);
+      if (ownTexts[key] && ownTexts[key] !== text) files.addUndated("position", key, ".txt", text);
   });
 
-  const newDesigns = programs.filter(([key]) => !Object.hasOwn(own, key));
-  storage.addDesigns(Object.fromEntries(newDesigns));
+  const newDesigns = programs.filter(
+    ([key, code]) => !Object.hasOwn(own, key) || (own[key] !== code && leadOf(key) > 0),
+  );
+  for (const [key, code] of newDesigns) {
+    storage.setDesign(key, code, designs.dates?.[key]);
+    storage.reopenDesign(key);
+  }
   report.designs = newDesigns.length;
   const newTexts = texts.filter(([key]) => !ownTexts[key]);
   if (newTexts.length) storage.addPositions({ protocol, ...Object.fromEntries(newTexts) });

@@ -6,6 +6,7 @@ const DATABASE = "clusterlab";
 const STORE = "files";
 const GAME = "clusterlab-game";
 const DESIGNS = "clusterlab-designs";
+const DESIGN_DATES = "clusterlab-design-dates";
 const BOARD = "clusterlab-board";
 const PRACTICE = "clusterlab-practice";
 export const SESSION = "clusterlab-session:"; // the start of the key of a session on the practice page
@@ -25,6 +26,9 @@ export const gameResults = () => storedObject(GAME);
 // Returns the code in the practice page's editors, by the editor's key.
 export const designs = () => storedObject(DESIGNS);
 
+// Returns when each of those designs was last changed. Designs from before these dates were kept have none.
+export const designDates = () => storedObject(DESIGN_DATES);
+
 // Returns the analysis board's own position for each protocol, and the `protocol` that was edited last.
 export const positions = () => storedObject(BOARD);
 
@@ -32,9 +36,9 @@ export function addPositions(added) {
   localStorage.setItem(BOARD, JSON.stringify({ ...positions(), ...added }));
 }
 
-export function addDesigns(added) {
-  const programs = Object.entries(added).filter(([, code]) => typeof code === "string");
-  localStorage.setItem(DESIGNS, JSON.stringify({ ...designs(), ...Object.fromEntries(programs) }));
+export function setDesign(key, code, date) {
+  localStorage.setItem(DESIGNS, JSON.stringify({ ...designs(), [key]: code }));
+  localStorage.setItem(DESIGN_DATES, JSON.stringify({ ...designDates(), [key]: date }));
 }
 
 // Returns the practice page's records, in the format of progress.jsonl.
@@ -78,6 +82,15 @@ export async function pinSessions() {
     if (!(session.steps?.length || session.draft) || session.frame?.is_over) continue;
     session.progress ??= texts.map((text, at) => text.slice(0, session.lengths[at]));
     localStorage.setItem(key, JSON.stringify(session));
+  }
+}
+
+// An unfinished interview has its own copy of its design. Make it open with the stored design instead.
+export function reopenDesign(key) {
+  for (const name of Object.keys(localStorage).filter((name) => name.startsWith(SESSION))) {
+    const session = storedObject(name);
+    if (session.frame?.board?.key === key)
+      localStorage.setItem(name, JSON.stringify({ ...session, resumesDesign: true }));
   }
 }
 

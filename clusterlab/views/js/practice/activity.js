@@ -8,6 +8,7 @@ import { showAnimation, showReplay } from "./viewers.js";
 
 const TICK_MS = 200;
 const WAIT_MS = 300; // a response that takes longer than this gets a waiting message
+const END = "End now, and see your summary? You can't continue afterward.";
 const REGIONS = ["head", "text", "form", "result"];
 
 const formatTime = (seconds) => `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
@@ -56,8 +57,14 @@ export class ActivityScreen {
     this.save();
   }
 
+  // The news of another tab's design can arrive before that of its session.
   save() {
-    this.session.save();
+    if (!this.isOutdated) this.session.save();
+  }
+
+  // Whether another tab has newer work. A summary can't change, so it may stay on the screen.
+  get isOutdated() {
+    return !this.session.frame?.is_over && (this.session.isOutdated || Boolean(this.editor?.isOutdated));
   }
 
   async begin(isNew) {
@@ -118,6 +125,7 @@ export class ActivityScreen {
     if (step) return stepFrom(button);
     if (detail > 1) return; // the second half of a double click would answer the next frame
     if (action === "again") return this.begin(true);
+    if (action === "end" && !confirm(END)) return;
     if (action) return this.send(() => this.session.step(action, this.values()));
     const evidence = Number(button.closest("[data-evidence]").dataset.evidence);
     const request = example ? { evidence, example: Number(example) } : { evidence };

@@ -30,11 +30,17 @@ export class Editor {
     const saved = frame.needs_history && !resumesDesign ? draft?.code?.[0] : designs[state.key];
     const isResuming = resumesDesign && this.code === undefined;
     this.key = state.key;
+    this.savedCode = designs[state.key];
     this.code ??= saved ?? state.code;
     await this.loading;
     if (isOpening || isResuming) return this.board?.restore(state, this.code);
     this.board?.show(state);
     this.screen.saveDraft();
+  }
+
+  // Whether another tab has saved this design since this one last read or saved it.
+  get isOutdated() {
+    return this.store.storage.designs()[this.key] !== this.savedCode;
   }
 
   close() {
@@ -64,6 +70,7 @@ export class Editor {
   changed(code) {
     this.code = code;
     this.store.saveDesign(this.key, code);
+    this.savedCode = this.store.storage.designs()[this.key]; // the browser may have refused it
     this.screen.saveDraft();
   }
 

@@ -4,6 +4,7 @@ import { html } from "../dom.js";
 
 const STANDING = "standing";
 const CHOICES = "choices";
+const SUMMARY = "See your summary";
 const IMPORT_BYTES_MAX = 2_000_000;
 const LOADING = { share: 0, text: "Loading your progress …" };
 const NOT_LOADED = { share: 0, text: "Reload to see your progress" };
@@ -32,6 +33,7 @@ function showStanding(element, standingOf) {
 async function updateStanding(element, { store, python }) {
   const progress = await store.progress();
   showSolved(element, store.storage.recordsIn(progress.join("\n")));
+  element.dataset.known = ""; // until now, the meters were hidden, because they are those of a new visitor
   python.start();
   const { length } = progress.join("");
   if (!length) return;
@@ -53,7 +55,7 @@ function updateLinks(element, { store, settings }) {
     const route = label.parentNode.hash.slice(2);
     const session = store.sessionAt(route, settings.pages[route.split(/[/?]/)[0]].expiresS);
     label.dataset.start ??= label.textContent;
-    label.textContent = session && !session.frame.is_over ? label.dataset.resume : label.dataset.start;
+    label.textContent = session?.frame.is_over ? SUMMARY : session ? label.dataset.resume : label.dataset.start;
   }
 }
 

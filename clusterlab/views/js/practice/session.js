@@ -1,26 +1,39 @@
 // One interview, series of problems or challenge, as clusterlab/interviews/page_host.py describes it. The session is
 // saved after every change, together with its frame, so a reload shows that frame again without running any Python.
 
+import { hasWork } from "./store.js";
+
 const STOPPED = "You stopped the run. Nothing was lost.";
+
+// What tells two states of a session apart. The time doesn't, because it passes in an idle tab too.
+const versionOf = (state) => JSON.stringify([state?.seed, state?.steps, state?.draft]);
 
 export class Session {
   // `page` has the `route`, and the settings of its kind of page.
   constructor(site, page) {
-    Object.assign(this, { site, page, state: null, request: null, isLoaded: false });
+    Object.assign(this, { site, page, state: null, request: null, isLoaded: false, savedVersion: null });
   }
 
   get frame() {
     return this.state?.frame;
   }
 
+  // Whether another tab has stored work since this one last read or saved the session.
+  get isOutdated() {
+    const stored = this.site.store.read(this.page.route);
+    return this.savedVersion !== null && hasWork(stored) && versionOf(stored) !== this.savedVersion;
+  }
+
   // Continue the stored session, or else begin a new one. Returns a response, which may be an error.
   async open(isNew) {
     const { store } = this.site;
-    const { route, expiresS, isReload } = this.page;
+    const { route, expiresS, isReturn } = this.page;
     const progress = await store.progress();
-    // A reload keeps even a first question or a summary.
-    const stored = isReload ? store.read(route) : store.sessionAt(route, expiresS);
-    if (!isNew && stored?.frame && (isReload || !stored.frame.is_over)) {
+    // A visitor who returns finds even a first question or a summary again.
+    const stored = isReturn ? store.read(route) : store.sessionAt(route, expiresS);
+    const continues = stored?.frame && (!isNew || this.isOutdated);
+    this.savedVersion = versionOf(store.read(route));
+    if (continues) {
       this.state = stored;
       // Records are only appended, except by a restore or an import, which first stores the `progress`.
       this.progress = stored.progress ?? progress.map((text, at) => text.slice(0, stored.lengths[at]));
@@ -53,7 +66,13 @@ export class Session {
   }
 
   save() {
-    if (this.frame?.needs_history) this.site.store.write(this.page.route, { ...this.state, savedAt: Date.now() });
+    if (!this.frame?.needs_history || this.isOutdated) return;
+    const { store } = this.site;
+    const { route } = this.page;
+    // An idle tab doesn't even replace a session that another tab has only just begun.
+    if (versionOf(this.state) === this.savedVersion && versionOf(store.read(route)) !== this.savedVersion) return;
+    store.write(route, { ...this.state, savedAt: Date.now() });
+    this.savedVersion = versionOf(store.read(route)); // the browser may have refused it
   }
 
   async load() {

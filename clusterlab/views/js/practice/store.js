@@ -4,6 +4,9 @@
 
 const UNSAVED = "This browser doesn't let the site store data, so your work will be lost when you leave this page.";
 
+// Whether the visitor has done something in a session.
+export const hasWork = (session) => Boolean(session?.frame && (session.steps.length || session.draft));
+
 export class Store {
   constructor(storage) {
     this.storage = storage;
@@ -33,11 +36,12 @@ export class Store {
     this.attempt(() => localStorage.setItem(this.storage.SESSION + key, JSON.stringify(value)));
   }
 
-  // Return a route's session if the visitor has done something in it, and it hasn't expired.
+  // Return a route's session if the visitor has done something in it, and it hasn't expired. A session that never
+  // expires also keeps its summary, until the visitor starts another one.
   sessionAt(route, expiresS) {
     const session = this.read(route);
-    const isFresh = !expiresS || Date.now() - session?.savedAt < 1000 * expiresS;
-    return session?.frame && isFresh && (session.steps.length || session.draft) ? session : null;
+    const isFresh = !expiresS || (Date.now() - session?.savedAt < 1000 * expiresS && !session.frame?.is_over);
+    return isFresh && hasWork(session) ? session : null;
   }
 
   // Return the texts of the labs' progress file and of this page's.
@@ -54,6 +58,7 @@ export class Store {
   }
 
   saveDesign(key, code) {
-    this.attempt(() => this.storage.addDesigns({ [key]: code }));
+    const { storage } = this;
+    if (storage.designs()[key] !== code) this.attempt(() => storage.setDesign(key, code, new Date().toISOString()));
   }
 }
