@@ -26,6 +26,8 @@ design = Design(Users(), AppServers(3), database, zones=["east", "west", "north"
         ("short-links", "How quickly does the redirect have to come back?", LATENCY),
         ("short-links", "How fast do redirects need to be?", LATENCY),
         ("short-links", "How long should creating a link take?", LATENCY),
+        ("short-links", "How much delay is acceptable on a redirect?", LATENCY),
+        ("news-feed", "How quickly must the timeline show up when I open the app?", LATENCY),
         ("short-links", "Do we need to rate limit link creation?", None),
         ("news-feed", "How quickly does the feed have to load?", LATENCY),
         ("news-feed", "Can a post be edited or deleted?", "What can users do?"),
@@ -40,6 +42,19 @@ def test_the_interviewer_offers_a_menu_sooner_than_a_wrong_fact(name, question, 
     answers, menu = DesignInterview(name)._interviewer.match(question)
     assert all(fact["question"] == meant for fact in answers)
     assert meant is None or meant in [fact["question"] for fact in answers + menu]
+
+
+@pytest.mark.parametrize(
+    ("question", "meant"),
+    [
+        ("What redirect latency do we need?", LATENCY),
+        ("How many daily active users?", "How much traffic is there?"),
+        ("What is the availability target?", "Which failures must it survive?"),
+    ],
+)
+def test_a_standard_term_needs_no_menu(question, meant):
+    (fact,) = DesignInterview("short-links")._interviewer.match(question).answers
+    assert fact["question"] == meant
 
 
 @pytest.mark.long

@@ -5,7 +5,8 @@ counts for less if several facts share it, or if it comes from words that any qu
 A fact also scores if one of its examples resembles the question as a whole.
 
 A wrong fact misleads the candidate, whereas a menu costs only a click. So a fact is given at once
-only if it wins clearly, and each word that its examples don't have raises the bar.
+only if it wins clearly, and each word that its examples don't have raises the bar, unless the
+question has the standard term for the fact's subject.
 """
 
 import math
@@ -36,6 +37,8 @@ SURE_LEAD = 1.6
 """The best fact is given at once if its score is this many times that of the next."""
 DOUBT = 2
 """The extra score that this takes for each word that the fact's examples don't have."""
+SURE_RESEMBLANCE = 0.6
+"""How closely a question about speed must resemble an example to rule out the latency."""
 KEYWORD_USES = 20
 """A keyword counts like a word that this many phrasings use."""
 RESEMBLANCE_WEIGHT = 10
@@ -55,6 +58,9 @@ _COMMON = re.compile(
 _AVAILABILITY = r"uptime|downtime|nines|\bsl[ao]s?\b|availability(?! zone)|(?:how|highly) available"
 _LATENCY = r"latency|\bp\d\d\b|response time"
 _FRESHNESS = "stale|fresh|consisten"
+_STANDARD_TERMS = {"failures": _AVAILABILITY, "latency": _LATENCY, "traffic": "active users"}
+_SPEED = r"how (?:fast|quick|soon|slow)|\bdelay"
+"""These words can ask for the latency, or for the time until a change takes effect."""
 
 
 class SubjectsFile(TypedDict):
@@ -76,11 +82,13 @@ class Interviewer:
 
     def __init__(self, facts: Sequence[Fact], requirements: Requirements) -> None:
         self._facts, self._own = [*facts], len(facts)
-        covered = {name for fact in facts for name in fact.get("subjects", ())}
+        self._covering = {name: fact for fact in facts for name in fact.get("subjects", ())}
+        """The fact that answers each common subject."""
         for name, subject in _common()["subjects"].items():
-            if name not in covered:
+            if name not in self._covering:
                 answer = subject["answer"].format(latency=_latency_target(requirements))
-                self._facts.append({**subject, "answer": answer})
+                self._covering[name] = {**subject, "answer": answer}
+                self._facts.append(self._covering[name])
         self._examples: list[list[set[Term]]] = [[] for _ in self._facts]
         self._uses = defaultdict[Term, Counter[int]](Counter)
         """For each word or pair, how often the examples of each fact use it."""
@@ -112,10 +120,10 @@ class Interviewer:
 
     def _match_one(self, question: str, sure_score: float = SURE_SCORE) -> Match:
         terms = _terms([self._respelled(stem) for stem in _stems(question)])
-        scores = [
-            RESEMBLANCE_WEIGHT * max(_overlap({*terms}, example) for example in examples) ** 2
-            for examples in self._examples
+        resemblances = [
+            max(_overlap({*terms}, example) for example in examples) for examples in self._examples
         ]
+        scores = [RESEMBLANCE_WEIGHT * resemblance**2 for resemblance in resemblances]
         for term in terms:
             uses = self._uses.get(term, Counter())
             for at, count in uses.items():
@@ -125,11 +133,21 @@ class Interviewer:
         ranked = sorted(zip(scores, self._facts, strict=True), key=lambda pair: -pair[0])
         (best, fact), (second, _) = ranked[:2]
         words = (term for term in terms if len(term) == 1 and _weight(term) == 1)
-        unknown = sum(self._facts.index(fact) not in self._uses.get(word, ()) for word in words)
-        if best >= max(sure_score, SURE_LEAD * second) + DOUBT * unknown:
+        winner, latency = self._facts.index(fact), self._covering["latency"]
+        unknown = sum(winner not in self._uses.get(word, ()) for word in words)
+        doubt = 0 if fact in self._named_in(question) else DOUBT * unknown
+        if best >= max(sure_score, SURE_LEAD * second) + doubt:
+            may_mean_latency = fact is not latency and re.search(_SPEED, question)
+            if may_mean_latency and resemblances[winner] < SURE_RESEMBLANCE:
+                return Match([], [fact, latency])
             return Match([fact], [])
         close = [fact for score, fact in ranked if score >= max(SUGGESTED_SCORE, best / 3)]
         return Match([], close[:SUGGESTIONS_MAX])
+
+    def _named_in(self, question: str) -> list[Fact]:
+        """Return the facts whose subjects a question calls by their standard terms."""
+        terms = _STANDARD_TERMS.items()
+        return [self._covering[name] for name, term in terms if re.search(term, question)]
 
     def _respelled(self, stem: str) -> str:
         """Correct a missing or an extra letter."""
