@@ -348,9 +348,9 @@ class _Run:
             return relief
         if caches and (self.card.hit_rate or 0) < LOW_HIT_RATE:
             return (
-                f"The cache saves {name} little work. An entry helps only if it is read before a "
-                "write removes it or its `ttl_ms` ends, so look at those first. Only if most "
-                "requests have to write do you need more shards. "
+                f"The cache answers under half of the reads, so {name} gets the rest. An entry "
+                "helps only if it is read before a write removes it or its `ttl_ms` ends, so look "
+                "at those first. You need more shards only if the hit rate can't rise. "
                 "See lab 29, “Expiration and eviction”."
             )
         return (
