@@ -15,6 +15,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.divergence import known_cells
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.figures import FigureJson, one_line, term_of, to_json
+from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.views.hiding import Hidden
 from clusterlab.views.palette import cell_style
 from clusterlab.views.state import State, describe_skew, epoch_names, node_headline
@@ -37,6 +38,8 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
     state, drawn, epochs = State.of(trace), Drawings(trace).latest(), epoch_names(trace)
     word = epoch_word(state)
     sides = {name: side for side, group in enumerate(state.groups) for name in group}
+    is_plain = not any(drawn.values()) and not any(node.label for node in state.nodes.values())
+    fields = _node_fields(trace, hidden) if is_plain else {}
     rows: list[tuple[str, Row]] = []
     for name, node in state.nodes.items():
         figures, epoch = hidden.figures(drawn.get(name, [])), epochs.get(name, "epoch")
@@ -49,6 +52,7 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
         # Figures say the same as the label, apart from an epoch such as "view 3".
         label = [p for p in node.label.split(" · ") if not figures or p.endswith(f" {node.epoch}")]
         facts = [role, hidden.label(" · ".join(label)), describe_skew(node), *map(_fact, figures)]
+        facts += fields.get(name, ())
         text = "client" if node.client else ", ".join(filter(None, facts)).replace(" · ", ", ")
         log = entries_of(logs[0], word, hidden) if logs else {}
         rows.append((name, Row(text, log, sides.get(name, len(sides)))))
@@ -58,6 +62,15 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
     return table + "".join(
         message_card(f"{e.node} → {e.data['dst']}", e.data["msg"], word) for e in flights
     )
+
+
+def _node_fields(trace: Trace, hidden: Hidden) -> dict[str, list[str]]:
+    """Return each node's fields at the end of a trace, for nodes that declare nothing to draw."""
+    latest = {seen.node: seen.fields for seen in Reconstruction(trace).until(len(trace))}
+    return {
+        node: [f"{name} = {one_line(v)}" for name, v in fields.items() if not hidden.hides(name)]
+        for node, fields in latest.items()
+    }
 
 
 def epoch_word(state: State) -> str:

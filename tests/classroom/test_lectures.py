@@ -14,13 +14,13 @@ from urllib.request import urlopen
 import pytest
 from playwright.sync_api import expect
 
-from clusterlab import Client, Cluster, Put, Raft, draw
+from clusterlab import Client, Cluster, Node, Put, Raft, draw, durable
 from clusterlab.classroom import sharing
 from clusterlab.classroom.sharing import lecture as giving
 from clusterlab.classroom.sharing import lecture_file
 from clusterlab.classroom.sharing.polls import Poll, giveaways
 from clusterlab.classroom.sharing.room import Room, stage_of
-from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, view_of
+from clusterlab.classroom.sharing.slides import Attack, Demo, Vote, close_up_of, view_of
 from clusterlab.classroom.sharing.steps import Route
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.course.decisions import SCENARIOS, decision
@@ -228,6 +228,24 @@ def test_a_log_is_drawn_instead_of_listed_and_its_text_stays_text():
     shown = decision("16/conflict").close_up
     assert [shown.count(word) for word in ("Bob", "Ada", "prev_log_term", "n3")] == [1, 1, 1, 0]
     assert "&lt;b&gt;=" in Route(own_slides()).parts[-1].steps()[1].close_up
+
+
+class Till(Node):
+    sold: int = durable(0)
+    secret: str = durable("")
+
+    def on_start(self):
+        self.sold = int(self.id[1])
+
+
+def test_a_vote_shows_the_fields_of_nodes_that_draw_nothing():
+    shop = Cluster([Till("n1"), Till("n2")], engine="sim")
+    shop.run(1)
+    shown = close_up_of(Demo(shop, hide="secret").caption("Two tills."), 0)
+    assert re.findall(r"<b>(n\d)</b> (.*?)<", html.unescape(shown)) == [
+        ("n1", "sold =\xa01"),
+        ("n2", "sold =\xa02"),
+    ]
 
 
 @cache

@@ -172,6 +172,15 @@ def test_only_permitted_guests_inject_faults_up_to_their_limit(room: Room, clust
         room.let("act", "Eve")
 
 
+def test_a_fault_that_changes_nothing_is_free(room: Room) -> None:
+    ada, left = Tab(room, "a"), []
+    room.let("act")
+    for action in ("heal", "isolate", "isolate", "heal"):
+        ada.send(action, node="n1")
+        left.append(ada.last("room")["faults_left"])
+    assert left == [2, 1, 1, 0]
+
+
 def test_only_the_sender_of_an_invalid_request_gets_the_error(room: Room) -> None:
     ada, bob = Tab(room, "a"), Tab(room, "b")
     for request in ({"do": "ready"}, {"do": "values", "view": "v"}, {"do": "dance"}):
@@ -424,12 +433,11 @@ def test_guests_vote_see_the_answer_and_inject_faults_if_allowed(cluster: Any) -
                 expect(page.locator(f'.cl-node[data-node="{node}"]')).to_be_in_viewport(ratio=0.95)
 
         room.let("act", "<i>1</i>")
-        for number, fate in ((0, "hasn't allowed faults"), (1, "kill")):
+        for number, fate in ((0, "hasn't allowed faults"), (1, "9 faults left")):
             leader = pages[number].locator('[data-node][data-role="leader"]')
             name = leader.get_attribute("data-node")
             leader.click()
-            expect(pages[number].locator(".cl-status")).to_contain_text(fate)
-        expect(pages[0].locator(".cl-room-said")).to_contain_text("hasn't allowed faults")
+            expect(pages[number].get_by_text(fate)).to_be_visible()
         dead = f'[data-node="{name}"][data-health="dead"]'
         expect(phone.locator(dead)).to_have_count(1)
         assert cluster.trace.fault_counts()["kill"] == 1

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from clusterlab._runtime.locks import RLock
 from clusterlab.classroom.sharing.polls import Poll, make_poll, votes_csv
-from clusterlab.classroom.sharing.scene import Scene, Shareable, encode
+from clusterlab.classroom.sharing.scene import Clock, Scene, Shareable, encode
 from clusterlab.classroom.sharing.screens import Screens
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
@@ -315,7 +315,7 @@ class Room:
 
     def _act(self, guest: Guest, scene: Scene, action: str, content: Mapping[str, Any]) -> None:
         is_game = isinstance(scene.feed, GameFeed)
-        if refusal := self._refusal(guest, action, is_game=is_game):
+        if refusal := self._refusal(guest, action, scene):
             _send(guest, {"type": "error", "text": refusal})
         elif scene.act(content, lambda reply: _send(guest, reply)) and not is_game:
             with self._stage.changing([guest]):
@@ -326,9 +326,9 @@ class Room:
             for other in self.present:  # not the screens, which show no names
                 _send(other, {"type": "notice", "text": text})
 
-    def _refusal(self, guest: Guest, action: str, *, is_game: bool) -> str:
+    def _refusal(self, guest: Guest, action: str, scene: Scene) -> str:
         """Return why a guest may not take an action, or "" if the guest may."""
-        if is_game:
+        if isinstance(scene.feed, GameFeed):
             return "" if guest.may == "play" else "Only the chosen player can make moves."
         if (guest.may or self.may) != "act":
             return "You can only watch for now. Your teacher hasn't allowed faults yet."
@@ -337,6 +337,8 @@ class Room:
             return f"In a shared cluster guests can {', '.join(others)} and {last}."
         if guest.acts >= self.acts:
             return f"You have used all {self.acts} of your faults. Let others have a turn."
+        if scene.clock == "past":
+            return "Nothing changed, because this is the past."
         is_early = time.monotonic() < self._stage.next_act_s
         return "A fault has just happened. Watch its effect, and try again." if is_early else ""
 
@@ -361,6 +363,8 @@ class Stage:
         self.scene: Scene | None = None
         self.poll: Poll | None = None
         """The poll that is on the screens."""
+        self._clock: Clock = ""
+        """The state of the scene's clock that the pages have been told."""
         self.screens = Screens()
         self.is_closed = False
         self.act_gap_s = self.next_act_s = 0.0
@@ -381,6 +385,13 @@ class Stage:
             self.scene = scene
             self._room.choose_player(None)
         self.broadcast({"type": "again"})
+
+    def read_clock(self) -> None:
+        """Tell the pages about a pause or its end, which any view or cell can cause."""
+        clock = "" if (scene := self.scene) is None else scene.clock
+        if clock != self._clock and not self.is_closed:
+            with self.changing():
+                self._clock = clock
 
     def permit(self, may: Permission) -> None:
         """Set the guests' permission level. Unlike `Room.let`, this gives them no new faults."""
@@ -450,6 +461,7 @@ class Stage:
         poll = self.poll
         public = {
             "scene": self.scene is not None,
+            "clock": self._clock,
             "question": poll and poll.for_guests(),
             "present": len(self._room.present),
             "voted": self._room.voted,
@@ -478,6 +490,7 @@ class Stage:
             "body_version": body and str(hash(body)),
             "close_up": slide.get("close_up", ""),
             "scene": self.scene is not None,
+            "clock": self._clock,
             "game": {"player": str(self._room.player or "")} if self._room.has_game else None,
             "question": None
             if vote is None

@@ -6,7 +6,7 @@ joins gets the latest history, followed by the batches that have been sent since
 
 import json
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 from clusterlab._runtime.locks import RLock
 from clusterlab.classroom.sharing.excerpt import Excerpt, captions_of, extent_at
@@ -29,6 +29,8 @@ from clusterlab.views.page import HISTORY_LIMIT, replay_message
 Shareable: TypeAlias = BaseCluster | Game[Any] | ClusterView | Trace | HasViolation
 Page: TypeAlias = Callable[[str], None]
 """Sends a JSON message to one page."""
+Clock: TypeAlias = Literal["", "paused", "past"]
+"""Why the pages of a running cluster don't move on with it, or "" if they do."""
 
 FRAME_S = 0.2
 """The interval at which new events are sent."""
@@ -205,6 +207,18 @@ class Scene:
             del self._viewers[page]
             page(encode({"type": "again"}))
         return outdated
+
+    @property
+    def clock(self) -> Clock:
+        """The state of a running cluster's clock. Reading it waits for no lock."""
+        if not isinstance(self.feed, Feed) or not self.feed.cluster.is_running:
+            return ""
+        if self._position is not None:
+            return "past"
+        cluster = self.feed.cluster
+        if (pacer := cluster.pacer) is None:
+            return "paused" if isinstance(cluster, Simulation) else ""
+        return "paused" if pacer.is_paused or cluster.demand.is_resting else ""
 
     def pause(self) -> None:
         """Halt a simulation. Real processes keep running, but the pages stay at this moment."""

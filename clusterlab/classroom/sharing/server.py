@@ -27,6 +27,7 @@ from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
 from tornado.httpserver import HTTPServer
+from tornado.ioloop import PeriodicCallback
 from tornado.iostream import StreamClosedError
 from tornado.web import Application, RequestHandler
 from tornado.websocket import WebSocketClosedError, WebSocketHandler
@@ -37,7 +38,7 @@ from clusterlab.classroom.sharing.codes import Access, CodeCheck, is_same
 from clusterlab.classroom.sharing.controls import PUBLIC_SCREENS_MAX, admit_screen, handle_request
 from clusterlab.classroom.sharing.page_assets import plotly_script, policy_for, room_style
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
-from clusterlab.classroom.sharing.scene import encode
+from clusterlab.classroom.sharing.scene import FRAME_S, encode
 from clusterlab.classroom.sharing.screens import Screen
 from clusterlab.core.display.document import html_document
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
@@ -123,8 +124,11 @@ class RoomServer:
             self._serve_on(self._socket, is_teacher=False),
             self._serve_on(self._teacher_socket, is_teacher=True),
         ]
+        clock = PeriodicCallback(stage_of(self.room).read_clock, 1000 * FRAME_S)
+        clock.start()
         self._ready.set()
         await self._is_closing.wait()
+        clock.stop()
         for page_socket in list(self.sockets):
             page_socket.close()
         for server in servers:

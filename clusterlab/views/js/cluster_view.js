@@ -435,8 +435,9 @@ export class ClusterView {
       this.isGoingBack = true;
       this.channel.send({ ...content, from: shown });
     } else {
-      const advice = this.channel.isLed?.() ? "Wait for your teacher" : "Press Live";
-      this.status.error(`Nothing changed, because this is the past. ${advice}, and then try again.`);
+      // A room knows which moment it shows, and tells its guest.
+      if (this.channel.isLed?.()) this.channel.send(content);
+      else this.status.error("Nothing changed, because this is the past. Press Live, and then try again.");
       return;
     }
     this.acted = true;
@@ -659,8 +660,10 @@ export class ClusterView {
     if (seq === undefined)
       this.status.write(`There is no ${by > 0 ? "later" : "earlier"} ${STOPS_AT[over][0]}.`, false);
     else this.goTo(seq);
+    if (!this.controlsClock) return;
+    if (by > 0 && this.timeline.count >= this.timeline.countAt(this.clock.newest)) this.toPresent();
     // A caption covers the note about the past.
-    if (this.controlsClock && this.slowMotion.chapter) this.status.writeEvents(this.pastNote.text);
+    else if (this.slowMotion.chapter) this.status.writeEvents(this.pastNote.text);
   }
 
   jump(by) {

@@ -7,6 +7,7 @@ import { Phone } from "./room/phone.js";
 import { Presenter } from "./room/presenter.js";
 import { Screen } from "./room/screen.js";
 import { urlInRoom } from "./room/slide.js";
+import { Notice } from "./room/status.js";
 
 const RECONNECT_MS = 1500;
 const REOPEN_MS = 2500; // after the room was closed, because it may open again with the same code
@@ -14,6 +15,9 @@ const PROBE_MS = 10000;
 const NO_WEBSOCKETS =
   "This page has loaded, but its WebSocket can't connect. A proxy or a firewall may block WebSockets, so tell your " +
   "teacher, or try another network.";
+// Sending it later could skip a step, because people repeat a press that seems to do nothing.
+const UNSENT = "That had no effect, because this page wasn't connected to the room. Try again.";
+const AUTOMATIC = ["ready", "bye", "ack", "values", "position"]; // the requests that a view makes by itself
 
 const main = document.getElementById("clusterlab");
 const { reader } = main.dataset;
@@ -21,12 +25,14 @@ const isProjector = ["moment", "handout"].includes(reader) || new URLSearchParam
 const kind = isProjector ? "projector" : reader;
 document.body.dataset.page = kind;
 
+const notice = new Notice(document.body);
 let page = null;
 let socket = null;
 let ending = "";
 let hasConnected = false;
 function send(content) {
   if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(content));
+  else if (content && !AUTOMATIC.includes(content.do)) notice.show(UNSENT);
 }
 
 const ENDINGS = {
@@ -59,7 +65,7 @@ function connect() {
 if (reader === "moment") page = new Moment(main);
 else if (reader === "handout") drawHandout(main);
 else {
-  page = new { projector: Screen, teacher: Presenter, guest: Phone }[kind](main, send);
+  page = new { projector: Screen, teacher: Presenter, guest: Phone }[kind](main, send, notice);
   // A phone that has been asleep notices a broken connection only when it sends something.
   setInterval(() => send(null), PROBE_MS);
   document.addEventListener("visibilitychange", () => send(null));

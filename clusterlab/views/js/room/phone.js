@@ -4,36 +4,15 @@ import { html, put, putText } from "../dom.js";
 import { badge, invitation, letterOf, optionList, paragraphs, styled, total } from "./poll.js";
 import { SharedView } from "./shared_view.js";
 import { drawBody, drawHeading, urlInRoom } from "./slide.js";
+import { signOf, statusOf } from "./status.js";
 
 // A screen that fits both the results and the cluster, either side by side or one above the other.
 const LARGE_SCREEN = "(min-width: 1000px), (min-width: 700px) and (min-height: 900px)";
 const RETRY_MS = 2000;
 
-function faultAdvice({ view, position }) {
-  if (!view?.isInPast) return "Tap a node to kill or restart it.";
-  return position ? "Wait for your teacher to return." : "Press Live to use one.";
-}
-
-function describeFaults(left, advice) {
-  if (!left) return "You have no faults left. Watch what the others do.";
-  return `You have ${left} ${left === 1 ? "fault" : "faults"} left. ${advice}`;
-}
-
-function describeRights({ may, game, question, faults_left }, advice) {
-  if (may === "play") return "You are the player. Everyone can see your moves.";
-  if (question?.open && may !== "look")
-    return question.chosen === null
-      ? "Choose an answer."
-      : `Your vote for ${letterOf(question.chosen)} is in. You can change it.`;
-  if (game) return game.player ? `${game.player} is playing.` : "Your teacher will choose a player.";
-  if (may === "act") return describeFaults(faults_left, advice);
-  if (may === "look") return "You are watching.";
-  return question ? "The vote is closed." : "You have joined. Questions appear here.";
-}
-
 // Reduce each block that is wider than the page, such as a table or a formula. A reader can zoom in on it.
 function fitBlocks(body) {
-  for (const block of body.children) {
+  for (const block of body.querySelectorAll(":scope > :not(.cl-slide-figure)")) {
     block.style.zoom = "";
     if (block.scrollWidth > body.clientWidth + 1) block.style.zoom = (0.97 * body.clientWidth) / block.scrollWidth;
   }
@@ -61,19 +40,25 @@ function pollHeadline(vote) {
 }
 
 export class Phone {
-  constructor(main, send) {
+  constructor(main, send, notice) {
     this.send = send;
+    this.notice = notice;
+    this.outage = ""; // why the page has no connection to the room
     this.browser = browserId();
     this.wantsCluster = null; // until the guest has chosen
     this.cluster = new SharedView(send);
     const onchange = () => this.sendName();
     this.name = html("input", { id: "name", maxlength: 30, autocomplete: "off", placeholder: "optional", onchange });
+    this.sign = html("b", { class: "cl-clock-sign" });
     this.status = html("span");
     this.announcement = html("p", { class: "cl-spoken", "aria-live": "polite" });
     this.heading = html("h2");
     this.caption = html("p", { class: "cl-narration", "aria-live": "polite" });
     this.body = html("div", { class: "cl-slide" });
     this.body.addEventListener("load", () => fitBlocks(this.body), true);
+    this.body.addEventListener("click", ({ target }) =>
+      target.closest(".cl-slide-figure")?.toggleAttribute("data-large"),
+    );
     window.addEventListener("resize", () => [this.body, this.closeUp].forEach(fitBlocks));
     this.closeUp = html("div", { class: "cl-close-up" });
     this.summary = html("summary", { id: "poll-summary" });
@@ -81,7 +66,7 @@ export class Phone {
     this.poll = html("details", { class: "cl-poll", hidden: true }, this.summary, this.pollBody);
     this.toggle = html("button", { class: "cl-room-button", hidden: true, onclick: () => this.toggleCluster() });
     const label = html("label", { for: "name", text: "Your name (your teacher can save it with your votes)" });
-    this.topLine = html("p", { class: "cl-room-said", role: "status" }, this.cluster.sign, this.status);
+    this.topLine = html("p", { class: "cl-room-said", role: "status" }, this.sign, this.status);
     main.append(this.topLine, this.announcement, this.heading, this.caption, this.body, this.closeUp);
     main.append(this.poll, this.cluster.element);
     main.append(html("footer", {}, this.toggle, label, this.name));
@@ -98,7 +83,8 @@ export class Phone {
   }
 
   disconnected(text) {
-    putText(this.status, text);
+    this.outage = text;
+    this.drawStatus();
     this.cluster.setPosition(null);
     this.toggle.hidden = true;
     for (const radio of this.pollBody.querySelectorAll("input")) radio.disabled = true;
@@ -108,14 +94,15 @@ export class Phone {
     if (content.type === "room") {
       const old = this.state ?? {};
       this.state = content;
+      this.outage = "";
+      this.notice.show(""); // it was about the previous state
       if (["heading", "caption", "body_version"].some((part) => content[part] !== old[part])) window.scrollTo(0, 0);
       if (content.body_version !== old.body_version) this.loadBody();
-      return this.draw();
-    }
-    // The view shows errors too, but so far down that they would be off screen on a phone.
-    if (content.type === "error") putText(this.status, content.text);
-    this.cluster.receive(content);
-    if (content.type !== "stopped" && this.state && faultAdvice(this.cluster) !== this.advice) this.drawRights();
+      this.draw();
+    } else if (content.type === "error") {
+      this.notice.show(content.text);
+      this.cluster.view?.status.keep("", false, 0); // the view has announced the command
+    } else this.cluster.receive(content);
   }
 
   async loadBody() {
@@ -145,10 +132,10 @@ export class Phone {
     this.draw();
   }
 
-  drawRights() {
-    this.advice = faultAdvice(this.cluster);
-    putText(this.status, describeRights(this.state, this.advice));
-    put(this.topLine, "data-may", this.state.may);
+  drawStatus() {
+    const { outage, state } = this;
+    putText(this.sign, outage ? "" : signOf(state));
+    putText(this.status, outage || statusOf(state, this.showsCluster));
   }
 
   draw() {
@@ -162,13 +149,15 @@ export class Phone {
     fitBlocks(this.closeUp);
     this.cluster.element.classList.toggle("cl-looks-on", may !== (game ? "play" : "act"));
     this.cluster.setOpen(scene && (showsCluster || may === "play"));
-    this.drawRights();
+    this.drawStatus();
+    put(this.topLine, "data-may", may);
     this.toggle.hidden = !scene || may === "play";
     const isAttack = may === "act" && !game && !showsCluster;
     putText(this.toggle, `${showsCluster ? "Hide" : isAttack ? "Attack" : "Show"} the cluster`);
     put(this.toggle, "data-primary", isAttack);
     this.poll.hidden = !question;
     if (question) this.drawPoll(question, may);
+    else this.phase = this.announcement.textContent = "";
     if (this.cluster.element.hidden !== wasHidden) this.foldPoll();
   }
 

@@ -6,6 +6,7 @@ import { figureHistoryOf } from "../topology/figure_history.js";
 import { invitation, optionList, paragraphs, styled } from "./poll.js";
 import { SharedView } from "./shared_view.js";
 import { drawBody, drawHeading } from "./slide.js";
+import { signOf } from "./status.js";
 
 const VIEW_SIZE = [640, 450]; // px; the cluster view is enlarged until one of these just fits
 const SIZE_WITH_TABLE = [790, 450]; // with a table of the nodes' votes
@@ -60,6 +61,7 @@ export class Screen {
       this[part] = html("div", { class: `cl-screen-${part}` });
     this.body.classList.add("cl-slide");
     this.heading = html("h2");
+    this.sign = html("b", { class: "cl-clock-sign" });
     this.closeUp = html("div", { class: "cl-close-up" });
     this.place = html("div", { class: "cl-screen-cluster" }, this.cluster.element);
     this.largeQr = html("div", { class: "cl-screen-invite" });
@@ -67,7 +69,7 @@ export class Screen {
     this.element = html(
       "div",
       { class: "cl-screen" },
-      html("header", {}, this.heading, this.link, html("div", {}, this.cluster.sign, this.count), this.qr),
+      html("header", {}, this.heading, this.link, html("div", {}, this.sign, this.count), this.qr),
       this.caption,
       this.main,
     );
@@ -171,6 +173,7 @@ export class Screen {
     const turnout = question?.open ? `${voted} of ${Math.max(voted, present)} voted` : `${present} joined`;
     const byHands = question?.open ? "Show of hands" : "";
     putText(this.count, slide.kind === "results" ? "The vote is closed" : isInviting ? turnout : byHands);
+    putText(this.sign, signOf(this.state));
     put(this.element, "data-blank", blank);
     // The server has made this HTML from the room's link.
     if (changes.join) this.qr.innerHTML = this.largeQr.innerHTML = join.qr;

@@ -2,25 +2,21 @@
 
 import { channelTo } from "../channel.js";
 import clusterView from "../cluster_view.js";
-import { html, putText } from "../dom.js";
+import { html } from "../dom.js";
 import { followPosition } from "../position.js";
 
 export class SharedView {
-  // `mayControl` says whether this page may pause the cluster for everyone.
+  // `mayControl` says whether this page may pause the cluster for everyone. Any other page shows a running cluster
+  // only at the room's moment.
   constructor(send, mayControl = () => false) {
-    this.channel = { ...channelTo(send), mayControl, isLed: () => this.position !== null && !mayControl() };
+    this.channel = { ...channelTo(send), mayControl, isLed: () => !mayControl() };
     this.element = html("div", { class: "cl-room-view", hidden: true });
-    this.sign = html("b", { class: "cl-clock-sign" }); // says why a running cluster stands still
     this.close = null;
   }
 
   // The view, once it has its history.
   get view() {
     return this.close && this.element.clusterView.timeline ? this.element.clusterView : null;
-  }
-
-  drawSign() {
-    putText(this.sign, this.view?.isInPast ? "In the past" : this.view?.live && this.view.isPaused ? "Paused" : "");
   }
 
   setOpen(isOpen) {
@@ -30,7 +26,6 @@ export class SharedView {
     this.setPosition(null);
     this.close = isOpen ? clusterView.render({ model: this.channel, el: this.element }) : null;
     if (isOpen) this.element.clusterView.status.write("Loading …", false);
-    this.drawSign();
   }
 
   setPosition(position) {
@@ -46,10 +41,15 @@ export class SharedView {
       this.setOpen(true);
     } else if (content.type === "position") this.setPosition(content.position);
     else this.channel.deliver(content);
-    // A pause can arrive before the events that lead up to it.
-    const isCatchingUp = ["past", "records"].includes(content.type) && this.position?.at_ms && !this.position.rate;
-    if (this.view && (content.type === "position" || isCatchingUp)) this.follow();
-    this.drawSign();
+    const hasEvents = ["past", "records"].includes(content.type);
+    if (this.view && (content.type === "position" || (hasEvents && this.mayBeAstray))) this.follow();
+    this.element.toggleAttribute("data-led", Boolean(this.view?.live && !this.view.game && this.channel.isLed()));
+  }
+
+  // A pause can arrive before the events that lead up to it, and a guest's keys can leave the present.
+  get mayBeAstray() {
+    const { position, channel, view } = this;
+    return position ? position.at_ms && !position.rate : channel.isLed() && view.isInPast;
   }
 
   // A guest loads a lecture's replay again for each step. Its animation still starts at the previous step.
