@@ -189,7 +189,10 @@ def main() -> int:
     parser.add_argument("--simulated", type=int, default=10, metavar="N")
     parser.add_argument("--live", type=int, default=3, metavar="N")
     parser.add_argument(
-        "--environment", type=Path, metavar="FOLDER", help="an existing one, such as /opt/clusterlab"
+        "--environment",
+        type=Path,
+        metavar="FOLDER",
+        help="an existing one, such as /opt/clusterlab",
     )
     options = parser.parse_args()
     if os.geteuid():

@@ -276,6 +276,15 @@ def test_a_mistake_costs_only_its_own_part(course, exercise, first):
     assert grade(code, exercise).ok == expected
 
 
+@pytest.mark.long
+def test_part_2_is_not_blamed_for_a_mistake_that_the_checks_of_part_1_miss(course):
+    use_course(course)
+    code = OWN_FLAG.replace("if src in self.owed", "if False")
+    code = code.replace("Grant(), self.deferred", "Grant(), self.owed")
+    code = code.replace("append(src)", "extend([src] * (1 if self.mode == 'inside' else 2))")
+    assert "the answer to 60/request" in grade(code, "60/release").grading.doubt
+
+
 HELPER_PARTS = """
 from clusterlab import Deliver
 from clusterlab.exercises import *

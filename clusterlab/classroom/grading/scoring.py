@@ -318,7 +318,8 @@ def grade_of(
             ungraded.append(name)
             problems.append(f"{name} is not graded. {doubt}")
             code = task.code(outcome.candidate) if outcome else ""
-            counted[name] = Answer(task.points, f"Not graded\n{doubt}", "Not graded", code)
+            found = f"\nWith its other parts: {task.describe(verdict)}." if name in details else ""
+            counted[name] = Answer(task.points, f"Not graded\n{doubt}{found}", "Not graded", code)
             continue
         absent = Answer(task.points, "Not attempted", "Not attempted")
         counted[name] = _answer(task, outcome) if outcome else absent

@@ -3,7 +3,7 @@
 `exercises/parts.py` checks a failing part again with the teacher's version of the other parts. That
 failure is the part's own, unless the part needs something that only the student's version does,
 such as updating a field that the student added. Then the failure of the whole class counts if the
-other parts pass their own checks. Otherwise, the parts can't be told apart.
+other parts are shown to work. Otherwise, the parts can't be told apart.
 """
 
 import ast
@@ -90,11 +90,11 @@ class _Failure:
         if not (need := self._need()) or self._fails_without(others):
             return own
         missing = [part.name for part in other_parts(exercise) if part not in written]
-        suspects = [part.name for part in written if not self._passes(part)]
+        suspects = [part.name for part in written if not self._is_cleared(part)]
         suspects += missing if self._shared_fields(others) else []
         if not suspects:
             return self.whole
-        reason = f"{need} the answer to {join_with_and(suspects)}, which is wrong or missing"
+        reason = f"{need} the answer to {join_with_and(suspects)}, which may be wrong or missing"
         unwritten = {*missing} & {*later_parts(exercise)}
         return _in_doubt(self.whole, reason, is_about_later_parts={*suspects} <= unwritten)
 
@@ -130,9 +130,18 @@ class _Failure:
         verdict = self.check(stubbed, self.given, test).verdict
         return not verdict.ok and CALLS_THE_SOLUTION not in verdict.sentence
 
-    def _passes(self, part: Exercise) -> bool:
-        """Whether another part passes, with the student's or the teacher's version of this one."""
-        return any(self.check(part, given, "").verdict.ok for given in ((), self.exercise.methods))
+    def _is_cleared(self, part: Exercise) -> bool:
+        """Whether another part passes, with the student's or the teacher's version of this one.
+
+        The checks of an earlier part may miss a mistake that only this part's checks find, so it
+        must also pass those, with the teacher's version of this part.
+        """
+        exercise = self.exercise
+        if not any(self.check(part, given, "").verdict.ok for given in ((), exercise.methods)):
+            return False
+        swapped = part._replace(tests=exercise.tests, checks=exercise.checks)
+        is_later = part.name in later_parts(exercise)
+        return is_later or self.check(swapped, exercise.methods, "").verdict.ok
 
 
 def _in_doubt(verdict: Feedback, reason: str, *, is_about_later_parts: bool = False) -> Feedback:
