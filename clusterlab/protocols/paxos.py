@@ -244,10 +244,10 @@ class Acceptor(Node):
 
         :meta private:
         """
-        state = {"promised": self.promised, "accepted": self.accepted}
+        state: dict[str, Any] = {"promised": self.promised, "accepted": self.accepted}
         if any(declared_type(type(self), name) is Any for name in state):
             return {}  # a subclass has declared ballots of its own
-        vote = self.accepted
+        vote = state["accepted"]
         is_vote = vote is None or (isinstance(vote, Proposal) and isinstance(vote.ballot, Ballot))
         return {} if is_vote and isinstance(self.promised, Ballot) else state
 
