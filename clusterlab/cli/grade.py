@@ -69,15 +69,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="FILE",
         help="a Python file with your private grading settings: POINTS, SEEDS, CHECKS, EXERCISES",
     )
-    parser.add_argument(
-        "--names", action="store_true", help="show students' names on the class summary page"
-    )
-    parser.add_argument(
-        "--release-hidden-tests",
-        action="store_true",
-        help="after the deadline, show the hidden tests that answers fail in the students' "
-        "reports and the class summary",
-    )
+    _add_disclosure_arguments(parser)
     parser.add_argument(
         "--together",
         metavar="EXERCISE",
@@ -90,6 +82,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default=os.cpu_count() or 1,
         metavar="N",
         help="the number of answers to check in parallel (default: one per CPU)",
+    )
+
+
+def _add_disclosure_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--names", action="store_true", help="show students' names on the class summary page"
+    )
+    parser.add_argument(
+        "--release-hidden-tests",
+        action="store_true",
+        help="after the deadline, show the hidden tests that answers fail in the students' "
+        "reports and the class summary",
     )
 
 
