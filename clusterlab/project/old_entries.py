@@ -12,10 +12,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import fields, replace
+from typing import Any
 
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import NodeError
-from clusterlab.core.node import Message, NodeId
+from clusterlab.core.node import NodeId
 from clusterlab.core.replica import split_entry
 from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.project.delays import STOPPED
@@ -127,7 +128,7 @@ def _replicate_without_last(driver: Driver, leader: NodeId, follower: NodeId) ->
     return True
 
 
-def _shortened(msg: Message) -> Message | None:
+def _shortened(msg: Any) -> Any:
     """Return a batch without the entries from `LAST` on, or None if it doesn't contain `LAST`."""
     for field in fields(msg):
         items = getattr(msg, field.name)
