@@ -308,7 +308,7 @@ def test_input_outlasts_a_restart_and_cleared_outputs(tmp_path):
         press(self_test, "Next")
         shown(self_test, "Question 2 of 12")
         prompt = page.locator(".jp-InputPrompt").nth(5)
-        prompt.click()
+        page.locator(".jp-CodeCell").nth(5).locator(".cm-content").click()
         page.keyboard.press("Control+Enter")
         expect(prompt).to_have_text("[7]:")
         shown(self_test, "Question 2 of 12")
