@@ -6,31 +6,27 @@ import os
 import sys
 import textwrap
 import warnings
+from abc import ABC
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import cache, partial
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, Self, cast
+from typing import Any, Self, cast
 
 from clusterlab._runtime import windows
 from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
 from clusterlab._runtime.waiting import kernel_shell
-from clusterlab.core.cluster import BaseCluster, ClientFactory, node_list
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.delays import mean_ms
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.program_host import first_program_host
+from clusterlab.core.requests import ClientFactory
+from clusterlab.core.roster import node_list
 from clusterlab.core.routing import short_timeouts
 from clusterlab.core.withheld import withheld_methods
 from clusterlab.protocols.client import Client
-
-if TYPE_CHECKING:
-    from clusterlab.core.cluster import Condition, Health
-    from clusterlab.core.faults import Fault
-    from clusterlab.core.history import Returned
-    from clusterlab.core.node import Message
-
 
 ENGINE_VARIABLE = "CLUSTERLAB_ENGINE"
 """The environment variable that selects the engine if the program doesn't. Binder sets it."""
@@ -40,7 +36,7 @@ _NOTEBOOK_COLUMNS = 68  # beside the side panel on a laptop
 _LIVE_OPTIONS = ("address", "directory", "progress")
 
 
-class Cluster(BaseCluster):
+class Cluster(BaseCluster, ABC):
     """A running cluster: servers, a network between them, clients and faults.
 
     Calling `Cluster(...)` starts a cluster on one of the engines. All engines have the same
@@ -106,7 +102,7 @@ class Cluster(BaseCluster):
     ) -> Self:
         """Start the chosen engine and return it."""
         nodes = node_list(nodes)
-        if unknown := sorted(options.keys() - {*_LIVE_OPTIONS, "record", "start"}):
+        if unknown := sorted(options.keys() - {*_LIVE_OPTIONS, "record"}):
             raise TypeError(
                 f"Cluster got an unexpected keyword argument {unknown[0]!r}. Its main options are "
                 "engine, seed, speed and network, as in network=Network(loss=0.1, delay_ms=50). "
@@ -128,7 +124,7 @@ class Cluster(BaseCluster):
             if options.get("address") not in (None, "local"):  # an address asks for Ray, too
                 engine = engine or default_engine()
             cluster = on_engine(engine, lambda chosen: _start(chosen, nodes, options))
-            cluster.look_ahead = _look_ahead
+            control_of(cluster).look_ahead = _look_ahead
         return cast("Self", cluster)
 
     def __init_subclass__(cls) -> None:
@@ -140,26 +136,6 @@ class Cluster(BaseCluster):
     @classmethod
     def __subclasshook__(cls, other: type) -> bool:
         return BaseCluster in other.__mro__
-
-    if TYPE_CHECKING:  # each engine implements these, so type checkers must not call them abstract
-
-        def apply_validated(self, fault: Fault) -> bool: ...  # noqa: D102
-        def _add_client(self, node: Node) -> None: ...
-        def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None: ...
-        def _run_to(self, until_ms: float) -> None: ...
-        def state(self, node: NodeId) -> dict[str, Any]: ...  # noqa: D102
-        def health(self, node: NodeId) -> Health: ...  # noqa: D102
-        def stop(self) -> None: ...  # noqa: D102
-        @property
-        def now_ms(self) -> float: ...  # noqa: D102
-        def run_until(  # noqa: D102
-            self,
-            condition: Condition,
-            limit_ms: float = 60_000,
-            what: str = "the condition",
-            *,
-            fail_fast: bool = False,
-        ) -> None: ...
 
 
 def default_engine() -> str:

@@ -15,7 +15,7 @@ from IPython.display import HTML, display
 import clusterlab
 from clusterlab.exercises.check import check
 from clusterlab.notebook.questions import find_question
-from clusterlab.sim import Simulation
+from clusterlab.sim.player import Player
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.lab_game_view import GameView
 
@@ -41,7 +41,7 @@ def replacements() -> list[tuple[object, str, Callable[..., object]]]:
         (ClusterView, "_ipython_display_", _show_placeholder),
         (GameView, "_ipython_display_", _show_puzzle),
         # Don't advance time in the background, so that a run is only as long as the cells make it.
-        (Simulation, "start_pacer", lambda *_, **__: None),
+        (Player, "start_pacer", lambda *_, **__: None),
     ]
 
 

@@ -7,12 +7,14 @@ import threading
 import time
 from collections.abc import Callable
 from itertools import islice
-from typing import Any, Self
+from typing import Any, Self, override
 
-from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster, Condition
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.control import Control
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.message import LOCAL_CLIENT
 from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.requests import OPERATION_LIMIT_MS
 from clusterlab.core.signatures import signature_of
 from clusterlab.core.trace_events import AnyEvent
 
@@ -114,9 +116,9 @@ def bind(condition: Callable[..., object], cluster: BaseCluster) -> Callable[[],
     return lambda: bool(condition(*arguments))
 
 
-def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
-    """Start waiting for the result of the operation that was just submitted to `node`."""
-    start, was_up = len(cluster.trace.events), cluster.health(node) == "up"
+def waiting_for(control: Control[Any], node: NodeId, limit_ms: float) -> Wait:
+    """Start waiting for the result of the operation that is about to be submitted to `node`."""
+    start, was_up = control.ask(lambda engine: (len(engine.trace), engine.health(node) == "up"))
 
     def may_be_answered(observed: BaseCluster) -> bool:
         events = [e for e in islice(observed.trace.events, start, None) if e.node == node]
@@ -129,18 +131,51 @@ def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
     # A request to one server is often meant to time out. Wait until its client gives up, or it
     # would succeed by a retry after the next heal.
     expects_answer = expects_answer and not node.startswith(LOCAL_CLIENT)
-    return Wait(cluster, "an answer", may_be_answered if expects_answer else None, limit_ms)
+    return Wait(control, "an answer", may_be_answered if expects_answer else None, limit_ms)
 
 
 def _is_submission(event: AnyEvent) -> bool:
     return event.kind == "invoke" or (event.kind == "deliver" and event.data["src"] == WORLD)
 
 
-class Wait:
-    """A wait in progress. Engines call `poll` repeatedly while time passes.
+class Progress:
+    """A wait that prints how long it has lasted. Call `poll` repeatedly while time passes.
 
     Args:
-        what: A description that completes the sentence "Waiting for ...".
+        description: Words that complete the sentence "Waiting for ...".
+    """
+
+    def __init__(self, description: str) -> None:
+        self._what = description
+        self._started_s = time.monotonic()
+        self._print_at = self._started_s + QUIET_S
+        self._line: ProgressLine | None = None
+
+    def poll(self) -> None:
+        """Print an update if one is due."""
+        now = time.monotonic()
+        if now >= self._print_at:
+            self._line = self._line or ProgressLine()
+            self._line.show(self._update(now - self._started_s))
+            self._print_at = now + 1
+
+    def _update(self, waited_s: float) -> str:
+        return f"Waiting for {self._what}: {waited_s:.0f} s so far."
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self._line is not None:
+            self._line.clear()
+
+
+class Wait(Progress):
+    """A wait for a cluster, which also says what stands in its way.
+
+    Args:
+        control: The control of the cluster.
+        description: A description that completes the sentence "Waiting for ...".
         condition: A function that takes the cluster. It must be safe to call on simulated copies of
             the cluster. If a condition is given, `poll` raises LimitReached as soon as the
             condition can no longer become true.
@@ -148,7 +183,7 @@ class Wait:
 
     def __init__(
         self,
-        cluster: BaseCluster,
+        control: Control[Any],
         description: str,
         condition: Callable[..., object] | None = None,
         limit_ms: float = 0.0,
@@ -158,33 +193,34 @@ class Wait:
                 "With fail_fast=True, the condition must take the cluster as its argument. "
                 'Write, for example, lambda c: c.leader() == "n2".'
             )
-        self._cluster, self._what = cluster, description
-        self._condition, self._end_ms = condition, cluster.now_ms + limit_ms
-        self._started_s = now = time.monotonic()
-        self._print_at, self._predict_at = now + QUIET_S, now + LOOK_AHEAD_S[0]
-        self._line: ProgressLine | None = None
+        super().__init__(description)
+        self._control = control
+        self._condition, self._end_ms = condition, control.now_ms + limit_ms
+        self._predict_at = self._started_s + LOOK_AHEAD_S[0]
 
+    @override
     def poll(self) -> None:
         """Print a progress update when one is due. Raise LimitReached if the wait can't succeed."""
-        now = time.monotonic()
-        if self._condition is not None and now >= self._predict_at:
-            reason = self.why_hopeless(self._end_ms - self._cluster.now_ms)
+        if self._condition is not None and time.monotonic() >= self._predict_at:
+            reason = self.why_hopeless(self._end_ms - self._control.now_ms)
             if reason is not None:
                 raise LimitReached(reason)
             self._predict_at = time.monotonic() + LOOK_AHEAD_S[1]
-        if now >= self._print_at:
-            self._line = self._line or ProgressLine()
-            text = f"Waiting for {self._what}: {now - self._started_s:.0f} s so far."
-            is_paused = self._cluster.pacer is not None and self._cluster.pacer.is_paused
-            self._line.show(PAUSED if is_paused else text + self._down_nodes())
-            self._print_at = now + 1
+        super().poll()
+
+    @override
+    def _update(self, waited_s: float) -> str:
+        pacer = self._control.pacer
+        if pacer is not None and pacer.is_paused:
+            return PAUSED
+        return super()._update(waited_s) + self._down_nodes()
 
     def why_hopeless(self, limit_ms: float) -> str | None:
         """Explain why the condition won't hold within `limit_ms`. Return None if it still might."""
-        look_ahead, condition = self._cluster.look_ahead, self._condition
+        look_ahead, condition = self._control.look_ahead, self._condition
         if look_ahead is None or condition is None:
             return None
-        return look_ahead(self._cluster, condition, self._what, limit_ms)
+        return look_ahead(self._control.cluster(), condition, self._what, limit_ms)
 
     def timeout_error(self, limit_ms: float, why: str = "") -> LimitReached:
         """Return the error for a condition that did not hold within `limit_ms`."""
@@ -197,28 +233,6 @@ class Wait:
 
     def _down_nodes(self) -> str:
         """A sentence that lists the crashed and paused servers, or "" if there are none."""
-        cluster = self._cluster
+        cluster = self._control.cluster()
         down = [server for server in cluster.servers if cluster.health(server) != "up"]
         return f" Not running: {', '.join(down)}." if down else ""
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        if self._line is not None:
-            self._line.clear()
-
-
-def poll_until(
-    cluster: BaseCluster, condition: Condition, limit_ms: float, what: str, *, fail_fast: bool
-) -> None:
-    """Implement `run_until` for a cluster of other programs, which run without being driven."""
-    is_true = bind(condition, cluster)
-    end_ms = cluster.now_ms + limit_ms
-    with Wait(cluster, what, condition if fail_fast else None, limit_ms) as wait:
-        while not is_true():
-            cluster.check_running()
-            if cluster.now_ms > end_ms:
-                raise wait.timeout_error(limit_ms)
-            time.sleep(0.01)
-            wait.poll()

@@ -28,12 +28,15 @@ and its `__cause__`.
 
 # ruff: noqa: N818 - names such as LimitReached are clear without an "Error" suffix
 
+import os
 import re
 import traceback
 from collections.abc import Iterable
 from pathlib import Path
 
 PACKAGE_DIR, STDLIB_DIR = str(Path(__file__).parents[1]), str(Path(traceback.__file__).parent)
+PACKAGE_FILES = (PACKAGE_DIR + os.sep,)
+"""As `skip_file_prefixes`, this makes a warning point at the user's line."""
 PROTOCOLS_DIR = str(Path(PACKAGE_DIR, "protocols"))
 SET_ORDER_HINT = (
     "A likely cause is a handler that iterates over a set of strings, whose order differs between "

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, Literal, Protocol, TypeAlias, TypedDict, cast, get_args
 
@@ -630,6 +630,15 @@ def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeI
             raise
     if problem:
         raise BadFault(problem)
+
+
+def inject_with_parts(fault: Fault, inject: Callable[[Fault], bool]) -> bool:
+    """Inject a fault and then, if it took effect, any parts. Return whether it took effect."""
+    took_effect = inject(fault)
+    if took_effect and isinstance(fault, CompoundFault):
+        for part in fault.parts():
+            inject_with_parts(part, inject)
+    return took_effect
 
 
 def check_probability(name: str, value: float | None) -> None:

@@ -7,7 +7,7 @@ it measures anything, so that its card never takes the effect of another fault f
 import math
 from collections.abc import Callable, Hashable, Iterator
 
-from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.faults import (
     FAULT_CLASSES,
@@ -27,6 +27,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.history import Operation
 from clusterlab.core.node import NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, EventKind
 from clusterlab.experiments.question import START_OVER, OtherRun, Waiting

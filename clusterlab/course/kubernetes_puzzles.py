@@ -16,7 +16,6 @@ from clusterlab.core.history import AdminOperation, Apply, ForceDelete
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.course.puzzle_setup import puzzle
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.systems.controller import Controller, Delete, Pods
@@ -127,8 +126,8 @@ class _KubernetesGame(OperatorGame):
         return REAL_COMMANDS.get(type(command), "").format_map(asdict(command))  # type: ignore[call-overload]
 
 
-def _simulate(nodes: list[Node], *commands: Message) -> MonitoredSimulation:
-    sim = MonitoredSimulation(nodes, seed=0, network=NETWORK)
+def _simulate(nodes: list[Node], *commands: Message) -> Simulation:
+    sim = Simulation(nodes, seed=0, network=NETWORK)
     sim.run(100)  # the nodes register
     for command in commands:
         sim.invoke(API, command)
@@ -141,7 +140,7 @@ class _ServiceGame(_KubernetesGame):
 
     settings: tuple[Message, ...] = ()
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         api = ServiceControlPlane(API, hosts=HOSTS, grace_ms=GRACE_MS, resync_ms=REPORT_MS)
         hosts = [
             ServiceHost(name, manager=API, report_ms=REPORT_MS, start_ms=START_MS, broken=(BROKEN,))
@@ -223,7 +222,7 @@ class _RolloutGame(_ServiceGame):
 
 
 class _DatabaseGame(_KubernetesGame):
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         api = ControlPlane(API, hosts=HOSTS, grace_ms=GRACE_MS, toleration_ms=GRACE_MS)
         hosts = [Host(name, manager=API, report_ms=REPORT_MS, start_ms=START_MS) for name in HOSTS]
         sim = _simulate([api, *hosts], Apply(APP, REPLICAS), Apply("db", 1, kind="StatefulSet"))

@@ -5,10 +5,11 @@ from dataclasses import KW_ONLY, dataclass, replace
 from string import ascii_lowercase
 from typing import Any, ClassVar, Literal
 
-from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.design.part import MACHINES_MAX, ServerPart, Wiring, numbered
 from clusterlab.protocols.services.database import SingleDatabase
 from clusterlab.protocols.services.operations import Change

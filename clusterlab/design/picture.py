@@ -7,10 +7,10 @@ from dataclasses import fields
 from itertools import islice, pairwise, product
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Fault, Isolate, Link, Partition
 from clusterlab.core.message import Message
 from clusterlab.core.node import NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.design.backups import Backups
 from clusterlab.design.cache import Cache
 from clusterlab.design.database import Database

@@ -17,12 +17,12 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
 from clusterlab.exercises.exercise import Answer
 from clusterlab.experiments.question import NamedOptions, Question
 from clusterlab.replay.figures import to_json
 from clusterlab.replay.steps import RecordedStep, recorded_steps
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 from clusterlab.views import show
 from clusterlab.views.chapters import Anchor
 from clusterlab.views.close_up import COLUMNS, Row, entries_of, epoch_word, log_table, message_card
@@ -118,12 +118,10 @@ class Decision:
         return Question(asked, NamedOptions.of(texts, hints), answer, because)
 
 
-class _ScriptedSimulation(Simulation):
-    """A simulation in which scripted deliveries take time, so that a replay shows their order."""
-
-    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
-        self.exact_now_ms += DELAY_MS
-        return super().deliver(src, dst, message)
+def deliver(sim: Simulation, src: NodeId, dst: NodeId, message: str | None = None) -> None:
+    """Like `sim.deliver`, but it takes time, so that a replay shows the order of the steps."""
+    world_of(sim).now_ms += DELAY_MS
+    sim.deliver(src, dst, message)
 
 
 class _Run:
@@ -131,7 +129,7 @@ class _Run:
 
     def __init__(self, role: Role, script: Callable[[Simulation], Story], cls: Answer) -> None:
         network = Network(delay_ms=(DELAY_MS, DELAY_MS))
-        self.role, self.sim = role, _ScriptedSimulation(role.nodes(cls), network=network, seed=0)
+        self.role, self.sim = role, Simulation(role.nodes(cls), network=network, seed=0)
         self._story = script(self.sim)
         self._captions: dict[int, str] = {}
         self._evidence: dict[int, Evidence] = {}
@@ -155,7 +153,7 @@ class _Run:
         return Replay(self.sim.trace, chapters, self.role.hide)
 
     def decide(self) -> RecordedStep:
-        self.sim.deliver(*self.arrival)
+        deliver(self.sim, *self.arrival)
         return recorded_steps(self.sim.trace, self.sim.trace.nodes)[-1]
 
     def finish(self, step: RecordedStep, explanation: str) -> Option:

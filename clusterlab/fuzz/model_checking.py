@@ -32,12 +32,13 @@ from clusterlab.core.errors import LimitReached, NodeError, ScenarioError
 from clusterlab.core.faults import Link, Skew
 from clusterlab.core.node import Node
 from clusterlab.fuzz.guided.seeds import POSITIONS
-from clusterlab.fuzz.monitor import MonitoredSimulation, ViolationError
+from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.fuzz.parallel import model_for_seed
 from clusterlab.fuzz.prepared_states import continue_along, explore_simulation
 from clusterlab.fuzz.run import CustomRunModel, SeedResult, runner_for
 from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import shrink_trace
+from clusterlab.sim.world import World
 
 HANDLER_CALL_LIMIT_MIN = 5_000
 """A model may make this many handler calls, or one per state. A `choose` multiplies the calls."""
@@ -207,9 +208,9 @@ def check_prepared_states(
             continue
         runner = runner_for(model)
         at_ms = max(0, position - LEAD_POSITIONS) * model.faults.fault_phase_ms / POSITIONS
-        sim = runner.prepare(seed, at_ms)
+        monitor = runner.prepare(seed, at_ms)
         safety = _safety_model(model, *runner.cluster(seed))
-        crashable = runner.crashable_nodes(seed, sim.servers)
+        crashable = runner.crashable_nodes(seed, monitor.world.servers)
         bounds = Bounds(
             timers=1,
             crashes=number % 2 if crashable else 0,
@@ -217,12 +218,12 @@ def check_prepared_states(
             states_max=max(1, states_max // len(moments)),
         )
         faults = replace(safety.faults, crashable=tuple(crashable) or safety.faults.crashable)
-        report = explore_simulation(sim, replace(safety, faults=faults, bounds=bounds))
+        report = explore_simulation(monitor, replace(safety, faults=faults, bounds=bounds))
         if report.interrupted:
             raise KeyboardInterrupt
         if report.verdict == "violated":
             line = f"from seed {seed} at {at_ms:,.0f} ms: {_outcome(report)}"
-            return ModelChecks((line,), _with_shrunk_trace(report, sim, safety))
+            return ModelChecks((line,), _with_shrunk_trace(report, monitor.world, safety))
         reports.append(report)
     if not reports:
         return ModelChecks()
@@ -233,16 +234,16 @@ def check_prepared_states(
     )
 
 
-def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -> Report:
+def _with_shrunk_trace(report: Report, world: World, model: Model) -> Report:
     """Play a counterexample to its end, and shrink the whole run, including the preparation."""
     with suppress(ViolationError, NodeError):
-        continue_along(sim, report.path)
+        continue_along(world, report.path)
     if model.faults.down_max is not None:  # shrinking could leave too many servers down
-        return replace(report, trace=sim.trace)
+        return replace(report, trace=world.trace)
     checked = with_replica_invariants(model.properties, report.nodes)
     try:
         small = shrink_trace(
-            sim.trace,
+            world.trace,
             report.nodes,
             [prop for prop in checked if prop.name == report.property],
             spec=model.spec if report.property == LINEARIZABLE else None,
@@ -251,7 +252,7 @@ def _with_shrunk_trace(report: Report, sim: MonitoredSimulation, model: Model) -
             faults=model.faults,
         )
     except NotReproducedError:
-        return replace(report, trace=sim.trace)
+        return replace(report, trace=world.trace)
     return replace(
         report, trace=small.trace, path=small.path, nodes=small.nodes, explanation=small.explanation
     )

@@ -1,4 +1,4 @@
-"""Checks properties on a running simulation after every step.
+"""Checks properties on a simulated world after every step.
 
 The properties are the same ones that `explore` uses (`check/properties.py`). Here they see the
 current state of the simulated servers and clients. A crashed node is represented by its state on
@@ -10,9 +10,8 @@ variable changes, or a node crashes or restarts. A property that inspects messag
 after every step.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from random import Random
-from typing import Any
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any, override
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView, with_clocks
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -36,15 +35,18 @@ from clusterlab.check.step_notes import STEP_NOTE, StepNote, step_ghosts, watche
 from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.effects import local_time
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Fault, Kill, Restart
-from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
+from clusterlab.core.faults import Fault, Kill
+from clusterlab.core.node import WORLD, Message, Node, NodeId, RawEffect, Send
 from clusterlab.core.result import Violation
 from clusterlab.core.trace_events import AFTER_THE_FAULTS, AnyEvent
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
-from clusterlab.sim import Simulation
-from clusterlab.sim.host import DUE_MS, Host, HostEnv
-from clusterlab.sim.recording import Recording
+from clusterlab.fuzz.crashes import remains_of
+from clusterlab.sim.host import Host
+from clusterlab.sim.observer import Observer
+from clusterlab.sim.world import World
+
+ANY_FAULTS = Faults()
 
 
 class ViolationError(Exception):
@@ -185,20 +187,30 @@ class _MonitoredProperty:
         return True if result is True or is_satisfied(self.prop.name, result) else result
 
 
-class PropertyMonitor:
-    """Evaluates the properties during one run, and records which conditions were reached."""
+class PropertyMonitor(Observer):
+    """Evaluates the properties during one run, and records which conditions were reached.
 
-    def __init__(self, sim: "MonitoredSimulation", properties: Iterable[Property]) -> None:
-        self._sim = sim
-        nodes = [host.node for host in sim.hosts.values()]
+    It observes the world from its creation on, unless a property is violated already.
+
+    Args:
+        world: The world, whose steps raise ViolationError from now on if they violate a property.
+        properties: The properties.
+        faults: The system model, which determines what is left of a crashed node.
+    """
+
+    def __init__(
+        self, world: World, properties: Iterable[Property], faults: Faults = ANY_FAULTS
+    ) -> None:
+        self.world, self.faults = world, faults
+        nodes = [host.node for host in world.hosts.values()]
         properties = with_replica_invariants(properties, nodes)
         self._step_properties = [prop for prop in properties if prop.kind == "step"]
         state_properties = [prop for prop in properties if prop.kind != "step"]
         read_names = {name for prop in state_properties for name in prop.reads or ()}
         reads_all = any(prop.kind == "step" or prop.reads is None for prop in properties)
         self._nodes = {
-            name: _NodeViews(host, sim.observed_node(name), read_names, reads_all=reads_all)
-            for name, host in sim.hosts.items()
+            name: _NodeViews(host, remains_of(host, faults), read_names, reads_all=reads_all)
+            for name, host in world.hosts.items()
         }
         self._monitored = [
             _MonitoredProperty(prop, self._global_state(prop)) for prop in state_properties
@@ -234,6 +246,11 @@ class PropertyMonitor:
         for name in self._replicas:
             self._update_replica_ghosts(self._nodes[name])
         self._raise_if_any(self._check_state())
+        world.observers += (self,)
+
+    def detach(self) -> None:
+        """Stop observing the world."""
+        self.world.observers = tuple(one for one in self.world.observers if one is not self)
 
     def _needs_fields(self) -> bool:
         return bool(self._step_properties) or any(
@@ -246,8 +263,8 @@ class PropertyMonitor:
         views = {name: node_views.view(prop) for name, node_views in self._nodes.items()}
         ghost = None if prop.ghost is None else prop.ghost.initial
         state = GlobalState(views, self._up_nodes(), self._message_reader(prop.messages), ghost)
-        sim = self._sim
-        return with_clocks(state, lambda name: local_time(sim.now_ms, sim.hosts[name].clock))
+        world = self.world
+        return with_clocks(state, lambda name: local_time(world.now_ms, world.hosts[name].clock))
 
     def _readers_by_field(self) -> dict[str, list[_MonitoredProperty]]:
         """For each field, the properties that read it."""
@@ -270,30 +287,61 @@ class PropertyMonitor:
     ) -> Callable[[], tuple[Envelope, ...]]:
         return lambda: tuple(
             envelope
-            for envelope in self._sim.envelopes()
+            for envelope in self._envelopes()
             if classes is None or type(envelope.msg).__name__ in classes
         )
 
+    def _envelopes(self) -> Iterable[Envelope]:
+        """Return the nodes' undelivered messages. A duplicate doesn't count, as in `explore`."""
+        world, by_send = self.world, {}
+        for _, number, host, channel, msg, cause, _ in world.undelivered():
+            if channel is not None and channel.src != WORLD:
+                send = -number if cause is None else world.trace.first_send(cause)
+                by_send[send] = Envelope(channel.src, host.id, msg)
+        return by_send.values()
+
     # --- events ---
 
-    def before_restart(self, host: Host) -> None:
+    @override
+    def before_step(self, host: Host, src: NodeId | None, m: Message | None) -> None:
         """Use a restarting node's disk, which may be empty, as the "before" state of its next step.
 
         If the disk was corrupted, keep the uncorrupted state, so that properties never see
         corruption before the node does.
         """
+        if m is not None:
+            return
         node_views = self._nodes[host.id]
         node_views.switch_node(host.node, up=False)
         if self._reads_fields and not host.corrupted:
             node_views.changes()
 
-    def check_after_step(self, host: Host, *, is_start: bool = False) -> None:
+    @override
+    def after_step(
+        self, host: Host, src: NodeId | None, m: Message | None, effects: Sequence[RawEffect]
+    ) -> None:
+        self._check_after(host, src, m, effects, is_start=m is None)
+
+    @override
+    def after_fault(self, fault: Fault) -> None:
+        if isinstance(fault, Kill):
+            self._check_after(self.world.hosts[fault.node], None, None, (), is_start=False)
+
+    def _check_after(
+        self,
+        host: Host,
+        src: NodeId | None,
+        m: Message | None,
+        effects: Sequence[RawEffect],
+        *,
+        is_start: bool,
+    ) -> None:
         """Check the properties after a node's step or crash. May raise ViolationError."""
         node_views = self._nodes[host.id]
         has_crashed = node_views.up and not host.alive
         self._has_stale |= has_crashed or is_start
         if has_crashed:
-            node_views.switch_node(self._sim.observed_node(host.id), up=False)
+            node_views.switch_node(remains_of(host, self.faults), up=False)
         elif host.alive:
             node_views.up = True
         changed = node_views.changes() if self._reads_fields else {}
@@ -310,10 +358,10 @@ class PropertyMonitor:
                 self._state_preconditions = [
                     n for n in self._state_preconditions if n is not precondition
                 ]
-        if self._sim.last_note_seq >= self._next_event and self._with_ghosts:
+        if self.world.last_note_seq >= self._next_event and self._with_ghosts:
             self._update_ghosts()
         if self._step_ghosts:
-            self._update_step_ghosts(node_views.node)
+            self._update_step_ghosts(node_views.node, src, m, effects)
         may_have_changed = changed or not (self._reads_fields and node_views.watches_all)
         if host.id in self._replicas and (may_have_changed or has_crashed or is_start):
             self._update_replica_ghosts(node_views)
@@ -350,7 +398,7 @@ class PropertyMonitor:
     def value_of(self, ghost: Ghost) -> Any:
         """Compute any ghost variable from the notes and the operations so far."""
         value = ghost.initial
-        for event in self._sim.trace.rare_events(_NOTE_EVENT_KINDS):
+        for event in self.world.trace.rare_events(_NOTE_EVENT_KINDS):
             value = ghost.fold(value, event.node or WORLD, *_as_note(event))
         return value
 
@@ -364,7 +412,7 @@ class PropertyMonitor:
 
     def unmet_preconditions(self) -> frozenset[str]:
         """Describe each precondition that a property declares and that this run has not met."""
-        events = self._sim.trace.rare_events(_NOTE_EVENT_KINDS) if self._unmet else ()
+        events = self.world.trace.rare_events(_NOTE_EVENT_KINDS) if self._unmet else ()
         return frozenset(
             precondition.description
             for precondition in self._unmet
@@ -376,14 +424,18 @@ class PropertyMonitor:
 
     def _update_ghosts(self) -> None:
         """Update the ghost variables with any new notes."""
-        trace = self._sim.trace
+        trace = self.world.trace
         begin, self._next_event = self._next_event, len(trace.records)
         for event in trace.rare_events(_NOTE_EVENT_KINDS, begin):
             self._fold(event.node, *_as_note(event))
 
-    def _update_step_ghosts(self, node: Node) -> None:
+    def _update_step_ghosts(
+        self, node: Node, src: NodeId | None, m: Message | None, effects: Sequence[RawEffect]
+    ) -> None:
         """Update the ghost variables that follow every step."""
-        src, received, sent = self._sim._take_messages()
+        sends: list[Any] = [effect[1:] for effect in effects if effect[0] is Send]
+        sent = tuple((dst, msg) for dst, msg in sends if dst != WORLD)
+        received = None if src is None else m
         note = StepNote(src, received, sent, watched_fields(self._step_ghosts, node))
         for ghost, readers in self._step_ghosts.items():
             name, before = readers[0].prop.name, readers[0].state.ghost
@@ -446,7 +498,7 @@ class PropertyMonitor:
                     )
             elif result is True:
                 monitored.is_active = False
-                self.reached[monitored.prop.name] = self._sim.now_ms
+                self.reached[monitored.prop.name] = self.world.now_ms
                 self._reads_fields = self._needs_fields()
         return violations
 
@@ -455,7 +507,7 @@ class PropertyMonitor:
             raise ViolationError(violations)
 
     def _violation(self, prop: Property, explanation: str) -> Violation:
-        return Violation(prop.name, explanation, self._sim.now_ms)
+        return Violation(prop.name, explanation, self.world.now_ms)
 
     # --- explanations ---
 
@@ -470,7 +522,7 @@ class PropertyMonitor:
 
     def liveness_violations(self, unmet: Sequence[Property], since_ms: float) -> list[Violation]:
         """Return violations for liveness properties that are still not satisfied."""
-        waited = self._sim.now_ms - since_ms
+        waited = self.world.now_ms - since_ms
         return [
             self._violation(
                 monitored.prop,
@@ -505,127 +557,3 @@ def _as_note(event: AnyEvent) -> tuple[str, Any]:
     assert event.kind == "return"
     operation = (event.data["operation"],) if "operation" in event.data else ()
     return "return", (event.data["outcome"], event.data["value"], *operation)
-
-
-class _RecordingEnv(HostEnv):
-    """Notes each choice in the trace, for shrinking and explaining the run."""
-
-    __slots__ = ("trace",)
-    trace: Recording
-
-    def choose[T](self, options: Sequence[T]) -> T:
-        index = super().choose(range(len(options)))
-        if self.trace.choices is not None:
-            step = len(self.trace) - 1  # the step's effects are recorded after its handler returns
-            self.trace.choices[step] = (*self.trace.choices.get(step, ()), index)
-        return options[index]
-
-
-class MonitoredSimulation(Simulation):
-    """A simulation that evaluates properties after every step."""
-
-    _takes_checkpoints = False
-    monitor: PropertyMonitor | None = None
-    faults = Faults()
-    """The system model, which determines what is left of a crashed node and its messages."""
-    crash_loss_rates = (0.0, 0.0, 0.5, 1.0)
-    """The choices for the share of its messages in flight that a node's crash loses."""
-    _last_step: tuple[NodeId | None, Message | None, int] | None = None
-    """The latest step's sender and message, and the number of its first effect in the trace."""
-
-    def _create_host(self, node: Node) -> Host:
-        host = super()._create_host(node)
-        if self._record and not self.trace.records:
-            self.trace.choices = {}
-        host.env = env = _RecordingEnv(self.cluster_time, host, self.random)
-        env.trace = self.trace
-        return host
-
-    def node(self, name: NodeId) -> Node:
-        """Return a node itself, not a copy. A crashed node is as it was just before the crash."""
-        return self.hosts[name].node
-
-    def observed_node(self, name: NodeId) -> Node:
-        """Return a node as properties see it. A crashed one that can restart has only its disk."""
-        host = self.hosts[name]
-        if host.alive or not self.faults.allows(Restart):
-            return host.node
-        return restart(host.node, host.disk)
-
-    def is_down(self, name: NodeId) -> bool:
-        """Whether a node has crashed, or will crash during its next step."""
-        host = self.hosts[name]
-        return not host.alive or host.crash_after is not None
-
-    def envelopes(self) -> Iterator[Envelope]:
-        """Yield the nodes' messages that wait at a paused node, are held, or are in flight."""
-        queued = (entry for host in self.hosts.values() for entry in host.missed)
-        for _, _, host, channel, msg, _, _ in (*queued, *self.queue.held.values()):
-            if channel is not None and channel.src != WORLD:
-                yield Envelope(channel.src, host.id, msg)
-        for message in self.in_flight():
-            if message.src != WORLD:
-                yield Envelope(message.src, message.dst, message.msg)
-
-    def deliver_again(self, src: NodeId, dst: NodeId, msg: Message, seq: int) -> None:
-        """Deliver a duplicate of the message that event `seq` sent, if its receiver is up."""
-        host = self.hosts[dst]
-        if host.alive:
-            copy = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, seq)
-            self._run_step(
-                host, src, msg, self._log(dst, "deliver", {"src": src, "msg": msg}, copy)
-            )
-
-    def advance_until(self, condition: Callable[[], bool], end_ms: float) -> None:
-        """Advance to `end_ms`, or stop earlier as soon as `condition()` is true."""
-        heap = self.queue.heap
-        while heap and heap[0][DUE_MS] <= end_ms:
-            self.advance(end_ms, once=True)
-            if condition():
-                end_ms = self.exact_now_ms  # finish the other events at this same instant
-        self.advance_to(end_ms)
-
-    def _run_step(
-        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
-    ) -> None:
-        monitor = self.monitor
-        if monitor is not None and m is None:
-            monitor.before_restart(host)
-        self._last_step = src, m, len(self.records)
-        unchanged = host.node.copy() if host.crash_after == 0 else None
-        super()._run_step(host, src, m, cause)
-        if unchanged is not None and not self.faults.allows(Restart):
-            host.node = unchanged  # a step without any of its effects hasn't happened
-        if monitor is not None:
-            monitor.check_after_step(host, is_start=m is None)
-
-    def _crash(self, host: Host) -> None:
-        """Crash a node. Reliable links may then lose its messages, as the seed determines."""
-        super()._crash(host)
-        if self.faults.loses_messages:
-            return  # such links have faults of their own for that
-        random = Random(f"crash losses {self.seed} {host.id} {self.now_ms}")
-        rate, has_later = random.choice(self.crash_loss_rates), set[NodeId]()
-        for entry in sorted((*self.queue.pending(), *self.queue.held.values()), reverse=True):
-            if entry.channel is None or not entry.channel.src == host.id != entry.host.id:
-                continue
-            if entry.host.id not in has_later and random.random() < rate:
-                self.queue.drop(entry)
-                self._log_drop(entry.host.id, host.id, entry.payload, "lost", entry.cause)
-            elif self.faults.keeps_order:
-                has_later.add(entry.host.id)
-
-    def _take_messages(self) -> tuple[NodeId | None, Any, tuple[tuple[NodeId, Message], ...]]:
-        """Return what the latest step received and sent, or nothing if it was already taken."""
-        if self._last_step is None:
-            return None, None, ()
-        (src, m, begin), self._last_step = self._last_step, None
-        return src, None if src is None else m, self._sent_in_step(begin)
-
-    def _sent_in_step(self, begin: int) -> tuple[tuple[NodeId, Message], ...]:
-        return tuple(item[3:] for item in self.trace.outline(begin) if item[1] == "send")
-
-    def _apply_to_host(self, host: Host, fault: Fault, seq: int) -> None:
-        super()._apply_to_host(host, fault, seq)
-        if self.monitor is not None and isinstance(fault, Kill):
-            self.monitor.check_after_step(host)

@@ -30,6 +30,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.healing import repairs
 from clusterlab.core.node import NodeId
+from clusterlab.sim.world import World
 
 FLAP_MS = 600
 FAULT_TYPES = (*3 * ("flap",), "crash", "crash-in-step", "pause", "partition", "isolate", "links")
@@ -365,7 +366,7 @@ def fault_name(kind: str, data: FaultData) -> str | None:
 
 
 def heal_all(
-    cluster: BaseCluster, except_for: Sequence[NodeId] = (), *, reset_clocks: bool = True
+    cluster: BaseCluster | World, except_for: Sequence[NodeId] = (), *, reset_clocks: bool = True
 ) -> None:
     """Heal the network, reset the clocks, and resume or restart all servers not in `except_for`."""
     servers = [node for node in cluster.servers if node not in except_for]

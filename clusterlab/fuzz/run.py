@@ -14,7 +14,6 @@ from clusterlab.check.model.faults import check_crashable_count
 from clusterlab.check.model.model import Invocation, Model, check_cluster
 from clusterlab.check.properties import OnRequest, Property, UnlessServing
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import (
     DropMessage,
@@ -28,10 +27,14 @@ from clusterlab.core.faults import (
 from clusterlab.core.history import History
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.core.program_host import first_program_host
+from clusterlab.core.requests import check_request
 from clusterlab.core.result import Result, Violation
+from clusterlab.core.roles import LEADER_ROLES
+from clusterlab.core.roster import check_fault_against, check_nodes
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import canonical_key
+from clusterlab.fuzz import crashes
 from clusterlab.fuzz.fault_plan import (
     default_network,
     fitted_to_links,
@@ -46,7 +49,7 @@ from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import is_crash_seed, is_delay_seed, root_of
 from clusterlab.fuzz.guided.step_crashes import LOSS_RATES, plan_step_crashes
 from clusterlab.fuzz.line_coverage import SourceLine
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.fuzz.nemesis import (
     SwarmConfig,
     fault_name,
@@ -54,6 +57,7 @@ from clusterlab.fuzz.nemesis import (
 )
 from clusterlab.fuzz.targeted_faults import POLL_INTERVAL_MS, DelayedMessages, LeaderIsolation
 from clusterlab.histories.linearizability import check_linearizability
+from clusterlab.sim.world import World
 
 RECOVERY_PHASE_MS = 500.0
 """The minimum length of the recovery phase."""
@@ -163,13 +167,18 @@ class SeedRunner:
         with no_garbage_collection():
             return _Run(self, seed, schedule).run(until_ms)
 
-    def prepare(self, seed: int, until_ms: float) -> MonitoredSimulation:
-        """Run a seed that violates nothing up to a time in its fault phase, and stop there."""
+    def prepare(self, seed: int, until_ms: float) -> PropertyMonitor:
+        """Run a seed that violates nothing up to a time in its fault phase, and stop there.
+
+        Returns:
+            The monitor, which has the world.
+        """
         run = _Run(self, seed, None)
         with no_garbage_collection():
-            sim = run._create_simulation()
-            run._fault_phase(sim, until_ms)
-        return sim
+            world = run._create_world()
+            run._fault_phase(world, until_ms)
+        assert run.monitor is not None
+        return run.monitor
 
     def cluster(self, seed: int) -> tuple[Sequence[Node], Sequence[Node]]:
         """Create the servers and the clients for a seed."""
@@ -200,13 +209,15 @@ class SeedRunner:
             return Random(f"mortal {root_of(seed)}").sample(servers, crashable)
         return servers if crashable is None else [name for name in servers if name in crashable]
 
-    def may_crash(self, servers: Sequence[NodeId], sim: MonitoredSimulation, name: NodeId) -> bool:
+    def may_crash(self, servers: Sequence[NodeId], world: World, name: NodeId) -> bool:
         """Whether crashing this node now would stay within `down_max`."""
         faults = self.model.faults
         if faults.down_max is None or name not in servers:
             return True
-        others = (other for other in sim.servers if other != name and other in servers)
-        down = sum(sim.is_down(other) or faults.is_recovering(sim.node(other)) for other in others)
+        others = (other for other in world.servers if other != name and other in servers)
+        down = sum(
+            world.is_down(other) or faults.is_recovering(world.node(other)) for other in others
+        )
         return down < faults.down_max
 
     def fault_schedule(
@@ -246,33 +257,33 @@ def _is_success(event: AnyEvent) -> bool:
     return event.kind == "return" and event.data["outcome"] == "ok"
 
 
-def _is_serving(sim: MonitoredSimulation) -> bool:
+def _is_serving(world: World) -> bool:
     """Whether every client that is waiting has recently completed another operation."""
-    events = list(sim.trace.rare_events({"invoke", "return"}, 0))
+    events = list(world.trace.rare_events({"invoke", "return"}, 0))
     latest = {event.node: event.kind for event in events}
-    served = {e.node for e in events if _is_success(e) and e.at_ms > sim.now_ms - RECENT_REPLY_MS}
+    served = {e.node for e in events if _is_success(e) and e.at_ms > world.now_ms - RECENT_REPLY_MS}
     return all(client in served for client, kind in latest.items() if kind == "invoke")
 
 
-def _comes_to_rest(sim: MonitoredSimulation) -> bool:
+def _comes_to_rest(world: World) -> bool:
     """Wait a while. Return whether nothing was lost, and nothing more can happen by itself.
 
     An unmet liveness property is then a deadlock, which repeating the operations could hide.
     """
-    if sim.trace.of("kill", "drop"):
+    if world.trace.of("kill", "drop"):
         return False
-    sim.advance_to(sim.now_ms + RECOVERY_PHASE_MS)
-    return not any(sim.pending())
+    world.advance_to(world.now_ms + RECOVERY_PHASE_MS)
+    return not world.pending()
 
 
-def _missed(sim: MonitoredSimulation, submitted: Sequence[Invocation]) -> list[Invocation]:
+def _missed(world: World, submitted: Sequence[Invocation]) -> list[Invocation]:
     """Return the submitted operations that never reached their node, because it was down."""
     if not submitted:
         return []
-    sim.advance_to(sim.now_ms)  # some were only waiting at a paused node
+    world.advance_to(world.now_ms)  # some were only waiting at a paused node
     received = Counter(
         (event.node, canonical_key(event.data["msg"].operation))
-        for event in sim.trace.of("deliver")
+        for event in world.trace.of("deliver")
         if event.data["src"] == WORLD
     )
     missed = []
@@ -284,13 +295,13 @@ def _missed(sim: MonitoredSimulation, submitted: Sequence[Invocation]) -> list[I
     return missed
 
 
-def _submit_requests(sim: MonitoredSimulation, pending: Sequence[Property], turn: int) -> None:
+def _submit_requests(world: World, pending: Sequence[Property], turn: int) -> None:
     """Ask the leader for the operations that the pending liveness properties are waiting for."""
     requests = [prop.request for prop in pending if isinstance(prop, OnRequest)]
-    if requests and (leader := sim.leader()) is not None:
-        others = [name for name in sim.servers if name != leader and not sim.is_down(name)]
+    if requests and (leader := world.leader()) is not None:
+        others = [name for name in world.servers if name != leader and not world.is_down(name)]
         for request in requests if others else ():
-            sim.submit(leader, request(others[turn % len(others)]))
+            world.submit(leader, request(others[turn % len(others)]))
 
 
 def _elections(trace: Trace) -> int:
@@ -307,12 +318,13 @@ class _Run:
         self.root_seed = root_of(seed)
         self.guided: GuidedRun | None = None
         self.schedule = schedule
+        self.is_schedule_given = schedule is not None
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
         """The faults injected so far, as a schedule that reproduces them."""
         self.submitted: list[Invocation] = []
         self.monitor: PropertyMonitor | None = None
-        self.sim: MonitoredSimulation | None = None
+        self.world: World | None = None
         self.has_checked_liveness = False
 
     def run(self, until_ms: float = inf) -> SeedRun:
@@ -320,28 +332,28 @@ class _Run:
         violations: list[Violation] = []
         undecided = False
         try:
-            self.sim = sim = self._create_simulation()
-            self._fault_phase(sim, min(until_ms, self.faults.fault_phase_ms))
+            self.world = world = self._create_world()
+            self._fault_phase(world, min(until_ms, self.faults.fault_phase_ms))
             if until_ms >= self.faults.fault_phase_ms:
-                violations = self._recovery_phase(sim)
+                violations = self._recovery_phase(world)
             if self.model.spec is not None:
                 verdict = check_linearizability(self._history, self.model.spec)
                 if verdict.interrupted:
                     raise KeyboardInterrupt
                 undecided = verdict.inconclusive
                 if verdict.violation:
-                    violations.append(Violation(LINEARIZABLE, verdict.explain(), sim.now_ms))
+                    violations.append(Violation(LINEARIZABLE, verdict.explain(), world.now_ms))
         except ViolationError as error:
             violations = error.violations
         except NodeError as error:
             violations = [
-                Violation(HANDLERS_SUCCEED, str(error), self.sim.now_ms if self.sim else 0.0)
+                Violation(HANDLERS_SUCCEED, str(error), self.world.now_ms if self.world else 0.0)
             ]
         return self._result(violations, undecided)
 
     def repeat_while_busy(self, late: SeedRun) -> SeedRun:
         """Run the seed again with faults that meet the cluster's work, if that is possible."""
-        assert self.sim is not None
+        assert self.world is not None
         is_program = first_program_host(late.trace.nodes) is not None
         if is_program or isinstance(self.model, CustomRunModel):
             return late
@@ -349,46 +361,53 @@ class _Run:
         first_ms = min(event.at_ms for event in late.trace.select(FAULT_KINDS) if event.at_ms > 0)
         if work_ms and work_ms[-1] < first_ms:  # and not just a pause in the work
             random = Random(f"busy {self.seed}")
-            in_steps = random.random() < 0.5 and not is_spared(self.sim.servers)
-            schedule = self._step_crashes(self.sim) if in_steps else []
+            in_steps = random.random() < 0.5 and not is_spared(self.world.servers)
+            schedule = self._step_crashes(self.world) if in_steps else []
             start_ms = random.uniform(0, random.choice(work_ms))
             schedule = schedule or moved_to(self.schedule or [], start_ms)
             late = _Run(self.runner, self.seed, schedule).run()
         return replace(late, run_coverage=late.run_coverage._replace(was_idle=False))
 
-    def _create_simulation(self) -> MonitoredSimulation:
+    def _create_world(self) -> World:
         servers, clients = self.runner.cluster(self.seed)
         network = self.model.network or default_network(self.faults)
-        sim = MonitoredSimulation(servers, seed=self.root_seed, network=network)
-        sim.faults = self.faults
-        if is_crash_seed(self.seed):
-            sim.crash_loss_rates = LOSS_RATES
+        world = World(servers, seed=self.root_seed, network=network, keep_choices=True)
+        crashes.obey(
+            world, self.faults, LOSS_RATES if is_crash_seed(self.seed) else crashes.LOSS_RATES
+        )
+        check_nodes([*servers, *clients])
         for client in clients:
-            sim.add_client(client)
+            world.add_client(client)
         check_cluster(self.model, servers, clients)
         if self.schedule is None and is_crash_seed(self.seed):
-            self.schedule = self._step_crashes(sim)
+            self.schedule = self._step_crashes(world)
         elif self.schedule is None and self.seed < 0:
-            self._start_guided_run(sim)
+            self._start_guided_run(world)
         elif self.schedule is None:
-            swarm, self.schedule = self.runner.fault_schedule(self.seed, sim.servers, sim.clients)
+            swarm, self.schedule = self.runner.fault_schedule(
+                self.seed, world.servers, world.clients
+            )
             if swarm.delay_interval_ms:
                 kinds = [message_class for _, message_class in self.model.features]
                 random = Random(f"late {self.seed}")
                 self.injector = DelayedMessages(
-                    random, sim, swarm.delay_interval_ms, kinds, may_block=self.runner.allows(Link)
+                    random,
+                    world,
+                    swarm.delay_interval_ms,
+                    kinds,
+                    may_block=self.runner.allows(Link),
                 )
             elif swarm.isolates_leaders:
-                crashable = self.runner.crashable_nodes(self.seed, sim.servers)
-                self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), sim, crashable)
-        self.monitor = sim.monitor = PropertyMonitor(sim, self.model.properties)
-        return sim
+                crashable = self.runner.crashable_nodes(self.seed, world.servers)
+                self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), world, crashable)
+        self.monitor = PropertyMonitor(world, self.model.properties, self.faults)
+        return world
 
-    def _step_crashes(self, sim: MonitoredSimulation) -> Schedule:
+    def _step_crashes(self, world: World) -> Schedule:
         return plan_step_crashes(
             self._rehearse,
             Random(f"step crashes {self.root_seed}"),
-            self.runner.crashable_nodes(self.seed, sim.servers),
+            self.runner.crashable_nodes(self.seed, world.servers),
             restart_by_ms=self.faults.fault_phase_ms if self.runner.allows(Restart) else None,
             crashes_lose_messages=not self.faults.loses_messages,
         )
@@ -396,28 +415,29 @@ class _Run:
     def _rehearse(self, schedule: Schedule, share: float = REHEARSED_SHARE) -> Trace:
         """Return the trace of this seed's fault phase with a schedule, checking no properties."""
         run = _Run(self.runner, self.seed, schedule)
-        sim = run._create_simulation()
-        sim.monitor = None
+        world = run._create_world()
+        assert run.monitor is not None
+        run.monitor.detach()
         with suppress(NodeError):  # the run itself reports it
-            run._fault_phase(sim, self.faults.fault_phase_ms * share)
-        return sim.trace
+            run._fault_phase(world, self.faults.fault_phase_ms * share)
+        return world.trace
 
-    def _start_guided_run(self, sim: MonitoredSimulation) -> None:
+    def _start_guided_run(self, world: World) -> None:
         runner, faults = self.runner, self.faults
         has_clock_bounds = faults.clock_ratio is not None or faults.clock_error_ms is not None
         self.schedule = []
         if has_clock_bounds:
-            _, planned = runner.fault_schedule(self.root_seed, sim.servers, sim.clients)
+            _, planned = runner.fault_schedule(self.root_seed, world.servers, world.clients)
             self.schedule = [(at_ms, fault) for at_ms, fault in planned if isinstance(fault, Skew)]
         limits = AllowedFaults(
-            runner.allows, runner.crashable_nodes(self.seed, sim.servers), not has_clock_bounds
+            runner.allows, runner.crashable_nodes(self.seed, world.servers), not has_clock_bounds
         )
         adversary = Adversary(
-            sim, lambda fault: self._inject(sim, fitted_to_links(fault, faults)), limits
+            world, lambda fault: self._inject(world, fitted_to_links(fault, faults)), limits
         )
         self.guided = GuidedRun(adversary, self.seed, faults.fault_phase_ms)
 
-    def _fault_phase(self, sim: MonitoredSimulation, until_ms: float) -> None:
+    def _fault_phase(self, world: World, until_ms: float) -> None:
         """Inject the faults and submit the operations at their scheduled times."""
         random = Random(f"operations {self.root_seed}")
         last = random.uniform(0, self.faults.fault_phase_ms)  # so some runs get a burst
@@ -432,64 +452,68 @@ class _Run:
         for at_ms, action in sorted(actions, key=lambda item: item[0]):
             if until_ms < min(at_ms, self.faults.fault_phase_ms):
                 break
-            self._advance(sim, at_ms)
+            self._advance(world, at_ms)
             if isinstance(action, Fault):
                 if isinstance(self.injector, LeaderIsolation) and self.injector.conflicts_with(
                     action
                 ):
                     continue
-                self._inject(sim, action)
+                self._inject(world, action)
                 for fault in (
                     self.injector.faults_after(action) if self.injector is not None else ()
                 ):
-                    self._inject(sim, fault)
+                    self._inject(world, fault)
             else:
                 name, operation = action
                 leader = (
-                    sim.leader() if self.model.invoke_on_leader and random.random() < 0.5 else None
+                    world.leader()
+                    if self.model.invoke_on_leader and random.random() < 0.5
+                    else None
                 )
-                receiver = sim.receiver_of(leader or name, operation)
-                sim.submit(receiver, operation)
-                self.submitted.append((receiver, operation))
-        self._advance(sim, until_ms)
+                check_request(world, leader or name, operation)
+                world.submit(leader or name, operation)
+                self.submitted.append((leader or name, operation))
+        self._advance(world, until_ms)
 
-    def _advance(self, sim: MonitoredSimulation, until_ms: float) -> None:
+    def _advance(self, world: World, until_ms: float) -> None:
         """Advance the simulation to `until_ms`, injecting any faults that react to the run."""
         if self.guided is not None:
             self.guided.adversary.advance(until_ms)
         injector = self.injector
-        while isinstance(injector, LeaderIsolation) and sim.now_ms < until_ms:
-            sim.advance_until(
-                injector.is_message_sent, min(sim.now_ms + POLL_INTERVAL_MS, until_ms)
+        while isinstance(injector, LeaderIsolation) and world.now_ms < until_ms:
+            world.advance_until(
+                injector.is_message_sent, min(world.now_ms + POLL_INTERVAL_MS, until_ms)
             )
             for fault in injector.faults():
-                self._inject(sim, fault)
-        while isinstance(injector, DelayedMessages) and sim.now_ms + POLL_INTERVAL_MS < until_ms:
-            sim.advance_to(sim.now_ms + POLL_INTERVAL_MS)
+                self._inject(world, fault)
+        while isinstance(injector, DelayedMessages) and world.now_ms + POLL_INTERVAL_MS < until_ms:
+            world.advance_to(world.now_ms + POLL_INTERVAL_MS)
             for fault in injector.faults():
-                self._inject(sim, fault)
-        if until_ms > sim.now_ms:  # no steps run between simultaneous faults
-            sim.advance_to(until_ms)
+                self._inject(world, fault)
+        if until_ms > world.now_ms:  # no steps run between simultaneous faults
+            world.advance_to(until_ms)
 
-    def _inject(self, sim: MonitoredSimulation, fault: Fault) -> bool:
+    def _inject(self, world: World, fault: Fault) -> bool:
         """Apply a fault unless it would exceed `down_max`. Return whether it took effect."""
-        if isinstance(fault, Kill) and not self.runner.may_crash(sim.servers, sim, fault.node):
+        if self.is_schedule_given:
+            check_fault_against(world, fault)
+        if isinstance(fault, Kill) and not self.runner.may_crash(world.servers, world, fault.node):
             return False
-        if isinstance(fault, DropMessage) and not (sim.now_ms or self.runner.allows(DropMessage)):
+        if isinstance(fault, DropMessage) and not (world.now_ms or self.runner.allows(DropMessage)):
             # It stands for a crash before the message was sent, so it needs that crash.
-            sender = sim.trace[fault.message].node
-            if sender is None or not sim.is_down(sender):
+            sender = world.trace[fault.message].node
+            if sender is None or not world.is_down(sender):
                 return False
         if isinstance(fault, Restart) and self.faults.restarts == "lose":
             fault = replace(fault, disk="lose")
-        self.injected.append((sim.now_ms, fault))
-        return sim.apply(fault)
+        self.injected.append((world.now_ms, fault))
+        return world.apply(fault)
 
-    def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
+    def _recovery_phase(self, world: World) -> list[Violation]:
         """Heal all but the tolerated failures, and wait for the liveness properties."""
         assert self.monitor is not None
         random = Random(f"peace {self.root_seed}")
-        crashable = self.runner.crashable_nodes(self.seed, sim.servers)
+        crashable = self.runner.crashable_nodes(self.seed, world.servers)
         left_down = random.sample(
             crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
         )
@@ -499,76 +523,78 @@ class _Run:
             away = [name for name in self.guided.situations.away if name in crashable]
             left_down, checks_liveness = away[: self.faults.tolerated_failures], True
         for node in list(left_down):
-            if checks_liveness and self.runner.may_crash(sim.servers, sim, node):
-                sim.kill(node)
+            if checks_liveness and self.runner.may_crash(world.servers, world, node):
+                world.apply(Kill(node))
             else:
                 left_down.remove(node)
-        self._heal(sim, except_for=left_down)
-        is_final = is_delay_seed(self.seed) and _comes_to_rest(sim)
-        start_ms = sim.now_ms
+        self._heal(world, except_for=left_down)
+        is_final = is_delay_seed(self.seed) and _comes_to_rest(world)
+        start_ms = world.now_ms
         repeated = () if is_final else self.model.invoke
         for name, operation in (
-            repeated if self.model.invoke_again else _missed(sim, self.submitted)
+            repeated if self.model.invoke_again else _missed(world, self.submitted)
         ):
-            sim.submit(name, operation)
+            world.submit(name, operation)
         if not checks_liveness:
-            sim.advance_to(sim.now_ms + RECOVERY_PHASE_MS / 2)
-            first = len(sim.trace)
-            sim.advance_to(sim.now_ms + RECOVERY_PHASE_MS / 2)
-            if any(map(_is_success, sim.trace.rare_events({"return"}, first))):
+            world.advance_to(world.now_ms + RECOVERY_PHASE_MS / 2)
+            first = len(world.trace)
+            world.advance_to(world.now_ms + RECOVERY_PHASE_MS / 2)
+            if any(map(_is_success, world.trace.rare_events({"return"}, first))):
                 return []
         self.has_checked_liveness = True
         self.monitor.start_liveness_checks()
         turn = 0
         while (
             pending := self.monitor.pending_liveness()
-        ) or sim.now_ms < start_ms + RECOVERY_PHASE_MS:
-            elapsed_ms = sim.now_ms - start_ms
+        ) or world.now_ms < start_ms + RECOVERY_PHASE_MS:
+            elapsed_ms = world.now_ms - start_ms
             if overdue := [prop for prop in pending if elapsed_ms >= (prop.within_ms or 0.0)]:
-                if not all(isinstance(p, UnlessServing) for p in overdue) or not _is_serving(sim):
+                if not all(isinstance(p, UnlessServing) for p in overdue) or not _is_serving(world):
                     return self.monitor.liveness_violations(pending, start_ms)
                 if overdue == pending:
                     break
             if elapsed_ms >= (turn + 1) * REQUEST_INTERVAL_MS:
-                _submit_requests(sim, pending, turn)
+                _submit_requests(world, pending, turn)
                 turn += 1
-            sim.advance_to(sim.now_ms + LIVENESS_POLL_MS)
+            world.advance_to(world.now_ms + LIVENESS_POLL_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
-            if any(sim.health(node) == "dead" for node in sim.servers if node not in left_down):
-                self._heal(sim, except_for=left_down)
-        return self._await_stability(sim, start_ms)
+            if any(world.health(node) == "dead" for node in world.servers if node not in left_down):
+                self._heal(world, except_for=left_down)
+        return self._await_stability(world, start_ms)
 
-    def _await_stability(self, sim: MonitoredSimulation, start_ms: float) -> list[Violation]:
+    def _await_stability(self, world: World, start_ms: float) -> list[Violation]:
         """Give a `stays` property that has lapsed until its deadline to hold for a whole phase."""
         assert self.monitor is not None
-        stable_at_ms = sim.now_ms
-        while (lapsed := self.monitor.lapsed()) or sim.now_ms < stable_at_ms:
-            elapsed_ms = sim.now_ms - start_ms
+        stable_at_ms = world.now_ms
+        while (lapsed := self.monitor.lapsed()) or world.now_ms < stable_at_ms:
+            elapsed_ms = world.now_ms - start_ms
             if overdue := [p for p in lapsed if p.ghost or elapsed_ms >= (p.within_ms or 0.0)]:
                 return self.monitor.liveness_violations(overdue, start_ms)
             if lapsed:
-                stable_at_ms = sim.now_ms + RECOVERY_PHASE_MS
-            sim.advance_to(sim.now_ms + LIVENESS_POLL_MS)
+                stable_at_ms = world.now_ms + RECOVERY_PHASE_MS
+            world.advance_to(world.now_ms + LIVENESS_POLL_MS)
         return []
 
-    def _heal(self, sim: MonitoredSimulation, except_for: Sequence[NodeId]) -> None:
+    def _heal(self, world: World, except_for: Sequence[NodeId]) -> None:
         """End all faults, and restart the crashed servers in the way that the model allows."""
         crashed = [
-            node for node in sim.servers if sim.health(node) == "dead" and node not in except_for
+            node
+            for node in world.servers
+            if world.health(node) == "dead" and node not in except_for
         ]
         if self.faults.failures == "crash-stop":
             except_for = [*except_for, *crashed]
         for node in crashed if self.faults.restarts == "lose" else ():
-            sim.apply(Restart(node, "lose"))
-        heal_all(sim, except_for=except_for, reset_clocks=self.faults.clock_ratio is None)
+            world.apply(Restart(node, "lose"))
+        heal_all(world, except_for=except_for, reset_clocks=self.faults.clock_ratio is None)
 
     @cached_property
     def _history(self) -> History:
         """The history of the finished run."""
-        return self.sim.history if self.sim is not None else History([])
+        return self.world.history if self.world is not None else History([])
 
     def _result(self, violations: list[Violation], undecided: bool) -> SeedRun:
-        trace = self.sim.trace if self.sim is not None else Trace()
+        trace = self.world.trace if self.world is not None else Trace()
         operations = Counter(op.outcome for op in self._history)
         fault_counts = trace.fault_counts()
         return SeedRun(
@@ -579,7 +605,7 @@ class _Run:
             operations={name: operations[name] for name in ("ok", "fail", "info")},
             faults_and_features=self._faults_and_features(trace),
             events=len(trace),
-            duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
+            duration_ms=self.world.now_ms if self.world is not None else 0.0,
             undecided=undecided,
             unmet_preconditions=self.monitor.unmet_preconditions()
             if self.monitor is not None
@@ -593,13 +619,13 @@ class _Run:
         )
 
     def _coverage(self, fault_counts: dict[str, int]) -> RunCoverage:
-        if (sim := self.sim) is None:
+        if (world := self.world) is None:
             return RunCoverage()
-        crashable = self.runner.crashable_nodes(self.seed, sim.servers)
+        crashable = self.runner.crashable_nodes(self.seed, world.servers)
         allowed = allowed_faults(
-            self.faults, self.runner.allows, crashable, sim.servers, sim.clients
+            self.faults, self.runner.allows, crashable, world.servers, world.clients
         )
-        coverage = measure_coverage(allowed, sim.trace, self._history, fault_counts)
+        coverage = measure_coverage(allowed, world.trace, self._history, fault_counts)
         names = frozenset(prop.name for prop in self.model.properties if prop.kind == "eventually")
         if self.has_checked_liveness:
             return coverage._replace(checked_liveness=names)

@@ -128,15 +128,15 @@ def play_scenario(
         for line_number, line in enumerate(text.removeprefix("\ufeff").splitlines(), 1)
     ]
     lines = [(line_number, words) for line_number, words in lines if words]
-    sim = player.start(*lines[0]) if lines else player.start(1, [])
+    replayer = player.start(*lines[0]) if lines else player.start(1, [])
 
     def play() -> None:
         for line_number, words in lines[1:]:
             player.run_line(line_number, words)
 
-    violation = run_monitored(sim, properties, play)
-    steps = tuple(sim.executed)
-    trace = trace_of_steps(player.nodes, steps, clock=sim.env.clock_was_read)
+    violation = run_monitored(replayer, properties, play)
+    steps = tuple(replayer.executed)
+    trace = trace_of_steps(player.nodes, steps, clock=replayer.env.clock_was_read)
     return Scenario(steps, violation, trace)
 
 
@@ -186,16 +186,16 @@ class _ScenarioPlayer:
         for name in names:
             check_name(name, by_name)
         self.nodes = [by_name[name] for name in names]
-        self.sim = StepReplayer(self.nodes)
-        return self.sim
+        self.replayer = StepReplayer(self.nodes)
+        return self.replayer
 
     def run_line(self, line_number: int, words: Sequence[str]) -> None:
         """Carry out one line."""
         command, *arguments = words
-        names = [_match_case(name, self.sim.servers) for name in arguments]
+        names = [_match_case(name, self.replayer.world.servers) for name in arguments]
         if command in ("settle", "lose"):
             for name in names:
-                check_name(name, self.sim.servers)
+                check_name(name, self.replayer.world.servers)
             (self._settle if command == "settle" else self._lose)(line_number, names)
             return
         arguments = [*names[:2], *arguments[2:]]
@@ -211,9 +211,9 @@ class _ScenarioPlayer:
         message_id = None
         if move.kind == "deliver":
             message_id = self._find_message(line_number, arguments)
-            move = move._replace(msg=self.sim.undelivered[message_id][1])
+            move = move._replace(msg=self.replayer.envelope(message_id).msg)
         if not self._run_move(move, message_id):
-            health = f"{move.node} is {self.sim.health(move.node)}"
+            health = f"{move.node} is {self.replayer.world.health(move.node)}"
             raise self._error(line_number, f"`{' '.join(words)}` is not possible, because {health}")
 
     def _run_move(self, move: Move, message_id: MessageId | None) -> bool:
@@ -223,14 +223,17 @@ class _ScenarioPlayer:
         """
         move = move._replace(choices=self.choices, effects=self.crash_after.pop(move.node, None))
         self.step_number, self.choices = self.step_number + 1, ()
-        return self.sim.try_step(ReplayStep(self.step_number, move, message_id, self.clock_ms))
+        return self.replayer.try_step(ReplayStep(self.step_number, move, message_id, self.clock_ms))
 
     def _settle(self, line_number: int, names: Sequence[NodeId]) -> None:
         """Deliver messages between these nodes (by default, all nodes) until none are left."""
-        nodes = set(names or self.sim.servers)
+        nodes = set(names or self.replayer.world.servers)
         for _ in range(SETTLE_MAX):
-            for message_id, (src, msg) in self.sim.undelivered.items():
-                if {src, message_id.dst} <= nodes and self.sim.health(message_id.dst) != "dead":
+            for message_id in self.replayer.undelivered():
+                src, _, msg = self.replayer.envelope(message_id)
+                if {src, message_id.dst} <= nodes and self.replayer.world.health(
+                    message_id.dst
+                ) != "dead":
                     self._run_move(Move("deliver", message_id.dst, src, msg), message_id)
                     break
             else:
@@ -244,13 +247,13 @@ class _ScenarioPlayer:
         """Drop the messages in flight from the first node to the others (by default, to all)."""
         if not names:
             raise self._error(line_number, "`lose` needs a sender, as in `lose n1`")
-        for dst in names[1:] or self.sim.servers:
-            for message_id in self.sim.undelivered_between(names[0], dst, None):
-                lost = Move("drop", dst, names[0], self.sim.undelivered[message_id][1])
-                self.sim.executed.append(
+        for dst in names[1:] or self.replayer.world.servers:
+            for message_id in self.replayer.undelivered_between(names[0], dst, None):
+                lost = Move("drop", dst, names[0], self.replayer.envelope(message_id).msg)
+                self.replayer.executed.append(
                     ReplayStep(self.step_number, lost, message_id, self.clock_ms)
                 )
-                self.sim.discard(message_id)
+                self.replayer.discard(message_id)
 
     def _parse_move(self, command: str, arguments: Sequence[str]) -> Move | None:
         """Parse a line into a move. Return None if the line only affects a later move."""
@@ -262,12 +265,12 @@ class _ScenarioPlayer:
         if command == "failures":
             if list(arguments) != ["crash-stop"]:
                 raise ValueError("write `failures crash-stop`")
-            self.sim.faults = Faults(failures="crash-stop")
+            self.replayer.assume(Faults(failures="crash-stop"))
             return None
         if command == "clock":
             self.clock_ms = int(arguments[0])
             return None
-        check_name(arguments[0], self.sim.servers)
+        check_name(arguments[0], self.replayer.world.servers)
         node = arguments[0]
         match command:
             case "kill" if len(arguments) > 1:
@@ -286,11 +289,11 @@ class _ScenarioPlayer:
             case "invoke":
                 operation = read_message(" ".join(arguments[1:]), self.nodes)
                 return Move("invoke", node, msg=operation)
-        check_name(arguments[1], self.sim.servers)
+        check_name(arguments[1], self.replayer.world.servers)
         return Move("deliver", arguments[1], node, is_duplicate=command == "copy")
 
     def _find_timer(self, node: NodeId, text: str) -> Message:
-        pending = self.sim.timers_of(node)
+        pending = tuple(self.replayer.world.hosts[node].timers)
         prefix = (text if "(" in text else f"{text}(").lower()
         for timer in pending:
             for name in scenario_names(timer):
@@ -302,11 +305,11 @@ class _ScenarioPlayer:
     def _find_message(self, line_number: int, arguments: Sequence[str]) -> MessageId:
         src, dst, kind = arguments[0], arguments[1], arguments[2] if len(arguments) > 2 else None
         position = int(arguments[3]) if len(arguments) > 3 else 1
-        matching = self.sim.undelivered_between(src, dst, kind)
+        matching = self.replayer.undelivered_between(src, dst, kind)
         if not 0 < position <= len(matching):
             in_flight = [
-                f"{sender} {message.dst} {message.kind}"
-                for message, (sender, _) in self.sim.undelivered.items()
+                f"{self.replayer.envelope(message).src} {message.dst} {message.kind}"
+                for message in self.replayer.undelivered()
             ]
             raise self._error(
                 line_number,
@@ -357,7 +360,7 @@ class _AlreadyDeliveredError(Exception):
 
 
 def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int]) -> Iterator[str]:
-    sim = StepReplayer(nodes)
+    replayer = StepReplayer(nodes)
     clock_ms = 0
     for index, move in enumerate(moves):
         if move.kind not in MOVE_COMMANDS:
@@ -365,12 +368,14 @@ def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int
         before, clock_ms = clock_ms, clocks[index] if clocks else clock_ms
         if clock_ms != before:
             yield f"clock {clock_ms}"
-        message_id = _find_message(sim, move, moves[:index]) if move.kind == "deliver" else None
-        yield from _command_lines(sim, move, message_id)
+        message_id = (
+            _find_message(replayer, move, moves[:index]) if move.kind == "deliver" else None
+        )
+        yield from _command_lines(replayer, move, message_id)
         is_possible = False
         with suppress(NodeError):  # the exception may be what the scenario demonstrates
             is_possible = True
-            is_possible = sim.try_step(ReplayStep(index, move, message_id, clock_ms))
+            is_possible = replayer.try_step(ReplayStep(index, move, message_id, clock_ms))
         if not is_possible:
             raise ScenarioError(
                 f"The move `{move}` is not possible with these nodes. Pass the nodes of the "
@@ -378,7 +383,9 @@ def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int
             )
 
 
-def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) -> Iterator[str]:
+def _command_lines(
+    replayer: StepReplayer, move: Move, message_id: MessageId | None
+) -> Iterator[str]:
     if any(move.choices):
         yield f"choose {' '.join(str(option + 1) for option in move.choices)}"
     if move.effects is not None:
@@ -388,7 +395,7 @@ def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) 
             assert message_id is not None
             command = "copy" if move.is_duplicate else "deliver"
             kind = type(move.msg).__name__
-            position = sim.undelivered_between(move.src, move.node, kind).index(message_id) + 1
+            position = replayer.undelivered_between(move.src, move.node, kind).index(message_id) + 1
             yield f"{command} {move.src} {move.node} {kind}" + (
                 f" {position}" if position > 1 else ""
             )
@@ -404,11 +411,11 @@ def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) 
             yield f"kill {move.node}"
 
 
-def _find_message(sim: StepReplayer, move: Move, earlier: Sequence[Move]) -> MessageId:
+def _find_message(replayer: StepReplayer, move: Move, earlier: Sequence[Move]) -> MessageId:
     """Return the oldest message in flight that matches the move."""
     kind = type(move.msg).__name__
-    for message_id in sim.undelivered_between(move.src, move.node, kind):
-        if sim.undelivered[message_id][1] == move.msg:
+    for message_id in replayer.undelivered_between(move.src, move.node, kind):
+        if replayer.envelope(message_id).msg == move.msg:
             return message_id
     for index, other in reversed(list(enumerate(earlier))):
         if not other.is_duplicate and other[:4] == move[:4]:  # the same kind, nodes and message

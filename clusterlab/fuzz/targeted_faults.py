@@ -38,7 +38,8 @@ from clusterlab.core.faults import (
     Restart,
 )
 from clusterlab.core.node import NodeId
-from clusterlab.sim import InFlight, Simulation
+from clusterlab.sim import InFlight
+from clusterlab.sim.world import World
 
 ATTACK_INTERVAL_MS = (50, 500)
 """The range of delays between two attacks on the leader."""
@@ -52,7 +53,7 @@ MessageFilter: TypeAlias = Callable[[NodeId, NodeId, str], bool]
 """A predicate on a message's sender, receiver and class name."""
 
 
-def _highest_epoch(sim: Simulation, names: Sequence[NodeId] = ()) -> int:
+def _highest_epoch(sim: World, names: Sequence[NodeId] = ()) -> int:
     epochs = (sim.status(name).get("epoch", 0) for name in names or sim.servers)
     return max((epoch for epoch in epochs if isinstance(epoch, int)), default=0)
 
@@ -81,7 +82,7 @@ class LeaderIsolation:
     """
 
     def __init__(
-        self, random: Random, sim: Simulation, crashable: Sequence[NodeId] | None = None
+        self, random: Random, sim: World, crashable: Sequence[NodeId] | None = None
     ) -> None:
         self._crashable = sim.servers if crashable is None else crashable
         self._random = random
@@ -290,7 +291,7 @@ class DelayedMessages:
     def __init__(
         self,
         random: Random,
-        sim: Simulation,
+        sim: World,
         every_ms: float,
         feature_messages: Sequence[str] = (),
         *,

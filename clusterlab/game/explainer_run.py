@@ -6,7 +6,7 @@ The result is an ordinary trace with chapters, so the labs' cluster view draws i
 from collections.abc import Callable, Iterable
 
 from clusterlab.check.global_state import Envelope
-from clusterlab.check.search.counterexample import MOVE_MS, ScriptedSimulation
+from clusterlab.check.search.counterexample import MOVE_MS, ScriptedRun
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import BoundedClock
 from clusterlab.core.display.draw import Evidence
@@ -28,12 +28,13 @@ class ExplainerRun:
     """
 
     def __init__(self, nodes: Iterable[Node]) -> None:
-        self._sim = ScriptedSimulation(nodes, BoundedClock(ticks=0))
+        self._script = ScriptedRun(nodes, BoundedClock(ticks=0))
+        self._world = self._script.world
         self._cut_off: tuple[NodeId, ...] = ()
         self._step_starts = [0]
         self.chapters: list[Chapter] = []
-        for name in self._sim.hosts:
-            self._sim.run_move(Move("start", name))
+        for name in self._world.hosts:
+            self._script.run_move(Move("start", name))
 
     def say(
         self,
@@ -53,11 +54,11 @@ class ExplainerRun:
             entry: The index of the log entry that the caption is about, which stays in sight.
             steps: Pass 2 to show the messages of the previous step as well.
         """
-        events = self._sim.trace.events
+        events = self._world.trace.events
         ended = (
             e.cause for e in events[self._step_starts[-steps] :] if e.kind in ("deliver", "drop")
         )
-        flying = (seq for seq, m in self._in_flight().items() if self._sim.hosts[m.dst].alive)
+        flying = (seq for seq, m in self._in_flight().items() if self._world.hosts[m.dst].alive)
         newest = {
             (sent.node, sent.data["dst"], type(sent.data["msg"])): sent.seq
             for sent in (events[seq] for seq in sorted({*filter(None, ended), *flying}))
@@ -78,7 +79,7 @@ class ExplainerRun:
 
     def fire(self, kind: type[Timer], *names: NodeId) -> None:
         """Fire a pending timer on each of these nodes, at the same moment."""
-        timers = {n: next(t for t in self._sim.hosts[n].timers if type(t) is kind) for n in names}
+        timers = {n: next(t for t in self._world.hosts[n].timers if type(t) is kind) for n in names}
         self._run(*(Move("fire", name, msg=timer) for name, timer in timers.items()))
 
     def crash(self, name: NodeId) -> None:
@@ -92,7 +93,7 @@ class ExplainerRun:
     def partition(self, *side: NodeId) -> None:
         """Cut these nodes off from all others."""
         self._cut_off = side
-        others = tuple(name for name in self._sim.hosts if name not in side)
+        others = tuple(name for name in self._world.hosts if name not in side)
         self._run(Move("partition", "", groups=(side, others)))
 
     def heal(self) -> None:
@@ -121,29 +122,24 @@ class ExplainerRun:
 
     def _arrival(self, m: Envelope) -> Move:
         is_linked = (m.src in self._cut_off) == (m.dst in self._cut_off)
-        arrives = is_linked and self._sim.hosts[m.dst].alive
+        arrives = is_linked and self._world.hosts[m.dst].alive
         return Move("deliver" if arrives else "drop", m.dst, m.src, m.msg)
 
     def _in_flight(self) -> dict[int, Envelope]:
-        events = self._sim.trace.events
-        ended = {event.cause for event in events if event.kind in ("deliver", "drop")}
-        return {
-            e.seq: Envelope(e.node or "", e.data["dst"], e.data["msg"])
-            for e in events
-            if e.kind == "send" and e.seq not in ended and not is_external(e)
-        }
+        """Return the messages in flight by the events that sent them, oldest first."""
+        return {m.seq or 0: Envelope(m.src, m.dst, m.msg) for m in self._world.in_flight()}
 
     def _run(self, *moves: Move) -> None:
-        self._sim.exact_now_ms += MOVE_MS
+        self._world.now_ms += MOVE_MS
         for move in moves:
-            self._sim.run_move(move)
+            self._script.run_move(move)
 
     # --- The result ---
 
     @property
     def trace(self) -> Trace:
         """The run so far."""
-        return self._sim.finished_trace()
+        return self._script.finished_trace()
 
     def recording(self, hidden: Iterable[str] = ()) -> Recording:
         """Return the run as the page gets it, without the details that mention these words."""

@@ -42,7 +42,7 @@ from clusterlab.protocols.raft.messages import (
     VoteReply,
 )
 from clusterlab.protocols.raft.server import Raft
-from clusterlab.sim.simulation import Simulation
+from clusterlab.sim.simulation import Simulation, world_of
 from clusterlab.views.tags import tag_of
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
@@ -206,7 +206,7 @@ class SandboxCluster:
         while True:
             next_ms = min([end_ms, *self._suspension_ends()])
             try:
-                sim.advance_to(next_ms)
+                world_of(sim).advance_to(next_ms)
             except NodeError:  # a flaw has made a server fail an assertion, and it has crashed
                 continue
             if next_ms not in self._suspension_ends():
@@ -337,7 +337,7 @@ class SandboxCluster:
     # --- Frames ---
 
     def _node(self, name: NodeId) -> Any:
-        return self._sim.host(name).node
+        return world_of(self._sim).node(name)
 
     def _running(self) -> list[Any]:
         return [self._node(name) for name in SERVERS if self._sim.health(name) == "up"]

@@ -7,11 +7,12 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import History, Operation
 from clusterlab.core.node import NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import fault_of
 from clusterlab.histories.logs import OBSERVED_KINDS, Logs, holds_write

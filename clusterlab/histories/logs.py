@@ -21,10 +21,10 @@ from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any, NamedTuple
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy, Get, Read
 from clusterlab.core.trace_events import AnyEvent, SaveEvent, StateEvent, fault_of
 from clusterlab.core.values import Patch, Splice

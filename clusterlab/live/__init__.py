@@ -5,7 +5,7 @@ this message". The engine puts each node into a `Host`, an event loop that perfo
 and each host into a `NodeProcess`, which is the Ray actor. Your own program is called the driver.
 
 ```text
-        driver: LiveCluster
+        driver: LiveEngine
         |                 |
         |    Ray calls    |
         v                 v
@@ -19,8 +19,9 @@ Read `actor.py` first, then `host.py`. These steps follow `Cluster(Raft.group(5)
 **From a node to an actor**
 
 1. `Raft.group` returns five ordinary objects. `Cluster`, in the top-level package, chooses an
-   engine. Where Ray can run, it returns this package's `LiveCluster` (`cluster.py`), which starts
-   Ray if necessary (`session.py`). Elsewhere, it returns the simulator.
+   engine. Where Ray can run, it returns this package's `LiveCluster` (`cluster.py`), whose
+   `LiveEngine` (`engine.py`) starts Ray if necessary (`session.py`). Elsewhere, it returns the
+   simulator.
 2. `Supervisor.start_servers` (`supervisor.py`) calls `Processes.make` (`processes.py`) for each
    node. That method creates a Ray actor, which is one operating system process, or reuses an idle
    one.

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import weakref
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -17,15 +16,12 @@ from pathlib import Path
 from clusterlab._runtime.context import Context
 from clusterlab._runtime.interrupts import allow_interrupt
 from clusterlab._runtime.locks import RLock
-from clusterlab._runtime.waiting import Wait
+from clusterlab._runtime.waiting import Progress
 from clusterlab.core import errors
-from clusterlab.core.cluster import BaseCluster, Health
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.faults import (
-    Fault,
-    Restart,
-)
+from clusterlab.core.faults import Fault, Health, Restart
+from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.trace import Trace
@@ -51,20 +47,20 @@ class Supervisor:
 
     def __init__(
         self,
-        cluster: BaseCluster,
         processes: Processes,
         collector: Collector,
         wire: Wire,
         failures: list[Exception],
         *,
+        network: Network,
+        seed: int,
         record: bool,
     ) -> None:
-        self._cluster_ref = weakref.ref(cluster)  # a cluster stops when the user lets go of it
         self._processes = processes
         self._collector = collector
         self._wire = wire
         self._failures = failures
-        self._record = record
+        self._network, self._seed, self._record = network, seed, record
         self._incarnations, self._timelines = itertools.count(1), itertools.count(1)
         self.health: dict[NodeId, Health] = {}
         self.locks: defaultdict[HostName, RLock] = defaultdict(RLock)
@@ -73,12 +69,6 @@ class Supervisor:
         self.initial_nodes: dict[NodeId, Node] = {}
         self.clocks: dict[NodeId, Clock] = {}
         self.network_faults: list[Fault] = []
-
-    @property
-    def _cluster(self) -> BaseCluster:
-        cluster = self._cluster_ref()
-        assert cluster is not None, "only the cluster's own methods start processes"
-        return cluster
 
     @property
     def now_ms(self) -> float:
@@ -91,7 +81,7 @@ class Supervisor:
 
     # --- starting nodes ---
 
-    def start_servers(self, nodes: list[Node]) -> None:
+    def start_servers(self, nodes: list[Node], speed: float) -> None:
         """Launch a process for each server. Once all are ready, start the clock and the nodes."""
         self.initial_nodes = {node.id: node for node in nodes}
         names = [node.id for node in nodes]
@@ -99,7 +89,7 @@ class Supervisor:
         for name in names:
             self._launch(name, context, self.network_faults)
         self._processes.wait_until_ready(names)
-        self._processes.set_clock(RUNNING, self._cluster.speed)
+        self._processes.set_clock(RUNNING, speed)
         self._processes.where.update({name: name for name in names})
         for process in self._processes.all():
             self._collector.open(process.name, process.incarnation, process.journal, 0.0)
@@ -116,9 +106,9 @@ class Supervisor:
             incarnation=incarnation,
             directory=str(machine.folder),
             socket=machine.address(incarnation),
-            network=self._cluster.network,
+            network=self._network,
             faults=tuple(faults),
-            seed=self._cluster.seed,
+            seed=self._seed,
             timeline=self._processes.timeline,
             alone=is_server,
             record=self._record,
@@ -160,7 +150,7 @@ class Supervisor:
         """Launch one more process, wait until it is ready, and start reading its journal."""
         try:
             process = self._launch(name, self._processes.capture(), self.network_faults)
-            with Wait(self._cluster, description) as wait:
+            with Progress(description) as wait:
                 self._processes.wait_until_ready((name,), wait.poll)
         except BaseException:  # such as an interrupt
             self._processes.abandon(name)
@@ -264,7 +254,7 @@ class Supervisor:
                 if fault.disk == "lose" and not old.machine.gone:
                     old.machine.call(delete_disk, old.disk)
                 self._launch(old.name, context, self.network_faults)
-            with Wait(self._cluster, f"{', '.join(names)} to start") as wait:
+            with Progress(f"{', '.join(names)} to start") as wait:
                 self._processes.wait_until_ready(names, wait.poll)
         except BaseException:  # such as an interrupt
             for old in crashed:

@@ -14,8 +14,7 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from clusterlab.core.cluster import Health
-from clusterlab.core.faults import Fault, Kill, Pause, Restart, Resume, has_effect
+from clusterlab.core.faults import Fault, Health, Kill, Pause, Restart, Resume, has_effect
 from clusterlab.core.files.text import file_name
 from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace

@@ -8,7 +8,7 @@ from ipywidgets import interactive
 
 from clusterlab._runtime.background import BackgroundTask
 from clusterlab._runtime.waiting import kernel_shell
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.experiments.question import NoResult, Question
 from clusterlab.notebook.playing.games import Game
 from clusterlab.notebook.questions import examine, reason_html
@@ -106,7 +106,11 @@ class ExperimentWatcher:
         return self._can_rewind() or (self.result is None and self._can_change())
 
     def _can_rewind(self) -> bool:
-        return isinstance(self.run, BaseCluster) and self.run.can_rewind and self.run.is_running
+        return (
+            isinstance(self.run, BaseCluster)
+            and control_of(self.run).can_rewind
+            and self.run.is_running
+        )
 
     def _can_change(self) -> bool:
         if isinstance(self.run, BaseCluster) and self.run.is_running:

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.reprs import brief
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
@@ -45,8 +45,9 @@ def show_process(cluster: BaseCluster, *nodes: NodeId) -> None:
 
 def _process_of(cluster: BaseCluster, node: NodeId) -> Any:
     """Return the process of a live node, or None in the simulator."""
-    processes = getattr(cluster, "processes", None)
-    return processes and processes.of(node)
+    if cluster.engine != "live":
+        return None
+    return control_of(cluster).ask(lambda engine: engine.processes.of(node))
 
 
 def _how_to_kill(cluster: BaseCluster, nodes: list[NodeId]) -> str:
@@ -69,9 +70,10 @@ def _how_to_kill(cluster: BaseCluster, nodes: list[NodeId]) -> str:
     return "\n".join(lines)
 
 
-def _on(cluster: Any, machine: Any) -> str:
+def _on(cluster: BaseCluster, machine: Any) -> str:
     """Name a machine, unless it is this one."""
-    return "" if machine is cluster.machines.local else f" on {machine.name}"
+    local = control_of(cluster).ask(lambda engine: engine.machines.local)
+    return "" if machine is local else f" on {machine.name}"
 
 
 def _disk_of(cluster: BaseCluster, node: NodeId) -> Iterator[str]:

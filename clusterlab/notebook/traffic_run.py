@@ -9,16 +9,16 @@ from itertools import islice
 from typing import Any
 
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import check_nodes
 from clusterlab.core.display.draw import Queue
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import ActiveFaults, Fault, Kill, Pause
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
+from clusterlab.core.roster import check_fault_against, check_nodes
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.exercises.source.stubs import is_empty
 from clusterlab.protocols.services.users import Population
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
 from clusterlab.views.controls import Control, defaults_of, label_of
 from clusterlab.views.traffic.requests import RequestTracker
 from clusterlab.views.traffic.samples import SAMPLE_MS, Sample, Tracker
@@ -56,7 +56,7 @@ class ControlledRun(ABC):
     now_ms: float
     ending: str
     """Why the run has stopped, or "" if it hasn't."""
-    sim: EndlessSimulation
+    sim: EndlessWorld
     _tracker: Tracker
     _scheduled: list[tuple[float, Fault]]
     """The faults to come, such as those that end an outage, each with its time."""
@@ -372,7 +372,7 @@ class TrafficRun(ControlledRun):
                 "No node sends requests to another. Return the users too, such as "
                 "Users('users', to=('lb',), requests_per_s=50)."
             )
-        self.sim = EndlessSimulation(nodes, network=NETWORK, seed=self._seed)
+        self.sim = EndlessWorld(nodes, network=NETWORK, seed=self._seed)
         self._tracker = RequestTracker(self.sim.servers)
         return nodes
 
@@ -405,7 +405,7 @@ class TrafficRun(ControlledRun):
                 self._tracker.read_queues(node, queues, self.now_ms)
 
     def _check_fault(self, fault: Fault) -> None:
-        self.sim.validate_fault(fault)
+        check_fault_against(self.sim, fault)
 
     def _apply(self, fault: Fault) -> str:
         return fault.describe() if self.sim.apply(fault) else ""

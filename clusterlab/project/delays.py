@@ -6,7 +6,7 @@ A partition loses messages. Here they are held instead, and arrive when the clus
 from collections.abc import Callable, Collection, Sequence
 from math import inf
 
-from clusterlab.core.faults import Skew
+from clusterlab.core.faults import HoldMessage, ReleaseMessage, Skew
 from clusterlab.core.node import NodeId
 from clusterlab.core.snapshot import InFlight
 from clusterlab.project.run import Run
@@ -41,9 +41,9 @@ class Delays:
         )
 
     def _hold(self) -> None:
-        for message in self.run.sim.pending()[0]:
+        for message in self.run.sim.in_flight():
             if message.seq is not None and self._is_delayed(message.src, message.dst):
-                self.run.sim.hold_message(message.seq)
+                self.run.sim.apply(HoldMessage(message.seq))
                 self.held.append(message)
 
     def within(self, limit_ms: float, condition: Callable[[], object] = lambda: False) -> bool:
@@ -63,7 +63,7 @@ class Delays:
             self.run.record(f"the delayed messages from {src} to {dst} arrive")
         for message in self.run.random.sample(chosen, len(chosen)):
             assert message.seq is not None
-            self.run.sim.release_message(message.seq)
+            self.run.sim.apply(ReleaseMessage(message.seq))
         self.run.sim.advance_to(self.run.sim.now_ms)
 
 

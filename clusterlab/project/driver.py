@@ -54,7 +54,7 @@ class Driver:
         if run.clients:
             run.properties += (stored_on_majority(self._groups, self._copies),)
         self._states = {name: run.state(name) for name in run.servers}
-        run.sim.step_hooks.append(self.check_step)
+        run.steps.hooks.append(self.check_step)
 
     def check_step(self, node: NodeId, _trigger: Message | None, _seq: int) -> None:
         """Check `stored_on_majority`, which the monitor would evaluate far more often."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 
-from clusterlab.core.faults import Kill
+from clusterlab.core.faults import DuplicateMessage, HoldMessage, Kill, ReleaseMessage
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.project.run import ELECTION_MS, Run
@@ -83,18 +83,18 @@ def replay_old_messages(run: Run, meanwhile: Callable[[], None]) -> None:
     """Keep copies of recent messages, call `meanwhile`, and then deliver the copies."""
     copies, seen = [], set()
     for _ in range(40):
-        for message in run.sim.pending()[0]:
+        for message in run.sim.in_flight():
             if message.seq is not None and message.seq not in seen:
                 seen.add(message.seq)
-                if run.random.random() < 0.7 and run.sim.duplicate_message(message.seq):
+                if run.random.random() < 0.7 and run.sim.apply(DuplicateMessage(message.seq)):
                     copies.append(run.mark() - 1)
-                    run.sim.hold_message(copies[-1])
+                    run.sim.apply(HoldMessage(copies[-1]))
         run.sleep(8)
     run.record(f"the network has kept duplicates of {len(copies)} messages")
     meanwhile()
     run.record("the old duplicates start to arrive")
     for copy in run.random.sample(copies, len(copies)):
-        run.sim.release_message(copy)
+        run.sim.apply(ReleaseMessage(copy))
         run.sleep(3)
 
 

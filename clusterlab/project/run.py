@@ -1,9 +1,8 @@
 """`Run`, the simulated cluster that a scripted test controls."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cached_property
 from random import Random
-from typing import Any, Literal, overload
+from typing import Any, Literal, overload, override
 
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.core.display.words import pluralize
@@ -15,11 +14,13 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.replica import ReplicaState
 from clusterlab.core.trace_events import AnyEvent, EventKind, NoteEvent, SendEvent
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
+from clusterlab.fuzz.monitor import PropertyMonitor
 from clusterlab.project.sizes import size_of
 from clusterlab.project.systems import System
 from clusterlab.protocols.client import operations_of
 from clusterlab.sim.host import Host
+from clusterlab.sim.observer import Observer
+from clusterlab.sim.world import World
 
 ELECTION_MS = 3_000
 """How long a connected majority may take to elect a leader."""
@@ -35,36 +36,41 @@ class ExpectationError(Exception):
     """The cluster didn't do what the test expects. The message is one sentence for the learner."""
 
 
-class _BoundedSimulation(MonitoredSimulation):
-    """A simulation that gives up on a flood of messages, or on a timer that keeps firing."""
+class StepWatcher(Observer):
+    """Gives up on a flood of messages, or on a timer that keeps firing, and runs a test's hooks."""
 
-    steps = 0
-    disk_bytes_max: int | None = None
-    """The most that any server's disk has held. It isn't measured while this is None."""
-
-    @cached_property
-    def step_hooks(self) -> list[Callable[[NodeId, Message | None, int], None]]:
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._step_seq = 0
+        self.count = len(world.hosts)
+        """The number of steps so far, including each node's start."""
+        self.hooks: list[Callable[[NodeId, Message | None, int], None]] = []
         """Called after each step, with its node, its message or timer, and its first event."""
-        return []
+        self.disk_bytes_max: int | None = None
+        """The most that any server's disk has held. It isn't measured while this is None."""
 
-    def _run_step(
-        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
-    ) -> None:
-        self.steps += 1
-        if self.steps > STEPS_MAX:
+    @override
+    def before_step(self, host: Host, src: NodeId | None, m: Message | None) -> None:
+        self.count += 1
+        self._step_seq = len(self._world.trace) - 1
+        if self.count > STEPS_MAX:
             raise ExpectationError(
-                f"The cluster handled {STEPS_MAX:,} events in {self.now_ms:,.0f} ms, most recently "
-                f"a {type(m).__name__} at {host.id}. Look for a timer with a tiny delay, or for "
-                "messages that keep triggering each other."
+                f"The cluster handled {STEPS_MAX:,} events in {self._world.now_ms:,.0f} ms, most "
+                f"recently a {type(m).__name__} at {host.id}. Look for a timer with a tiny delay, "
+                "or for messages that keep triggering each other."
             )
-        super()._run_step(host, src, m, cause)
-        for hook in self.step_hooks:
-            hook(host.id, m, cause or 0)
 
-    def _perform(self, host: Host, effect: RawEffect, cause: int | None) -> None:
-        super()._perform(host, effect, cause)
-        if self.disk_bytes_max is not None and effect[0] is Save and host.id in self.servers:
-            self.disk_bytes_max = max(self.disk_bytes_max, size_of(list(host.disk.values())))
+    @override
+    def after_step(
+        self, host: Host, src: NodeId | None, m: Message | None, effects: Sequence[RawEffect]
+    ) -> None:
+        if self.disk_bytes_max is not None and host.id in self._world.servers:
+            has_saved = any(effect[0] is Save for effect in effects)
+            size = size_of(list(host.disk.values())) if has_saved else 0
+            self.disk_bytes_max = max(self.disk_bytes_max, size)
+        seq = self._step_seq  # a hook may cause another step
+        for hook in self.hooks:
+            hook(host.id, m, seq)
 
 
 class Run:
@@ -80,7 +86,7 @@ class Run:
         self.properties = with_replica_invariants(system.properties, self.nodes)
         self.groups = dict(system.groups)
         """The current members of each group."""
-        self.sim = _BoundedSimulation(system.servers, seed=seed, network=network)
+        self.sim = World(system.servers, seed=seed, network=network, keep_choices=True)
         for client in self.nodes[len(system.servers) :]:
             self.sim.add_client(client)
         self.servers, self.clients = self.sim.servers, self.sim.clients
@@ -95,7 +101,9 @@ class Run:
         self._operations: Iterator[Message] = operations_of(
             system.workload(Random(f"workload {seed}")) if system.workload else ()
         )
-        self.sim.monitor = PropertyMonitor(self.sim, self.properties)
+        self.monitor = PropertyMonitor(self.sim, self.properties)
+        self.steps = StepWatcher(self.sim)
+        self.sim.observers += (self.steps,)
 
     def case[T](self, options: Sequence[T]) -> T:
         """Select an option, such that consecutive seeds go through all combinations of options."""
@@ -215,7 +223,7 @@ class Run:
         return self._submit(client, operation)
 
     def _submit(self, client: NodeId, operation: Message) -> Call:
-        self._calls[client] = call = self.sim.submit_at(client, operation)
+        self._calls[client] = call = self.sim.submit(client, operation)
         return call
 
     def is_idle(self, client: NodeId) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import NamedTuple, TypeAlias
 
+from clusterlab.core.faults import DropMessage, HoldMessage, ReleaseMessage
 from clusterlab.core.node import WORLD, Message, NodeId
 from clusterlab.project.run import Run
 
@@ -48,7 +49,7 @@ class Traffic:
         self.held: list[Sent] = []
         self._rules: list[tuple[Filter, Callable[[Sent], None]]] = []
         self._samples: dict[Hashable, list[Sent]] = {}
-        run.sim.step_hooks.append(self._inspect_step)
+        run.steps.hooks.append(self._inspect_step)
 
     def _inspect_step(self, node: NodeId, trigger: Message | None, seq: int) -> None:
         items = self.run.sim.trace.outline(seq)
@@ -86,12 +87,12 @@ class Traffic:
         return self._rule(matches, self._hold, description)
 
     def _lose(self, sent: Sent) -> None:
-        self.run.sim.drop_message(sent.seq)
+        self.run.sim.apply(DropMessage(sent.seq))
 
     def _hold(self, sent: Sent) -> None:
         if any(other[1:4] == sent[1:4] for other in self.held):
             self._lose(sent)  # one copy of a retry is enough
-        elif self.run.sim.hold_message(sent.seq):
+        elif self.run.sim.apply(HoldMessage(sent.seq)):
             self.held.append(sent)
 
     def first_of_kind(self, position: int | None, among: Filter, fate: str) -> Filter:
@@ -123,7 +124,7 @@ class Traffic:
             self.run.random.shuffle(self.held)
         for sent in self.held[:count]:
             self.held.remove(sent)
-            self.run.sim.release_message(sent.seq)
+            self.run.sim.apply(ReleaseMessage(sent.seq))
             self.run.sim.advance_to(self.run.sim.now_ms)
 
     # --- Late duplicates ---

@@ -8,8 +8,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection
 from typing import Any, TypeAlias
 
-from clusterlab.core.cluster import Health
 from clusterlab.core.delays import Delay, draw_ms
+from clusterlab.core.faults import Health
 from clusterlab.core.history import Outcome, Returned
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.trace_events import EventData, EventKind

@@ -267,7 +267,7 @@ class EtcdCluster(ServerCluster):
         self._make_keys()
         for name, port in self._peer_port.items():
             self._peer_proxy[name] = self.proxies.open(name, port)
-        self._admin_connections |= {
+        self._engine.admin_connections |= {
             name: AdminConnection(self._gateway(p)) for name, p in self._port.items()
         }
         self._launch(self.stores)
@@ -371,7 +371,7 @@ class EtcdCluster(ServerCluster):
         self._start(name, state="existing")
 
     def _all_list_member(self, member_id: str, joining: NodeId) -> bool:
-        up = [name for name in self.stores if name != joining and self._health[name] == "up"]
+        up = [name for name in self.stores if name != joining and self.health(name) == "up"]
         try:
             lists = [self.ask(name, "/cluster/member/list", {}, 1)["members"] for name in up]
         except (Refused, RuntimeError, *NO_ANSWER):
@@ -379,7 +379,7 @@ class EtcdCluster(ServerCluster):
         return all(member_id in {member["ID"] for member in members} for members in lists)
 
     def _etcd_leader(self) -> NodeId | None:
-        up = [name for name in self.stores if self._health[name] == "up"]
+        up = [name for name in self.stores if self.health(name) == "up"]
         return next((name for name in up if self.status(name).get("leads")), None)
 
     def ask(
@@ -393,7 +393,7 @@ class EtcdCluster(ServerCluster):
         Raises:
             RuntimeError: If etcd returns an error. The exception contains etcd's message.
         """
-        answer: Response = self._admin_connections[name].ask(path, body, limit_s)
+        answer: Response = self._engine.admin_connections[name].ask(path, body, limit_s)
         return answer
 
     def _access_to(self, name: NodeId | None) -> Access:

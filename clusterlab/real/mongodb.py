@@ -112,7 +112,7 @@ class MongodbCluster(ServerCluster):
     def _start_all(self) -> None:
         for name, port in self._port.items():
             self._address[name] = f"{HOST}:{self.proxies.open(name, port)}"
-            self._admin_connections[name] = AdminConnection(
+            self._engine.admin_connections[name] = AdminConnection(
                 MongodbConnection(port, self.password, as_member=True)
             )
         super()._start_all()
@@ -207,7 +207,7 @@ class MongodbCluster(ServerCluster):
         Raises:
             RuntimeError: If MongoDB returns an error. The exception contains MongoDB's message.
         """
-        answer: Reply = self._admin_connections[name].ask(command, limit_s, database)
+        answer: Reply = self._engine.admin_connections[name].ask(command, limit_s, database)
         return answer
 
     def put(  # type: ignore[override]
@@ -230,7 +230,7 @@ class MongodbCluster(ServerCluster):
         """
         import bson  # noqa: PLC0415 - it comes with pymongo
 
-        self.check_running()  # stopping the cluster deletes the files
+        self._control.check_running()  # stopping the cluster deletes the files
         check_name(name, self.servers)
         folder = self.members.folder[name] / "data" / "rollback"
         # Skip local.oplog.rs, which holds oplog entries rather than documents.

@@ -233,7 +233,7 @@ class SlurmCluster(ServerCluster):
         Raises:
             RuntimeError: If the command fails. The exception contains Slurm's message.
         """
-        self.check_running()
+        self._control.check_running()
         path = find_program(command)
         if path is None:
             raise ScenarioError(f"There is no command {command!r}. Try squeue, sinfo or scontrol.")
@@ -311,12 +311,14 @@ class SlurmCluster(ServerCluster):
         done = {int(row[0]) for row in rows if row[1] == "COMPLETED"}
         for name, job in [*self._busy.items()]:
             if busy.get(name) != job:
-                self._record(name, "note", {"name": "task ends", "data": job[0]})
+                self._engine.record(name, "note", {"name": "task ends", "data": job[0]})
                 if job[0] in done:
-                    self._record(name, "note", {"name": "task counts", "data": (job[0], name)})
+                    self._engine.record(
+                        name, "note", {"name": "task counts", "data": (job[0], name)}
+                    )
         for name, job in busy.items():
             if self._busy.get(name) != job:
-                self._record(name, "note", {"name": "task begins", "data": job[0]})
+                self._engine.record(name, "note", {"name": "task begins", "data": job[0]})
         self._busy = busy
 
     def _access_to(self, name: NodeId | None) -> Access:

@@ -161,7 +161,7 @@ class ValkeyCluster(ServerCluster):
     def _start_all(self) -> None:
         self._proxy = {name: self.proxies.open(name, port) for name, port in self._port.items()}
         self._bus_proxy = {n: self.proxies.open(n, port) for n, port in self._bus_port.items()}
-        self._admin_connections |= {
+        self._engine.admin_connections |= {
             n: AdminConnection(RespConnection(p, self.password)) for n, p in self._port.items()
         }
         super()._start_all()
@@ -206,7 +206,7 @@ class ValkeyCluster(ServerCluster):
         If the server was a master, one of its replicas takes over first. If the master had no
         replica, it gets its slots back, but their data is lost.
         """
-        others = [other for other in self.servers if self._health[other] == "up" and other != name]
+        others = [other for other in self.servers if self.health(other) == "up" and other != name]
         slots = self._forget_server(name, others)
         self._start(name)
         self._wait_for(partial(self.ask, name, "PING"))
@@ -277,7 +277,7 @@ class ValkeyCluster(ServerCluster):
 
     def ask(self, name: NodeId, *command: Any) -> Any:
         """Send any command to one server, bypassing network faults, as in `ask("m1", "INFO")`."""
-        return self._admin_connections[name].ask(*command)
+        return self._engine.admin_connections[name].ask(*command)
 
     def key_of(self, master: NodeId) -> str:
         """Return a key that `master` owns.

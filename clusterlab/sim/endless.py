@@ -1,4 +1,4 @@
-"""A simulation that can run for hours, and whose nodes can be reconfigured while it runs.
+"""A world that can run for hours, and whose nodes can be reconfigured while it runs.
 
 It hands its events to one reader and then forgets them, so it has no `history`, and it can't be
 replayed or saved.
@@ -16,7 +16,7 @@ from clusterlab.core.node import Node, NodeId, SetTimer, Start, Timer, restart, 
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values.tracking import Tracker
 from clusterlab.sim.recording import OutlineItem, RawRecord, Recording, _events
-from clusterlab.sim.simulation import Simulation
+from clusterlab.sim.world import World
 
 
 class _RecentRecords(list[RawRecord]):
@@ -45,11 +45,10 @@ class _RecentRecording(Recording):
         return len(self.records) - self.records.forgotten
 
 
-class EndlessSimulation(Simulation):
-    """A simulation whose memory doesn't grow with time, if `take_events` is called regularly."""
+class EndlessWorld(World):
+    """A world whose memory doesn't grow with time, if `take_events` is called regularly."""
 
-    _takes_checkpoints = False
-    _trace_class = _RecentRecording
+    trace_class = _RecentRecording
     trace: _RecentRecording
 
     @property
@@ -59,11 +58,10 @@ class EndlessSimulation(Simulation):
 
     def take_events(self) -> list[AnyEvent]:
         """Return the events since the last call, and forget them."""
-        with self.lock:
-            records = self.trace.records
-            events = list(_events((), records.forgotten, records[:]))
-            self.forget_events()
-            return events
+        records = self.trace.records
+        events = list(_events((), records.forgotten, records[:]))
+        self.forget_events()
+        return events
 
     def peek_rare_events(self, kinds: Container[str]) -> list[AnyEvent]:
         """Return the remembered events of some kinds, as `Recording.rare_events` does."""
@@ -85,20 +83,16 @@ class EndlessSimulation(Simulation):
 
     def replace_network(self, network: Network) -> None:
         """Change the conditions of the links. This also ends all network faults."""
-        self._network, self.links.switch = network, Switch(network)
+        self.links.switch = Switch(network)
         self.apply(Heal())
 
     def retune(self, node: Node) -> None:
         """Give a running node the configuration of `node`, without running its `on_start`."""
-        vars(self.host(node.id).node).update({name: vars(node)[name] for name in node._config})
-
-    def node(self, name: NodeId) -> Node:
-        """Return a node itself rather than a copy. Don't modify it."""
-        return self.host(name).node
+        vars(self.node(node.id)).update({name: vars(node)[name] for name in node._config})
 
     def figures(self, node: NodeId) -> Iterable[Figure]:
         """Return a node's current figures. They refer to its state, so read them at once."""
-        return self.host(node).node.drawing()
+        return self.node(node).drawing()
 
     def reconfigure(self, node: Node) -> None:
         """Give a running node the class and the configuration of `node`, and keep its state.
@@ -108,31 +102,30 @@ class EndlessSimulation(Simulation):
         The exception is a field that `on_start` derives from a setting that has changed, such as a
         list of servers. It gets its new value, or, if it is a dict, the keys that it lacks.
         """
-        with self.lock:
-            host = self.host(node.id)
-            old, new = host.node, node.copy()
-            if type(old) is type(new) and old.configuration() == new.configuration():
-                return
-            env = Env(host.env.now_ms)
-            # Both start from the same disk, so that only the settings can cause a difference.
-            disk = {name: value for name, value in old.saved().items() if name in new._durable}
-            before, after = step(restart(old), Start(), env), step(restart(new, disk), Start(), env)
-            replaced = [effect.timer for effect in before.effects if isinstance(effect, SetTimer)]
-            for timer in [*host.timers]:
-                if timer in replaced or not _handles(new, timer):
-                    del host.timers[timer]
-            fresh = self._create_host(new)
-            host.node, host.tracker, host.read_status = fresh.node, fresh.tracker, fresh.read_status
-            kept_disk, host.disk = host.disk, fresh.disk
-            if host.alive:
-                self._start(host, None)
-            for name in {*old._durable, *old._volatile} & {*new._durable, *new._volatile}:
-                value, initial = vars(old)[name], vars(after.node)[name]
-                if name in old._volatile and initial != vars(before.node)[name]:
-                    value = {**initial, **value} if isinstance(initial, dict) else initial
-                vars(host.node)[name] = value
-            host.disk |= {name: kept_disk[name] for name in kept_disk.keys() & host.disk.keys()}
-            host.tracker = Tracker(host.node)
+        host = self.hosts[node.id]
+        old, new = host.node, node.copy()
+        if type(old) is type(new) and old.configuration() == new.configuration():
+            return
+        env = Env(host.env.now_ms)
+        # Both start from the same disk, so that only the settings can cause a difference.
+        disk = {name: value for name, value in old.saved().items() if name in new._durable}
+        before, after = step(restart(old), Start(), env), step(restart(new, disk), Start(), env)
+        replaced = [effect.timer for effect in before.effects if isinstance(effect, SetTimer)]
+        for timer in [*host.timers]:
+            if timer in replaced or not _handles(new, timer):
+                del host.timers[timer]
+        fresh = self.create_host(new)
+        host.node, host.tracker, host.read_status = fresh.node, fresh.tracker, fresh.read_status
+        kept_disk, host.disk = host.disk, fresh.disk
+        if host.alive:
+            self.start(host)
+        for name in {*old._durable, *old._volatile} & {*new._durable, *new._volatile}:
+            value, initial = vars(old)[name], vars(after.node)[name]
+            if name in old._volatile and initial != vars(before.node)[name]:
+                value = {**initial, **value} if isinstance(initial, dict) else initial
+            vars(host.node)[name] = value
+        host.disk |= {name: kept_disk[name] for name in kept_disk.keys() & host.disk.keys()}
+        host.tracker = Tracker(host.node)
 
 
 def _handles(node: Node, timer: Timer) -> bool:

@@ -7,9 +7,8 @@ another entry for it, or none.
 
 from collections.abc import Callable, Iterable
 from heapq import heappush
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import class_names
 from clusterlab.core.node import WORLD, Message, NodeId
 from clusterlab.core.snapshot import InFlight
@@ -34,16 +33,16 @@ class Scheduled(NamedTuple):
     """A timer's original delay."""
 
 
+_NUMBER: Final = 1
+_CHANNEL: Final = 3
 _new_tuple: Callable[..., Scheduled] = tuple.__new__  # faster than a NamedTuple's own constructor
 
 
 class EventQueue:
-    """The messages in flight and the pending timers of one simulation.
+    """The messages in flight and the pending timers of one world.
 
-    For speed, `Simulation._schedule` and `Simulation.advance` use the heap directly.
+    For speed, `World._schedule` and `World.advance` use the heap directly.
     """
-
-    __slots__ = ("count", "heap", "held", "removed")
 
     def __init__(self) -> None:
         self.heap: list[Entry] = []
@@ -53,6 +52,15 @@ class EventQueue:
         """The numbers of the messages that were delivered, dropped or held before they were due."""
         self.held: dict[int, Scheduled] = {}
         """The messages that `HoldMessage` has set aside, by their cause."""
+
+    @property
+    def position(self) -> int:
+        """How many entries have left the heap.
+
+        The time and the trace can't tell how far a run has got, because some entries leave no
+        event.
+        """
+        return self.count - len(self.heap)
 
     def push(
         self, due_ms: float, host: Host, channel: Channel | None, m: Message, cause: int | None
@@ -83,21 +91,25 @@ class EventQueue:
     def compact(self) -> list[Scheduled]:
         """Discard the entries that no longer count, and return the others as `pending` does."""
         self.heap[:] = pending = self.pending()
-        self.removed.clear()
         return pending
 
     # --- messages ---
 
-    def in_flight(self, now_ms: float) -> list[InFlight]:
+    def messages(self) -> list[Scheduled]:
         """Return the messages in flight, sorted by due time."""
-        messages = [
-            (due_ms, number, channel.src, host.id, msg, cause)
-            for due_ms, number, host, channel, msg, cause, _ in self.heap
-            if channel is not None and number not in self.removed
-        ]
+        removed = self.removed
+        return sorted(
+            _new_tuple(Scheduled, entry)
+            for entry in self.heap
+            if entry[_CHANNEL] is not None and entry[_NUMBER] not in removed
+        )
+
+    def in_flight(self, now_ms: float) -> list[InFlight]:
+        """Describe the messages in flight, sorted by due time."""
         return [
-            InFlight(src, dst, msg, max(due_ms, now_ms), cause)
-            for due_ms, _, src, dst, msg, cause in sorted(messages)
+            InFlight(channel.src, host.id, msg, max(due_ms, now_ms), cause)
+            for due_ms, _, host, channel, msg, cause, _ in self.messages()
+            if channel is not None
         ]
 
     def drop(self, entry: Scheduled) -> None:
@@ -120,30 +132,13 @@ class EventQueue:
         entry = self.held.pop(seq)
         self.push(max(entry.due_ms, now_ms), entry.host, entry.channel, entry.payload, seq)
 
-    def remove_oldest(
-        self, src: NodeId, dst: Host, message: str | Message | None
-    ) -> tuple[Channel, Message, int | None]:
-        """Remove the oldest matching message, and return its link, the message and its cause.
-
-        Raises:
-            ScenarioError: No such message is in flight.
-        """
+    def oldest(self, src: NodeId, dst: Host, message: str | Message | None) -> Scheduled | None:
+        """Return a link's oldest message, or its oldest of a class name or equal to a message."""
         for entry in sorted(self.pending(dst), key=lambda entry: entry.number):
-            channel, msg = entry.channel, entry.payload
-            if channel is None or channel.src != src:
-                continue
-            if message in (None, *class_names(type(msg)), msg):
-                self.removed.add(entry.number)
-                return channel, msg, entry.cause
-        names = ", ".join(
-            f"{entry.channel.src}->{entry.host.id} {type(entry.payload).__name__}"
-            for entry in self.pending()
-            if entry.channel is not None
-        )
-        raise ScenarioError(
-            f"No {message or 'message'} is in flight from {src} to {dst.id}. The messages in "
-            f"flight are: {names or 'none'}."
-        )
+            is_on_link = entry.channel is not None and entry.channel.src == src
+            if is_on_link and message in (None, *class_names(type(entry.payload)), entry.payload):
+                return entry
+        return None
 
     def count_submitted(self, target: Host) -> int:
         """Return how many operations for a node are in the heap."""
@@ -157,21 +152,6 @@ class EventQueue:
     def timers(self, host: Host) -> list[Scheduled]:
         """Return a node's pending timers, sorted by due time."""
         return [entry for entry in self.pending(host) if entry.channel is None]
-
-    def next_timer(self, host: Host, name: str | None) -> Scheduled:
-        """Return a node's next timer, or its next timer of the class `name`.
-
-        Raises:
-            ScenarioError: No such timer is pending.
-        """
-        timers = self.timers(host)
-        for entry in timers:
-            if name is None or name in class_names(type(entry.payload)):
-                return entry
-        names = ", ".join(type(entry.payload).__name__ for entry in timers) or "none"
-        raise ScenarioError(
-            f"{host.id} has no {name or 'timer'} pending. Its pending timers are: {names}."
-        )
 
     def rescale_timers(self, host: Host, factor: float, now_ms: float) -> None:
         """Scale the remaining time of a node's timers by `factor` after a clock rate change."""

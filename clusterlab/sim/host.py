@@ -1,52 +1,64 @@
 """One simulated node: the protocol object, its disk, its clock and its pending timers."""
 
-from __future__ import annotations
-
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from random import Random
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Protocol, TypeAlias
 
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, jump_ms, local_time
 from clusterlab.core.faults import Range, corrupt_field
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer, restart
-from clusterlab.core.trace import status_reader
+from clusterlab.core.trace import Trace, status_reader
 from clusterlab.core.trace_events import StateData
 from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
+from clusterlab.core.values.copying import Copies, copy_graph
 from clusterlab.core.values.tracking import Tracker
 
 
+class Surroundings(Protocol):
+    """The parts of a `World` that a node's handlers depend on."""
+
+    now_ms: float
+    random: Random
+
+    @property
+    def trace(self) -> Trace:
+        """The run so far."""
+
+
 class HostEnv(Env):
-    """A simulated node's clock and random choices. `now` returns the cluster time."""
+    """A simulated node's clock and random choices."""
 
-    __slots__ = ("_draw", "_host", "_now")
+    __slots__ = ("_host", "_world")
 
-    def __init__(self, now: Callable[[], float], host: Host, random: Random) -> None:
+    def __init__(self, world: Surroundings, host: Host) -> None:
         super().__init__()
-        self._now = now
+        self._world = world
         self._host = host
-        self._draw = random.random
 
     @property
     def now_ms(self) -> int:
         """The time (ms) on the node's own clock."""
-        clock = self._host.clock
-        return int(self._now()) if clock is ACCURATE_CLOCK else local_time(self._now(), clock)
+        now_ms, clock = self._world.now_ms, self._host.clock
+        return int(now_ms) if clock is ACCURATE_CLOCK else local_time(now_ms, clock)
 
     def jumped_ms(self) -> int:
         """Return the sum of the clock's jumps."""
-        return self._host._jumped_ms
+        return self._host.jumped_ms
 
     def choose[T](self, options: Sequence[T]) -> T:
-        """Pick an option using the simulation's random number generator."""
-        return options[int(self._draw() * len(options))]
+        """Pick an option with the world's random numbers."""
+        index = int(self._world.random.random() * len(options))
+        trace = self._world.trace
+        if trace.choices is not None:
+            step = len(trace) - 1  # the step's effects are recorded after its handler returns
+            trace.choices[step] = (*trace.choices.get(step, ()), index)
+        return options[index]
 
 
 class Channel:
     """The engine's state for a one-way link between two nodes."""
-
-    __slots__ = ("delay_range", "last_due_ms", "src", "target")
 
     def __init__(self, src: NodeId, target: Host) -> None:
         self.src = src
@@ -60,30 +72,7 @@ class Channel:
 class Host:
     """A simulated node with its disk, clock, timers and links."""
 
-    __slots__ = (
-        "_jumped_ms",
-        "alive",
-        "calls",
-        "channels",
-        "clock",
-        "corrupted",
-        "crash_after",
-        "disk",
-        "env",
-        "flushed",
-        "id",
-        "last_status",
-        "missed",
-        "node",
-        "paused",
-        "read_status",
-        "timers",
-        "tracker",
-    )  # fmt: skip
-
-    def __init__(
-        self, now: Callable[[], float], node: Node, random: Random, *, record: bool
-    ) -> None:
+    def __init__(self, node: Node, *, record: bool) -> None:
         self.id = node.id
         self.node = node
         self.tracker = Tracker(node)
@@ -96,8 +85,8 @@ class Host:
         # The data that has actually been flushed to disk. Used only while DiskLies is active.
         self.flushed: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
         self.clock = ACCURATE_CLOCK
-        self._jumped_ms = 0
-        self.env: Env = HostEnv(now, self, random)
+        self.jumped_ms = 0
+        self.env = Env()  # the world supplies its own
         self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
         self.calls: list[Call] = []  # submitted operations that are awaiting a result
         self.timers: dict[Timer, int] = {}  # the heap entry number of each pending timer
@@ -108,7 +97,7 @@ class Host:
 
     def set_clock(self, clock: Clock) -> None:
         """Change the node's clock, and record how far it jumps."""
-        self._jumped_ms += jump_ms(self.clock, clock)
+        self.jumped_ms += jump_ms(self.clock, clock)
         self.clock = clock
 
     def crash(self, queued_calls: int) -> None:
@@ -174,6 +163,19 @@ class Host:
             self.corrupted = tuple(
                 (field, item) for field, item in self.corrupted if item < kept.get(field, math.inf)
             )
+
+
+def copy_hosts(hosts: Iterable[Host], copies: Copies) -> None:
+    """Add a copy of each host to `copies`, which must already have the copy of their world."""
+    # The hosts refer to each other, so all copies must exist before any is filled.
+    pairs = [(host, object.__new__(Host)) for host in hosts]
+    for host, new in pairs:
+        tracker = host.tracker.copy()
+        for old, copy in ((host, new), (host.tracker, tracker), (host.node, tracker.node)):
+            copies[id(old)] = old, copy
+    for host, new in pairs:
+        for name, value in vars(host).items():
+            setattr(new, name, copy_graph(value, copies))
 
 
 Entry: TypeAlias = tuple[float, int, Host, Channel | None, Any, int | None, float]

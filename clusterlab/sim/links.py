@@ -18,8 +18,6 @@ from clusterlab.sim.host import Channel, Host
 class Links:
     """The links between `hosts`, which may gain nodes later."""
 
-    __slots__ = ("_hosts", "switch")
-
     def __init__(self, network: Network, hosts: Mapping[NodeId, Host]) -> None:
         self.switch = Switch(network)
         self._hosts = hosts

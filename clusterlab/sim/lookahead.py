@@ -11,13 +11,14 @@ from typing import Any
 
 from clusterlab._runtime.debugging import unobserved
 from clusterlab._runtime.waiting import ipython_shell
-from clusterlab.core.cluster import LEADER_ROLES, BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ClusterlabError, is_built_in
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause, Restart
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.snapshot import ClusterSnapshot
-from clusterlab.sim.resume import resume_simulation
-from clusterlab.sim.simulation import Simulation
+from clusterlab.sim.simulation import Simulation, simulation_around
+from clusterlab.sim.snapshots import world_from
 
 STEP_MS = 20.0
 HORIZON_MS = 20_000.0
@@ -37,7 +38,7 @@ def look_ahead(
     Return None if the condition might hold, if the condition is waiting for the user to inject a
     fault, or if the outcome can't be predicted.
     """
-    snapshot = cluster.snapshot()
+    snapshot = control_of(cluster).snapshot()
     if snapshot is None:
         return None
     forecast = _Forecast(cluster, snapshot, condition, min(limit_ms, HORIZON_MS))
@@ -114,13 +115,11 @@ class _Forecast:
         deadline_s = time.monotonic() + TIME_LIMIT_S
         try:
             with unobserved():
-                copy = resume_simulation(
-                    self._snapshot, network=self._cluster.network, record=False
-                )
+                copy = world_from(self._snapshot, network=self._cluster.network, record=False)
                 for fault in faults:
                     copy.apply(fault)
                 until_ms = copy.now_ms + (0 if immediately else self._limit_ms)
-                future = _SimulatedCluster(self._cluster, copy, self.reads)
+                future = _SimulatedCluster(self._cluster, simulation_around(copy), self.reads)
                 while not self._condition(future):
                     if copy.now_ms >= until_ms:
                         return False

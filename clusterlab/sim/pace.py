@@ -5,13 +5,15 @@ import time
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
+from functools import partial
 from typing import Any, Protocol
 
 from clusterlab._runtime.background import BackgroundTask, cooperative_sleep
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab._runtime.locks import RLock
 from clusterlab.core.pacing import Demand
+from clusterlab.sim.engine import SimEngine
 from clusterlab.sim.host import DUE_MS
-from clusterlab.sim.rewind import Engine
 
 TICK_S = 1 / 60
 LAG_S_MAX = 0.1
@@ -86,30 +88,33 @@ class Pacer:
                 self._finished = True
 
 
-class _Paced(Engine, Protocol):
-    """The parts of `Simulation` that playback needs."""
+class _Player(Protocol):
+    """The parts of `Player` that playback needs."""
 
     demand: Demand
+    lock: RLock
 
     @property
     def is_idle(self) -> bool: ...
 
-    def advance_to(self, end_ms: float) -> None: ...
+    def ask[T](self, question: Callable[[SimEngine], T]) -> T: ...
+
+    def change[T](self, action: Callable[[SimEngine], T]) -> T: ...
 
 
 class SimulationPacer(Pacer):
     """The simulator's `Pacing`. It doesn't keep an unused simulation alive."""
 
-    def __init__(self, simulation: _Paced, speed: float) -> None:
-        self._simulation = weakref.ref(simulation)
+    def __init__(self, player: _Player, speed: float) -> None:
+        self._player = weakref.ref(player)
         self.is_held = self.is_paused = False
-        super().__init__(self._play, simulation.lock, speed)
+        super().__init__(self._play, player.lock, speed)
 
     def _play(self, ms: float) -> bool:
-        simulation = self._simulation()
-        if simulation is not None and not (self.is_held or simulation.is_idle):
-            _advance_on_demand(simulation, simulation.exact_now_ms + ms)
-        return simulation is not None
+        player = self._player()
+        if player is not None and not (self.is_held or player.is_idle):
+            player.change(lambda engine: _advance(engine, player.demand, engine.now_ms + ms))
+        return player is not None
 
     def hold(self) -> None:
         """Stop the clock, and finish the steps that are due."""
@@ -123,31 +128,32 @@ class SimulationPacer(Pacer):
     def next_due_ms(self) -> float:
         """Return when the next timer or message may be due, or infinity if there is none."""
         with self._lock:
-            simulation = None if self._finished else self._simulation()
-            heap = () if simulation is None else simulation.queue.heap
+            player = None if self._finished else self._player()
+            heap = () if player is None else player.ask(lambda engine: engine.world.queue.heap)
             return heap[0][DUE_MS] if heap else math.inf
 
     def move_to(self, at_ms: float) -> None:
         """See `Pacing.move_to`."""
-        if (simulation := self._simulation()) is not None:
-            self._attempt(lambda: _advance_on_demand(simulation, at_ms))
+        if (player := self._player()) is not None:
+            advance = partial(_advance, demand=player.demand, at_ms=at_ms)
+            self._attempt(lambda: player.change(advance))
 
     def count_events(self) -> int:
         """Return the length of the trace, which doesn't end in the middle of a step."""
         with self._lock:
-            simulation = self._simulation()
-            return 0 if simulation is None else len(simulation.trace)
+            player = self._player()
+            return 0 if player is None else player.ask(lambda engine: len(engine.trace))
 
 
-def _advance_on_demand(simulation: _Paced, at_ms: float) -> None:
+def _advance(engine: SimEngine, demand: Demand, at_ms: float) -> None:
     """Advance to a time, but end at the same event as a waiting call would without playback."""
-    at_ms, heap = max(at_ms, simulation.exact_now_ms), simulation.queue.heap
-    while (limit_ms := simulation.demand.limit_ms()) >= simulation.exact_now_ms:
+    at_ms = max(at_ms, engine.now_ms)
+    while (limit_ms := demand.limit_ms()) >= engine.now_ms:
         end_ms = min(at_ms, limit_ms)
-        if not (simulation.demand.is_required and heap and heap[0][DUE_MS] <= end_ms):
-            simulation.advance_to(end_ms)
+        if not (demand.is_required and engine.world.is_due(end_ms)):
+            engine.advance_to(end_ms)
             return
-        simulation.advance(end_ms, once=True)
+        engine.advance(end_ms, steps_max=1)
 
 
 class SlowMotion:

@@ -82,9 +82,22 @@ class Recording(Trace):
             record = self.records[seq]
         return float(record.at_ms if isinstance(record, TraceEvent) else record[0])
 
-    def begin_with(self, other: "Recording", count: int) -> None:
-        """Replace the events by the first `count` of another trace, which then shares them."""
-        self._events, self.records[:] = other._events[:count], other.records[:count]
+    def copy_of_first(
+        self, count: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
+    ) -> Recording:
+        """Return the trace as it was with `count` events, when the cluster had these nodes."""
+        new = Recording()
+        new._events, new.records = self._events[:count], self.records[:count]
+        new.take_nodes_from(self, servers, clients)
+        if self.choices is not None:
+            new.choices = {seq: picked for seq, picked in self.choices.items() if seq < count}
+        return new
+
+    def first_send(self, seq: int) -> int:
+        """Return the event that first sent a message, given the one that sent any of its copies."""
+        record: Any = self.records[seq]
+        is_copy = len(record) != _ENTRY_LENGTH and record[_KIND] == "duplicate"
+        return self.first_send(record[-1]) if is_copy and record[-1] is not None else seq
 
     def outline(self, begin: int = 0) -> list[OutlineItem]:
         """Summarize the events from number `begin` on, except for those that set timers."""
@@ -152,13 +165,14 @@ class Recording(Trace):
         at_ms: float,
         node: NodeId | None,
         kind: EventKind,
-        data: EventData,
+        data: RecordData,
         cause: int | None = None,
     ) -> int:
         """Add an event, and return its sequence number."""
         seq = len(self.records)
         self.records.append((at_ms, node, kind, data, cause))
-        self.update_events()
+        if self._events:
+            self._build_events()
         return seq
 
     def count_kept(self) -> int:

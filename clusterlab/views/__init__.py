@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace, as_trace
@@ -92,7 +92,7 @@ def watch(
         ScenarioError: The layout is unknown or leaves out a node, or a moment is unknown.
     """
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
-    from clusterlab.views.feeds.commander import start_background_run  # noqa: PLC0415 - only here
+    from clusterlab.views.feeds.commander import Playable, start_background_run  # noqa: PLC0415 - only here
     from clusterlab.views.moments import KINDS, checked_kinds  # noqa: PLC0415 - only needed here
 
     if isinstance(cluster, Trace | list):
@@ -106,8 +106,8 @@ def watch(
         sys.stdout.write("This is a replay, because you don't have all of this protocol's code.\n")
         return show(cluster, layout=layout, unfold=unfold, hide=hide)
     pace = start_background_run(cluster, speed)
-    if pause_when_idle := getattr(cluster, "pause_when_idle", None):
-        pause_when_idle()
+    if isinstance(control := control_of(cluster), Playable):
+        control.pause_when_idle()
     return ClusterView(cluster.trace, cluster, pace, None, layout, unfold, hide=hide, slow=kinds)
 
 

@@ -18,12 +18,12 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.draw import Evidence, Quorum
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import ActiveFaults, Fault, Heal, MessageFault, Partition
 from clusterlab.core.message import class_names
 from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, StateEvent, endpoints
 from clusterlab.replay.explaining.circumstances import describe_fault

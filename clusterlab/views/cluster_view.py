@@ -16,7 +16,7 @@ import anywidget
 import traitlets
 
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.reconstruct import Script
@@ -152,8 +152,8 @@ class ClusterView(ResponsiveWidget):
         self._cleanups: list[Callable[[], None]] = []
         if cluster is not None:
             self._cleanups += [after_each_cell(self._refresh_fallback), when_run_again(self._end)]
-            cluster.at_stop(self._cleanups[0])
-            cluster.at_stop(self._refresh_fallback)
+            control_of(cluster).at_stop(self._cleanups[0])
+            control_of(cluster).at_stop(self._refresh_fallback)
             watcher = SubjectWatcher(
                 (cluster, self),
                 lambda: run_id(self._given),
@@ -161,7 +161,7 @@ class ClusterView(ResponsiveWidget):
                 self._before_use,
             )
             self._cleanups.append(watcher.stop)
-            cluster.at_stop(watcher.stop)
+            control_of(cluster).at_stop(watcher.stop)
             newest_views[id(cluster)] = self
         self.on_msg(self._receive)
 
@@ -275,7 +275,7 @@ class ClusterView(ResponsiveWidget):
 
     def _end(self) -> None:
         """Close the view of a cell that runs again. Its processes end if nothing uses them then."""
-        if self.feed is not None and self.feed.cluster.has_processes:
+        if self.feed is not None and control_of(self.feed.cluster).has_processes:
             collect_if_replaced(self.feed.cluster)
         self.close()
 
@@ -287,7 +287,7 @@ class ClusterView(ResponsiveWidget):
         return self._given
 
     def _refresh_fallback(self) -> None:
-        if self.feed is not None and self.feed.cluster.can_rewind:
+        if self.feed is not None and control_of(self.feed.cluster).can_rewind:
             self._given = self.shown_trace  # follow a rewind; real servers may be slow to ask
         self._fallback.refresh()
 
@@ -347,7 +347,7 @@ class ClusterView(ResponsiveWidget):
                 self._repr_mimebundle_, lambda: bool(self._subject["is_subject"])
             )
             self._cleanups.append(self._moving.remove)
-            cluster.at_stop(self._moving.stop)
+            control_of(cluster).at_stop(self._moving.stop)
 
     def __repr__(self) -> str:
         return self.summary()

@@ -10,10 +10,10 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.draw import Evidence, Quorum
 from clusterlab.core.display.narration import Point
 from clusterlab.core.node import NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SendEvent
 from clusterlab.replay.divergence import known_cells, last_index

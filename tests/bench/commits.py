@@ -113,7 +113,7 @@ def add_writers(
 def ours(case: Case, seconds: float) -> CommitStats:
     """Measure the writes of our cluster, by the history in its trace."""
     with (
-        mock.patch("clusterlab.live.cluster.TRACE_LIMIT", TRACE_LIMIT),
+        mock.patch("clusterlab.live.engine.TRACE_LIMIT", TRACE_LIMIT),
         live(Snapshots.group(case.nodes, **COMPACT), record=case.record) as cluster,
     ):
         add_writers(cluster, case.callers)

@@ -4,6 +4,7 @@ from functools import partial
 
 from clusterlab.check.model.faults import FAULT_PHASE_MS
 from clusterlab.check.model.model import Model
+from clusterlab.core.cluster import control_of
 from clusterlab.fuzz.run import runner_for
 from clusterlab.project.code import Code
 from clusterlab.project.seeds import _fuzz_model
@@ -30,7 +31,7 @@ def _simulate(model: Model, seeds: range) -> tuple[float, float]:
         simulation = Simulation(servers, seed=abs(seed))
         for client in clients:
             simulation.add_client(client)
-        simulation.advance_to(FAULT_PHASE_MS)
+        control_of(simulation).advance_to(FAULT_PHASE_MS)
         return len(simulation.trace)
 
     events, cpu_s = timed(lambda: sum(map(run, seeds)))

@@ -7,6 +7,7 @@ from statistics import median
 from typing import Any
 
 from clusterlab import Cluster, Network, Raft, watch
+from clusterlab.core.cluster import control_of
 from clusterlab.views.page import run_id
 from tests.bench.machine import BenchPlan, cpu_time_s
 from tests.bench.results import Section
@@ -63,7 +64,7 @@ def _costs(engine: str, writes: int) -> tuple[int, dict[str, float]]:
 
 def _median_s(cluster: Any, go_back: Callable[[int, float], None]) -> float:
     def used_s() -> float:
-        return time.process_time() + cpu_time_s(cluster.server_pids().values())
+        return time.process_time() + cpu_time_s(control_of(cluster).server_pids().values())
 
     times = []
     for _ in range(ROUNDS):

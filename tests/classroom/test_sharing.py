@@ -28,6 +28,7 @@ from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.classroom.sharing.panel import PlayerMenu, panel, vote_chart
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.course import traitor_puzzles as puzzles
 from clusterlab.fuzz import fuzz_model
@@ -281,11 +282,11 @@ def test_the_revealed_answer_comes_from_the_run_or_says_that_it_does_not(room):
 def test_a_simulation_waits_for_the_vote_and_halts_when_it_is_replaced(room, cluster):
     tab = Tab(room, "a")
     room.ask(*COLORS)
-    assert cluster.pacer is None
+    assert control_of(cluster).pacer is None
     room.reveal("blue")
-    assert cluster.pacer is not None
+    assert control_of(cluster).pacer is not None
     room.show(puzzles.raft())
-    assert (cluster.pacer, tab.last("room")["question"]) == (None, None)
+    assert (control_of(cluster).pacer, tab.last("room")["question"]) == (None, None)
 
 
 def has_logs(past):

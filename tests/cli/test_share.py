@@ -10,6 +10,7 @@ import pytest
 from clusterlab import cli, run_experiment
 from clusterlab.classroom.sharing import terminal
 from clusterlab.classroom.sharing.room import Room
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import base, known
 from clusterlab.sim import Simulation, pace
@@ -61,7 +62,7 @@ def test_the_answer_agrees_with_the_runs_that_follow_a_slow_vote(monkeypatch, na
     def wait(*_):
         for cluster in shown:
             if getattr(cluster, "pacer", None):  # it would run on while the teacher talks
-                cluster.advance_to(cluster.now_ms + 12_000)
+                control_of(cluster).advance_to(cluster.now_ms + 12_000)
         return ""
 
     monkeypatch.setattr(Room, "show", note)

@@ -9,6 +9,7 @@ from clusterlab import Client, Node, Raft, durable
 from clusterlab.core import faults
 from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError, UnknownName
 from clusterlab.sim import Simulation
+from tests.insides import engine_of
 
 Act = Callable[[Any], object]
 
@@ -23,8 +24,9 @@ class RecordingCluster(Simulation):
     def __init__(self, **options: Any) -> None:
         super().__init__([Plain(name) for name in ("n1", "n2", "n3")], **options)
         self.faults: list[faults.Fault] = []
+        engine_of(self).apply = self._record
 
-    def apply_validated(self, fault: faults.Fault) -> bool:
+    def _record(self, fault: faults.Fault) -> bool:
         self.faults.append(fault)
         return True
 

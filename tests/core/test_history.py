@@ -31,6 +31,7 @@ from clusterlab.core.history import (
 )
 from clusterlab.core.spec import Dequeue, Enqueue, Queue
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 from tests.effort import scaled
 
 
@@ -113,7 +114,7 @@ class Reporter(Node):
 
 def test_a_caller_gets_its_result_although_another_operation_finishes_first() -> None:
     sim = Simulation([Reporter("n1")])
-    call = sim.submit_at("n1", Put("x", 1))
+    call = world_of(sim).submit("n1", Put("x", 1))
     assert sim.invoke("n1", Get("x")) == "at once"
     sim.run(20)
     assert call.result is not None

@@ -36,7 +36,8 @@ from clusterlab.histories import check_linearizability
 from clusterlab.protocols.load_balancing import Balancer, Done, Exponential
 from clusterlab.protocols.services.app_server import AppServer
 from clusterlab.protocols.services.rate_limiting import ALGORITHMS, Quota
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
+from clusterlab.sim.simulation import simulation_around
 from tests.queueing_theory import shared_queue_response_time
 
 DB = Database()
@@ -137,10 +138,11 @@ def test_a_retry_budget_limits_the_attempts(budget, attempts_each):
 @pytest.mark.parametrize("options", [{}, {"replicas": 2}, {"replicas": 3, "replication": "raft"}])
 def test_a_running_design_can_be_reconfigured(options):
     design = Design(Users(0), AppServers(), Database(**options))
-    cluster = EndlessSimulation(design.nodes(), network=design.network)
+    world = EndlessWorld(design.nodes(), network=design.network)
+    cluster = simulation_around(world)
     cluster.invoke("users", Put("x", 1))
     for node in design.replace("users", requests_per_s=100).replace("db", slots=2).nodes():
-        cluster.reconfigure(node)
+        world.reconfigure(node)
     cluster.run(500)
     assert cluster.state("users")["counts"] == {"ok": pytest.approx(50, rel=0.4)}
     assert cluster.state("db1a")["changes"][0].key == "x"

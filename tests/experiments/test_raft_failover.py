@@ -3,6 +3,7 @@
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.protocols.raft import AppendEntries, Raft
+from clusterlab.sim.simulation import world_of
 
 
 class Breaking(Raft):
@@ -37,7 +38,7 @@ def test_a_lost_write_is_found():
     class Losing(RaftFailover):
         def checks(self, cluster):
             leader = cluster.run_until_leader()
-            host = cluster.hosts[leader]
+            host = world_of(cluster).hosts[leader]
             host.node.log = tuple(e for e in host.node.log if e.command is None)
             return super().checks(cluster)
 

@@ -17,15 +17,18 @@ from clusterlab import (
     Message,
     Model,
     Node,
+    Raft,
     ScenarioError,
     Timer,
     always,
     durable,
     explore,
 )
-from clusterlab.core.faults import Kill, Link, Pause
+from clusterlab.core.faults import DuplicateMessage, Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.model_checking import check_models
+from clusterlab.fuzz.monitor import PropertyMonitor
+from clusterlab.sim.world import World
 
 BANKS = range(24)
 FUZZ_SEEDS = (*range(4), *range(-8, 0))
@@ -215,3 +218,13 @@ def test_a_search_without_the_clients_shows_its_counterexample_with_them():
 def test_a_model_can_ask_for_its_operations_again():
     model = depositors(invoke_again=True, faults=Faults(links="reliable", failures="none"))
     assert len(run_seed(model, seed=0).trace.of("send")) == 6
+
+
+def test_a_duplicated_message_counts_once_as_in_the_model_checker():
+    world, counts = World(Raft.group(3)), set()
+    world.take(world.pending()[0])
+    for message in world.in_flight():
+        assert world.apply(DuplicateMessage(message.seq))
+    assert len(world.in_flight()) == 4
+    PropertyMonitor(world, [always("Counted", lambda s: counts.add(len(s.messages)) or True)])
+    assert counts == {2}

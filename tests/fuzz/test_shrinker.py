@@ -17,7 +17,6 @@ from clusterlab.core.faults import Heal, Kill, Restart, Schedule
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments.raft.failover import RaftFailover
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.shrinker.passes import sort_by_owner
@@ -32,6 +31,7 @@ from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import explain_run
+from clusterlab.sim.world import World
 from clusterlab.views.page import save as save_page
 from clusterlab.views.state import State
 from clusterlab.views.static.cluster_svg import cluster_svg
@@ -326,8 +326,8 @@ class Ticker(Node):
 
 
 def test_the_recorded_choices_are_those_that_a_replay_would_infer() -> None:
-    sim = MonitoredSimulation([Ticker("a")], seed=1)
-    sim.run(500)
+    sim = World([Ticker("a")], seed=1, keep_choices=True)
+    sim.advance_to(500)
     recorded, sim.trace.choices = sim.trace.choices or {}, None
     inferred = replay(sim.trace, [Ticker("a")]).choices
     assert len(set(recorded.values())) == 3

@@ -17,6 +17,7 @@ from clusterlab.game.position import Turn
 from clusterlab.game.powers import Powers
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 from clusterlab.workspace.lab_list import listed_labs
 from tests.game.solver import solve
 
@@ -173,7 +174,7 @@ def test_the_simulator_agrees_with_the_game_on_each_attack(level, fix, monkeypat
                 sim.fire(name, type(timer).__name__)
             case Deliver(src, message):
                 assert src != WORLD or isinstance(message, Invoke)
-                sim.force_deliver(src, name, message, None)
+                world_of(sim).force_deliver(src, name, message, None)
     for name, state in position.by_id.items():
         assert (sim.health(name) != "dead") == state.is_up
         assert sim.state(name) == (state.node.state() if state.is_up else state.node.saved())

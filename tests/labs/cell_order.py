@@ -39,6 +39,7 @@ def quicken():
     import functools
     import clusterlab
     from clusterlab.sim import Simulation
+from clusterlab.sim.player import Player
 
     run = clusterlab.run_experiment
     known = functools.cache(lambda name, some: run(name, **dict(some)))
@@ -49,7 +50,7 @@ def quicken():
         except TypeError:  # an option that cannot be a key
             return run(name, **options)
 
-    Simulation.start_pacer = lambda *_: None
+    Player.start_pacer = lambda *_: None
     clusterlab.run_experiment = run_experiment
 
 quicken()

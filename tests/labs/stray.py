@@ -42,6 +42,7 @@ from traitlets.config import Config
 
 import clusterlab
 from clusterlab._runtime.waiting import Wait
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ClusterlabError, LimitReached, ScenarioError
 from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.catalog import exercises, questions
@@ -171,7 +172,7 @@ class StrayLearner:
             for _ in range(150):
                 if (is_met := condition()) or cluster.now_ms >= end_ms:
                     return is_met
-                cluster.advance_to(cluster.now_ms + 10)
+                control_of(cluster).advance_to(cluster.now_ms + 10)
             if not condition() and (reason := wait.why_hopeless(end_ms - cluster.now_ms)):
                 raise LimitReached(reason)
             return None
@@ -273,7 +274,7 @@ class StrayLearner:
         if (button := buttons.undo(cluster)) is None:
             return 0
         self._undo_after_ms = 0
-        cluster.advance_to(cluster.now_ms + after_ms)
+        control_of(cluster).advance_to(cluster.now_ms + after_ms)
         self.log.append(f"{after_ms} ms")
         self._press(button)
         return after_ms
@@ -284,7 +285,7 @@ class StrayLearner:
         self._check_cards()
         self._undo_early(ms)
         for _ in range(2 if self.cluster.is_running else 0):
-            self.cluster.advance_to(self.cluster.now_ms + ms / 2)
+            control_of(self.cluster).advance_to(self.cluster.now_ms + ms / 2)
             self._check_cards()
         self._check_damage()
 

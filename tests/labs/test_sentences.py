@@ -71,7 +71,7 @@ def play_at_random(game):
 @pytest.mark.parametrize("name", GAMES)
 def test_no_sentence_is_missing(name):
     game = GAMES[name]()
-    nodes = [game._sim.node(node) for node in game._sim.servers + game._sim.clients]
+    nodes = [game._world.node(node) for node in game._sim.servers + game._sim.clients]
     handled = {kind for node in nodes for kind in handled_by(type(node))}
     assert handled
     assert [kind.__name__ for kind in handled if "_says" not in vars(kind)] == []

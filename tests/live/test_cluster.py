@@ -16,6 +16,7 @@ import pytest
 
 from clusterlab import WORLD, Client, Cluster, Kill, Network, Put, Raft, Restart, counting_writes
 from clusterlab._runtime import waiting
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import (
     EngineUnavailable,
     HandlerRaised,
@@ -35,6 +36,7 @@ from clusterlab.live.processes import Processes
 from clusterlab.live.session import session
 from clusterlab.replay.replay import replay
 from clusterlab.sim.lookahead import look_ahead
+from tests.insides import engine_of
 from tests.live.nodes import Add, Counter, Explode, counters
 from tests.processes import MARK, command, marked_processes
 
@@ -153,7 +155,7 @@ def test_an_interrupt_at_any_call_to_the_processes_leaves_the_cluster_usable(mon
             interrupts = iter([False] * calls_before + [True])
             with pytest.raises(KeyboardInterrupt):
                 action()
-            assert not cluster.starting_nodes
+            assert not control_of(cluster).starting_nodes
         assert [*map(cluster.health, cluster.servers)] == ["dead", "up", "up"]
         cluster.recover()
         cluster.put("x", 2, client="c2")
@@ -163,7 +165,7 @@ def test_an_interrupt_at_any_call_to_the_processes_leaves_the_cluster_usable(mon
         cluster.pause("n2")
         with pytest.raises(OperationUnknown, match="Paused servers: n1, n2"):
             cluster.invoke("c1", Put("x", 3), limit_ms=50)
-        pids = [*cluster.server_pids().values()]
+        pids = [*control_of(cluster).server_pids().values()]
         psutil.Process(cluster.pid("c1")).kill()
         with pytest.raises(ScenarioError, match="The process that runs the clients"):
             cluster.put("x", 4, client="c2")
@@ -183,7 +185,7 @@ def test_an_interrupt_at_any_call_to_the_processes_leaves_the_cluster_usable(mon
 @pytest.mark.extra
 def test_recover_starts_all_processes_before_any_node_and_survives_an_interrupt(monkeypatch):
     with LiveCluster(counters(), network=FAST, progress=quiet) as cluster:
-        processes, waits = cluster.processes, []
+        processes, waits = engine_of(cluster).processes, []
         wait = processes.wait_until_ready
 
         def interrupted_once(names, on_poll):
@@ -235,7 +237,7 @@ def test_a_flipped_bit_is_visible_and_a_lost_disk_is_empty(cluster: LiveCluster)
 def test_faults_reach_a_node_whose_process_has_not_been_seen_to_exit(cluster, monkeypatch):
     cluster.invoke("n1", Add(7))
     until(cluster, lambda: cluster.state("n2")["log"])
-    monkeypatch.setattr(cluster.processes, "is_gone", lambda _: False)
+    monkeypatch.setattr(engine_of(cluster).processes, "is_gone", lambda _: False)
     assert cluster.kill("n2", effects=0)
     until(cluster, lambda: cluster.health("n2") == "dead")
     assert cluster.corrupt_disk("n2", "log")
@@ -258,7 +260,7 @@ def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
 
 @pytest.mark.extra
 def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):
-    kill, stopped_ms = cluster.processes.kill, []
+    kill, stopped_ms = engine_of(cluster).processes.kill, []
 
     def slow_kill(process):
         requested_ms = cluster.now_ms
@@ -269,7 +271,7 @@ def test_a_kill_has_the_time_at_which_the_node_stopped(cluster, monkeypatch):
         stopped_ms.append(cluster.now_ms)
         time.sleep(0.01)
 
-    monkeypatch.setattr(cluster.processes, "kill", slow_kill)
+    monkeypatch.setattr(engine_of(cluster).processes, "kill", slow_kill)
     cluster.kill("n3")
     last_step, crash = cluster.trace.of("fire", "deliver", "kill", node="n3")[-2:]
     assert crash.kind == "kill"
@@ -490,7 +492,7 @@ class TestAStoppedCluster:
     def test_its_clock_stands_still_and_it_lists_no_processes(self, stopped):
         cluster = stopped.cluster
         assert cluster.now_ms == cluster.now_ms >= cluster.trace.of("fire")[-1].at_ms
-        assert cluster.server_pids() == {}
+        assert control_of(cluster).server_pids() == {}
 
     def test_it_refuses_operations(self, stopped):
         with pytest.raises(ScenarioError, match="was stopped"):
@@ -501,7 +503,7 @@ class TestAStoppedCluster:
             stopped.cluster.kill("n2")
 
     def test_its_disks_remain_readable(self, stopped):
-        disk = read_disk(stopped.directory / "n2.sqlite", "n2", stopped.cluster._wire)
+        disk = read_disk(stopped.directory / "n2.sqlite", "n2", engine_of(stopped.cluster)._wire)
         assert len(disk["log"]) == 1
 
 
@@ -521,7 +523,7 @@ class TestTheNextCluster:
 
     def test_the_stopped_cluster_keeps_its_own_states(self, stopped, successor):
         assert stopped.cluster.state("n1") == {"log": ((0, 2),)}
-        snapshot = stopped.cluster.snapshot()
+        snapshot = control_of(stopped.cluster).snapshot()
         assert [node.log for node in snapshot.servers] == [((0, 2),)] * 2
         assert [timer.node for timer in snapshot.timers] == ["n2"]
 
@@ -556,7 +558,7 @@ def test_a_failed_start_leaves_nothing_running(cluster: LiveCluster) -> None:
         trap: object = None
 
     def files() -> set[str]:
-        return {path.name for path in cluster._directory.parent.iterdir()}
+        return {path.name for path in engine_of(cluster)._directory.parent.iterdir()}
 
     def hosts() -> set[int]:
         """The ids of the processes that run nodes, without idle ones."""
@@ -585,7 +587,7 @@ def test_a_process_with_outdated_code_is_not_reused(monkeypatch) -> None:
 def test_an_unreferenced_cluster_stops_itself() -> None:
     cluster: LiveCluster | None = LiveCluster(counters(1), progress=quiet)
     assert isinstance(cluster, LiveCluster)
-    directory = cluster._directory
+    directory = engine_of(cluster)._directory
     cluster = None
     assert wait_for(lambda: not directory.exists(), 60)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from clusterlab import Message, Network
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.live import LiveCluster
 from clusterlab.live.clocks import RUNNING, ClusterClock, set_shared_clock
@@ -40,9 +41,9 @@ def test_processes_that_share_a_clock_see_it_held_and_released(tmp_path):
 
 def advance(cluster, ms):
     end_ms = cluster.now_ms + ms
-    while (due_ms := cluster.pacer.next_due_ms()) < end_ms:
-        cluster.pacer.move_to(due_ms)
-    cluster.pacer.move_to(end_ms)
+    while (due_ms := control_of(cluster).pacer.next_due_ms()) < end_ms:
+        control_of(cluster).pacer.move_to(due_ms)
+    control_of(cluster).pacer.move_to(end_ms)
 
 
 @pytest.mark.ray
@@ -52,7 +53,7 @@ def test_a_held_clock_moves_although_processes_are_paused_killed_or_busy(tmp_pat
     with LiveCluster(nodes, progress=lambda _: None) as cluster:
         assert all(map(cluster.status, names)), "a node has a status as soon as it has started"
         cluster.pause("n2")
-        cluster.pacer.hold()
+        control_of(cluster).pacer.hold()
         os.kill(cluster.pid("n3"), signal.SIGKILL)
         cluster.submit("n4", Block(str(tmp_path / "go")))
         beats = cluster.state("n1")["beats"]
@@ -66,7 +67,7 @@ def test_a_held_clock_moves_although_processes_are_paused_killed_or_busy(tmp_pat
         cluster.restart("n3")
         assert cluster.status("n3")
         assert max(e.at_ms for e in cluster.trace.of("fire", "start")) <= held_ms == cluster.now_ms
-        cluster.pacer.release()
+        control_of(cluster).pacer.release()
         cluster.run_until(lambda: cluster.state("n3")["beats"] > 0)
 
 
@@ -74,7 +75,7 @@ def test_a_held_clock_moves_although_processes_are_paused_killed_or_busy(tmp_pat
 def test_an_operation_waits_in_cluster_time_and_some_moments_cannot_be_resumed():
     network = Network(delay_ms=(5, 5))
     with LiveCluster(counters(), network=network, speed=100, progress=lambda _: None) as cluster:
-        cluster.pacer.hold()
+        control_of(cluster).pacer.hold()
         results, start = [], len(cluster.trace)
         cell = threading.Thread(target=lambda: results.append(cluster.invoke("n1", Add(2), 100)))
         cell.start()
@@ -82,11 +83,11 @@ def test_an_operation_waits_in_cluster_time_and_some_moments_cannot_be_resumed()
         cell.join(0.7)  # much longer than the limit would be if the clock ran
 
         def go_back(count):
-            cluster.rewind_to_event(count, 0)
+            control_of(cluster).rewind_to_event(count, 0)
 
         with pytest.raises(ScenarioError, match="waiting for the result of Add"):
             go_back(start)
-        cluster.pacer.hold()
+        control_of(cluster).pacer.hold()
         advance(cluster, 20)
         cell.join()
         assert results == [2]

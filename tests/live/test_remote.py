@@ -13,14 +13,17 @@ import weakref
 from collections.abc import Callable
 from concurrent.futures import Future
 from pathlib import Path
-from typing import Any, ClassVar
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
+from clusterlab.core.network import Network
+from clusterlab.core.node import Node
 from clusterlab.live import records as r
 from clusterlab.live import remote
-from clusterlab.live.cluster import _collect
+from clusterlab.live.engine import LiveEngine, _collect
 from clusterlab.live.processes import CLIENTS, Processes
 from clusterlab.live.remote import Machines, RemoteMachine
 from clusterlab.live.replies import NoReplyError
@@ -201,20 +204,18 @@ def test_a_node_may_be_restarted_while_journals_are_copied(ray: FakeRay, tmp_pat
 
 
 def test_a_collection_error_is_reported_and_collection_continues() -> None:
-    class Cluster:
-        _stopped = False
-        _failures: ClassVar[list[Exception]] = []
-        ticks = 0
+    engine = LiveEngine([Node("n1")], seed=0, network=Network(), speed=1.0, record=True)
+    ticks = []
 
-        def _tick(self) -> None:
-            self.ticks += 1
-            self._stopped = self.ticks == 3
-            raise ValueError(self.ticks)
+    def fail() -> None:
+        ticks.append(None)
+        engine.is_stopped = len(ticks) == 3
+        raise ValueError(len(ticks))
 
-    cluster: Any = Cluster()
-    _collect(weakref.ref(cluster))
-    assert cluster.ticks == 3
-    assert [error.args for error in cluster._failures] == [(1,)]
+    engine._supervisor = SimpleNamespace(read_journals=fail)
+    _collect(weakref.ref(engine))
+    assert len(ticks) == 3
+    assert [error.args for error in engine._failures] == [(1,)]
 
 
 def test_a_remote_process_crash_is_detected(ray: FakeRay, tmp_path: Path) -> None:

@@ -2,11 +2,13 @@
 
 import pytest
 
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.live.processes import Processes
 from clusterlab.live.rewind import end_of_step
 from clusterlab.replay.replay import replay
 from clusterlab.replay.snapshots import snapshot_after
+from tests.insides import engine_of
 from tests.rewinding import NAMES, Append, RandomActions, contents, ledgers
 
 pytestmark = [pytest.mark.ray, pytest.mark.long]
@@ -38,7 +40,7 @@ def test_faults_after_a_rewind_land_at_its_moment_and_only_waiting_moves_the_clo
 
 def test_a_failed_rewind_leaves_the_old_run_and_no_rewind_leaves_files(tmp_path, monkeypatch):
     def count_files():
-        return len([*tmp_path.iterdir(), *cluster._sockets.iterdir()])
+        return len([*tmp_path.iterdir(), *engine_of(cluster)._sockets.iterdir()])
 
     def begin_and_fail(processes, starts):
         monkeypatch.undo()
@@ -47,7 +49,7 @@ def test_a_failed_rewind_leaves_the_old_run_and_no_rewind_leaves_files(tmp_path,
 
     with ledgers("live", directory=tmp_path) as cluster:
         cluster.invoke("n1", Append(1))
-        moment, at_first, pids = cluster.mark(), count_files(), cluster.server_pids()
+        moment, at_first, pids = cluster.mark(), count_files(), control_of(cluster).server_pids()
         cluster.invoke("n1", Append(2))
         before, trace = contents(cluster), cluster.trace
         for error in (OSError("The disk is full"), KeyboardInterrupt()):
@@ -82,7 +84,7 @@ def test_checkpoints_lead_to_the_same_moment_as_a_replay_from_the_start():
         cluster.rewind(cluster.mark())
     trace = cluster.trace
     for count in (end_of_step(trace, len(trace) * 3 // 4), len(trace)):
-        checkpoints = cluster._collector.checkpoints(count)
+        checkpoints = engine_of(cluster)._collector.checkpoints(count)
         assert checkpoints
         assert moment(count, checkpoints) == moment(count, {})
 
@@ -90,12 +92,12 @@ def test_checkpoints_lead_to_the_same_moment_as_a_replay_from_the_start():
 def test_every_moment_of_the_start_and_of_a_held_clock_can_be_named():
     with ledgers("live") as cluster:
         for count in (3, 1, 0):
-            cluster.rewind_to_event(count, 0)
+            control_of(cluster).rewind_to_event(count, 0)
             cluster.run_until(lambda: all(cluster.state(name)["pings"] for name in NAMES))
             assert len(cluster.trace.of("start")) == len(NAMES)
             assert replay(cluster.trace, cluster.trace.nodes).ok
 
-        cluster.pacer.hold()
+        control_of(cluster).pacer.hold()
         now_ms = cluster.now_ms
         cluster.invoke("n1", Append(1))
         with pytest.raises(ScenarioError, match="is ambiguous"):
@@ -106,7 +108,7 @@ def test_every_moment_of_the_start_and_of_a_held_clock_can_be_named():
 
         cluster.invoke("n2", Append(2))
         cluster.kill("n2", effects=0)
-        cluster.pacer.release()
+        control_of(cluster).pacer.release()
         cluster.run_until(lambda: cluster.health("n2") == "dead")
         crash_ms = cluster.trace.of("kill")[0].at_ms
         with pytest.raises(ScenarioError, match="n2 was about to crash"):

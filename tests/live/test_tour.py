@@ -8,7 +8,7 @@ import pytest
 
 import clusterlab
 from clusterlab import live, sim
-from clusterlab.sim import simulation
+from clusterlab.sim import world
 
 
 def missing(tour: str, package, engine: type) -> list[str]:
@@ -34,7 +34,9 @@ def test_the_tour_of_the_live_engine_cites_what_exists():
 
 
 def test_the_tour_of_the_simulator_cites_what_exists():
-    assert missing(simulation.__doc__, sim, sim.Simulation) == []
+    assert missing(sim.__doc__, sim, sim.Simulation) == []
+    files = "`world.py` `simulation.py`"
+    assert missing(world.__doc__ + files, sim, world.World) == ["send", "self.send"]  # a node's
 
 
 def test_an_outdated_citation_is_found():

@@ -19,6 +19,7 @@ from clusterlab.protocols.shared_storage import (
     WriteBlock,
 )
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 SERVERS = ("S1", "S2", "S3")
 
@@ -42,7 +43,7 @@ class Replay:
     def call(self, src, dst, message, replies_to=None):
         """Deliver a message, and return what the receiver sends back."""
         since = len(self.sim.trace)
-        self.sim.force_deliver(src, dst, message, None)
+        world_of(self.sim).force_deliver(src, dst, message, None)
         return self.sent(dst, replies_to or src, since=since)
 
     def reboot(self, name):
@@ -187,7 +188,7 @@ def raft_cluster(removed, logs, terms, votes=(None, None, None)):
 
     sim = Simulation([Server(name, members=SERVERS) for name in SERVERS])
     for name, *state in zip(SERVERS, logs, terms, votes, strict=True):
-        sim.force_deliver(WORLD, name, Load(*state), None)
+        world_of(sim).force_deliver(WORLD, name, Load(*state), None)
     return sim
 
 

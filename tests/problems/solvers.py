@@ -20,6 +20,7 @@ from clusterlab.protocols.raft import Entry, Raft, RequestVote
 from clusterlab.protocols.records import PRIMARY, Record
 from clusterlab.protocols.shared_storage import Fenced, FencedStorage, ReadAll, Storage, WriteBlock
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 from tests.problems.replays import verdict_of
 
 
@@ -342,7 +343,9 @@ def run_pair(events, servers, reach):
             sim.fire("S2", "PartnerSilent")
         else:
             _, _, _, write, _, server = event.rstrip(".").split()
-            sim.force_deliver("client", server, Request(int(write[1]), Put(write, 1)), None)
+            world_of(sim).force_deliver(
+                "client", server, Request(int(write[1]), Put(write, 1)), None
+            )
     settle()
     replies = (event.data["msg"] for event in sim.trace.of("send"))
     acknowledged = {f"w{m.serial}" for m in replies if isinstance(m, Reply)}
@@ -372,7 +375,7 @@ def fencing(figure):
         _, name, _, client, action, *_, value = words
         token = tokens[client]
         request = ReadAll(token) if action == "reads" else WriteBlock(0, Record(int(value)), token)
-        sim.force_deliver(client, "disk", request, None)
+        world_of(sim).force_deliver(client, "disk", request, None)
         rejected += [name] * isinstance(sim.trace.of("send")[-1].data["msg"], Fenced)
     return [only(*rejected), only(sim.state("disk")["blocks"][0].epoch)]
 

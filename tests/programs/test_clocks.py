@@ -11,10 +11,12 @@ from itertools import pairwise
 
 import pytest
 
+from clusterlab.core.cluster import control_of
 from clusterlab.core.trace import Trace
 from clusterlab.replay.replay import replay
 from clusterlab.replay.steps import recorded_steps
-from clusterlab.sim.resume import resume_simulation
+from clusterlab.sim.simulation import simulation_around
+from clusterlab.sim.snapshots import world_from
 from tests.programs.harness import Nodes, expose
 from tests.programs.scenarios import outcome, udp
 
@@ -166,6 +168,6 @@ def test_replays_and_snapshots_know_about_the_jumps(tmp_path):
     steps = recorded_steps(cluster.trace, cluster.trace.nodes)
     last = [step for step in steps if step.node == "n1"][-1]
     assert last.after.exposed == last.run().node.exposed == {"seconds": 4}
-    resumed = resume_simulation(cluster.snapshot())
+    resumed = simulation_around(world_from(control_of(cluster).snapshot()))
     resumed.run(1_000)
     assert resumed.state("n1")["exposed"] == {"seconds": 5}

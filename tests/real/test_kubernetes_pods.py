@@ -226,7 +226,7 @@ def test_waiting_for_an_unsupported_pod_fails_until_its_deployment_is_fixed():
             return self.deployment
 
     cluster = object.__new__(KubernetesCluster)
-    cluster.api, cluster.stopped = FakeApi(), True
+    cluster.api = FakeApi()
     with pytest.raises(ScenarioError, match="web-1 can't start: no workingDir"):
         cluster._check_supported("web")
     cluster.api.deployment = manifests.deployment("web", 1)

@@ -5,6 +5,7 @@ import pytest
 from clusterlab import Network, Node
 from clusterlab.core.errors import HandlerRaised, NodeError
 from clusterlab.sim import Simulation
+from tests.insides import engine_of
 from tests.sim.nodes import Client, Fragile, Lost, Number, Peer, Server, Store, got
 
 STEADY = Network(delay_ms=(10, 10))
@@ -101,8 +102,10 @@ def test_the_leader_is_the_running_one_with_the_highest_epoch(
     sim.kill("n1")
     assert sim.leader() is None
     sim.resume("n2")
-    asked, health = [], sim.health
-    monkeypatch.setattr(sim, "health", lambda node: (asked.append(node), health(node))[1])
+    asked, health = [], engine_of(sim).health
+    monkeypatch.setattr(
+        engine_of(sim), "health", lambda node: (asked.append(node), health(node))[1]
+    )
     assert sim.leader() == "n2"
     assert asked == ["n1", "n2"], "it is asked after each event, so it looks at leaders only"
 

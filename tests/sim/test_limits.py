@@ -6,7 +6,7 @@ from clusterlab import Cluster, Message, Node, Raft
 from clusterlab.cli import main
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.sim import limits
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
 
 DAY_MS = 24 * 3_600_000
 
@@ -60,11 +60,11 @@ def test_messages_in_flight_count_even_if_they_are_not_recorded():
 def test_events_that_are_not_kept_do_not_count():
     unrecorded, endless = (
         Cluster(Raft.group(3), engine="sim", record=False),
-        EndlessSimulation(Raft.group(3)),
+        EndlessWorld(Raft.group(3)),
     )
     while endless.scheduled_events < 2 * limits.CHECK_INTERVAL:
         unrecorded.run(1_000)
-        endless.run(1_000)
+        endless.advance_to(unrecorded.now_ms)
         endless.forget_events()
     assert unrecorded.now_ms == endless.now_ms
 

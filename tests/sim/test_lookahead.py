@@ -6,8 +6,9 @@ import pytest
 
 from clusterlab import Cluster, Put, Raft
 from clusterlab._runtime import waiting
-from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import LimitReached, OperationUnknown, ScenarioError
+from clusterlab.core.requests import OPERATION_LIMIT_MS
 from clusterlab.protocols.replication import Asynchronous
 
 pytestmark = pytest.mark.usefixtures("no_look_ahead_limit")
@@ -107,7 +108,7 @@ def test_waits_fail_early_and_print_progress_during_playback(
 
 
 def test_an_operation_that_has_not_reached_its_client_is_not_given_up(five):
-    wait = waiting.waiting_for(five, five.clients[0], OPERATION_LIMIT_MS)
+    wait = waiting.waiting_for(control_of(five), five.clients[0], OPERATION_LIMIT_MS)
     five.submit(five.clients[0], Put("x", 2))
     assert wait.why_hopeless(OPERATION_LIMIT_MS) is None
 

@@ -12,7 +12,8 @@ from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.replay import replay
 from clusterlab.replay.snapshots import snapshot_after
 from clusterlab.sim import Simulation
-from clusterlab.sim.resume import resume_simulation
+from clusterlab.sim.simulation import simulation_around
+from clusterlab.sim.snapshots import world_from
 from tests.replay.test_replay import BAD_NETWORK, RUN
 
 FAULTY_RUN, NODES = RUN
@@ -22,7 +23,9 @@ AFTER_STARTS = 18
 def resume(trace: Trace, nodes: list[Node], at: int, **options: Any) -> Simulation:
     """Continue from just before the first step at or after event `at`. A restart isn't split."""
     step = next(e for e in trace.events[at:] if e.kind in {*STEPS, "resume"} - {"start"})
-    return resume_simulation(snapshot_after(trace, step.seq, nodes, step.at_ms), **options)
+    return simulation_around(
+        world_from(snapshot_after(trace, step.seq, nodes, step.at_ms), **options)
+    )
 
 
 @pytest.mark.parametrize("at", range(AFTER_STARTS, len(FAULTY_RUN), len(FAULTY_RUN) // 6))

@@ -9,15 +9,17 @@ from random import Random
 import pytest
 
 from clusterlab import Cluster, Message, Network, Node, Put, Raft, Timer, durable, volatile
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ClusterlabError, NodeError, ScenarioError
 from clusterlab.protocols.client import Client
-from clusterlab.sim import checkpoints, simulation
+from clusterlab.sim import checkpoints, engine, world
+from tests.insides import engine_of
 from tests.rewinding import NAMES, RandomActions, ledgers
 
 
 @pytest.fixture
 def dense_checkpoints(monkeypatch):
-    monkeypatch.setattr(simulation, "CHECKPOINT_INTERVAL", 7)
+    monkeypatch.setattr(engine, "CHECKPOINT_INTERVAL", 7)
     monkeypatch.setattr(checkpoints, "CPU_SHARE_MAX", float("inf"))
 
 
@@ -168,7 +170,7 @@ def test_a_run_continues_unchanged_from_any_event():
     whole = sim.trace
     assert sim.history.ok()
     for kept in range(after_inputs, len(whole), 7):
-        sim.rewind_to_event(kept, whole[kept].at_ms)
+        control_of(sim).rewind_to_event(kept, whole[kept].at_ms)
         assert kept <= len(sim.trace) < kept + 10, "only the current step is completed"
         sim.run(until_ms=900)
         assert sim.trace.events == whole.events
@@ -209,7 +211,7 @@ def test_rewinding_is_refused_for_the_future_and_while_an_operation_is_awaited()
     for to_ms in (-1, 101, "50", None, float("nan")):
         with pytest.raises(ScenarioError, match="between 0 and the present, 100 ms"):
             sim.rewind(to_ms)
-    sim._run_until_true = lambda *_: sim.rewind(0)  # as a click in the view would
+    control_of(sim)._wait_until = lambda *_: sim.rewind(0)  # as a click in the view would
     with pytest.raises(ScenarioError, match="waiting for the result of Put"):
         sim.put("x", 1)
 
@@ -253,9 +255,9 @@ def test_a_time_at_which_something_was_done_must_say_what_becomes_of_it(keep_act
 
 @pytest.mark.usefixtures("dense_checkpoints")
 def test_a_short_rewind_repeats_only_a_few_steps(monkeypatch):
-    sim, steps, handle = start("hoarder"), count(), simulation.handle_event
+    sim, steps, handle = start("hoarder"), count(), world.handle_event
     sim.run(3000)
-    monkeypatch.setattr(simulation, "handle_event", lambda *a: (next(steps), handle(*a))[1])
+    monkeypatch.setattr(world, "handle_event", lambda *a: (next(steps), handle(*a))[1])
     sim.rewind(2900)
     assert next(steps) < 30 < len(sim.trace.of("fire")) // 10
 
@@ -269,9 +271,10 @@ def test_a_run_can_be_rewound_wherever_an_interrupt_cut_a_step_short(kind):
     for skipped in range(3, 60, 4):
         sim, calls, earlier = start(kind), count(-skipped), sys.gettrace()
         sim.run(400)
+        sim_engine = engine_of(sim)
         with suppress(KeyboardInterrupt):
             sys.settrace(interrupt)  # its exception also removes it
-            sim.advance(1000)
+            sim_engine.advance(1000, steps_max=1000)
         sys.settrace(earlier)
         assert sim.now_ms < 900
         sim.run(until_ms=1200)

@@ -208,7 +208,7 @@ def test_two_threads_that_start_playback_at_once_leave_one_pacer(monkeypatch) ->
         pacers.append(pacer := SimulationPacer(*arguments))
         return pacer
 
-    monkeypatch.setattr("clusterlab.sim.simulation.SimulationPacer", start_during_a_click)
+    monkeypatch.setattr("clusterlab.sim.player.SimulationPacer", start_during_a_click)
     sim.play()
     click.join()
     sim.halt()

@@ -9,9 +9,12 @@ from typing import Any, Self
 import pytest
 
 from clusterlab import Message, Node, Timer
+from clusterlab._runtime.real_time import RealTimeControl, RealTimeEngine
+from clusterlab.core import roster
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import Fault
+from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.sim import Simulation
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.page import RECORDED_LIMIT, replay_message
 from clusterlab.views.page import page as page_of
@@ -37,27 +40,61 @@ class IdleNode(Node):
     """A node that does nothing."""
 
 
-class FakeCluster(Simulation):
+class FakeEngine(RealTimeEngine):
+    """An engine that runs nothing, and asks its cluster what a fault does."""
+
+    name = "sim"
+    now_ms = 0.0
+
+    def __init__(self, apply) -> None:
+        super().__init__([IdleNode(name) for name in FIVE], seed=0, network=Network())
+        self._apply, self.dead = apply, set()
+
+    def state(self, node):
+        return {}
+
+    def health(self, node):
+        return "dead" if node in self.dead else "up"
+
+    def apply(self, fault):
+        return self._apply(fault)
+
+    def add_client(self, node):
+        roster.register(self.trace, node, is_server=False)
+
+    def invoke(self, node, operation, limit_ms, poll):
+        return None
+
+    def stop(self):
+        self.is_stopped = True
+        self.on_stop()
+
+
+class FakeCluster(BaseCluster):
     """A cluster that never runs. Tests write its trace, and it records the faults that it gets."""
 
-    start_pacer = None  # type: ignore[assignment]
+    has_processes = False
 
     def __init__(self) -> None:
-        super().__init__([IdleNode(name) for name in FIVE])
-        self.trace = Trace(**self.trace.meta)
+        self.fake_engine = FakeEngine(self.take_fault)
+        super().__init__(RealTimeControl(self.fake_engine))
+        self._control.has_processes = self.has_processes
         self.applied: list[Fault] = []
         self.answer: bool | Exception = True
-        self.time_ms = 0.0
 
-    def apply_validated(self, fault: Fault) -> bool:
+    def take_fault(self, fault: Fault) -> bool:
         self.applied.append(fault)
         if isinstance(self.answer, Exception):
             raise self.answer
         return self.answer
 
     @property
-    def now_ms(self) -> float:
-        return self.time_ms
+    def time_ms(self) -> float:
+        return self.now_ms
+
+    @time_ms.setter
+    def time_ms(self, time_ms: float) -> None:
+        self.fake_engine.now_ms = time_ms
 
 
 class TraceBuilder:

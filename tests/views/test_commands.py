@@ -16,6 +16,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.network import Network
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 from clusterlab.views.feeds.commands import COMMANDS, UndoStack
 from tests.sim.nodes import Peer
 
@@ -33,7 +34,10 @@ def sim() -> Iterator[Simulation]:
 def network(sim: Simulation) -> dict[tuple[str, str], Any]:
     """The state of every link."""
     return {
-        (src, dst): sim.links.switch.link(src, dst) for src in NAMES for dst in NAMES if src != dst
+        (src, dst): world_of(sim).links.switch.link(src, dst)
+        for src in NAMES
+        for dst in NAMES
+        if src != dst
     }
 
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from clusterlab import Cluster, Node, Raft
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import BadFault
 from clusterlab.core.faults import Fault, Kill, Pause, Restart
 from clusterlab.live.machine import wait_for
@@ -131,7 +132,7 @@ def test_the_feed_ends_when_the_cluster_has_stopped(
 ) -> None:
     feed.open("v1")
     note(fake)
-    fake.stopped = True  # type: ignore[attr-defined]
+    fake.stop()
     assert recorder.wait("stopped")
     assert recorder.seqs() == [0], "what happened before is shown"
     assert feed._background is not None
@@ -164,7 +165,7 @@ def test_an_exception_in_a_handler_stays_on_screen(show_page, recorder: MessageR
     feed = Feed(cluster, recorder, 1)
     feed.stop()  # no thread sends batches
     cluster.play(1)
-    assert wait_for(lambda: cluster.pacer.failed, 60)
+    assert wait_for(lambda: control_of(cluster).pacer.failed, 60)
     feed.open("page")
     screen = show_page(cluster.trace, message=recorder.heard.pop(), unfold=[])
     notice = screen.page.locator(".cl-notice")
@@ -195,7 +196,7 @@ def test_an_exception_in_the_feed_is_reported(
     fake: FakeCluster, feed: Feed, recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     feed.open("v1")
-    monkeypatch.setattr(fake, "trace", None)
+    monkeypatch.setattr(fake.fake_engine, "_trace", None)
     (error,) = recorder.wait("error")
     assert error["text"].startswith("The view stopped updating: AttributeError")
     assert error["text"].endswith("Run the cell again.")
@@ -241,20 +242,17 @@ def test_an_engine_error_is_forwarded_to_the_view(
 class SlowToRestart(FakeCluster):
     """A cluster of processes, in which a restart lasts until the test sets `go_on`."""
 
-    engine, has_processes = "live", True
+    has_processes = True
 
     def __init__(self) -> None:
         super().__init__()
-        self.dead, self.go_on = set[str](), threading.Event()
+        self.dead, self.go_on = self.fake_engine.dead, threading.Event()
 
-    def health(self, node: str) -> Any:
-        return "dead" if node in self.dead else "up"
-
-    def apply_validated(self, fault: Fault) -> bool:
+    def take_fault(self, fault: Fault) -> bool:
         if isinstance(fault, Restart):
             assert self.go_on.wait(60)
         # First, because the next command waits for the health.
-        changed = super().apply_validated(fault)
+        changed = super().take_fault(fault)
         if isinstance(fault, Restart):
             self.dead.remove(fault.node)
         elif isinstance(fault, Kill):
@@ -271,7 +269,7 @@ def test_a_restart_is_shown_at_once_and_delays_only_its_own_node(
     recorder: MessageRecorder, by: str
 ) -> None:
     cluster = SlowToRestart()
-    cluster.dead = {"n1"}
+    cluster.dead |= {"n1"}
     feed = Feed(cluster, recorder, 1.0)
     feed.open("v1")
     if by == "click":
@@ -305,7 +303,7 @@ def test_undo_during_a_restart_undoes_that_restart(recorder: MessageRecorder) ->
 
 def test_recover_marks_all_crashed_nodes_as_starting(recorder: MessageRecorder) -> None:
     cluster = SlowToRestart()
-    cluster.dead = {"n1", "n4"}
+    cluster.dead |= {"n1", "n4"}
     feed = Feed(cluster, recorder, 1.0)
     feed.open("v1")
     threading.Thread(target=cluster.recover).start()

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 import pytest
 
 from clusterlab import Cluster, Network, Raft
+from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
 from tests.views.test_playback import ENGINES, Watched, watched  # noqa: F401 - a fixture
 
@@ -23,7 +24,7 @@ def let_time_pass(view, ticks=3):
     for _ in range(ticks):
         view.tick()
         if view.cluster.engine == "sim":
-            view.cluster.pacer._play(37)
+            control_of(view.cluster).pacer._play(37)
 
 
 def run_cell(view, call, *arguments, meanwhile=lambda: None):
@@ -83,7 +84,7 @@ def test_a_watched_future_is_the_same_as_an_unwatched_one(monkeypatch):
 
 
 def resume_when_waiting(view):
-    while view.cluster.demand.is_resting:
+    while control_of(view.cluster).demand.is_resting:
         view.tick()
     view.do("release_clock")
 
@@ -119,7 +120,7 @@ def test_a_failed_rewind_and_a_rewind_in_the_view_leave_the_clock_running(
 
     view = playing(engine)
     view.do("rewind", **{"from": view.shown})
-    monkeypatch.setattr(view.cluster, "_go_back", refuse)
+    monkeypatch.setattr(control_of(view.cluster), "_go_back", refuse)
     with pytest.raises(ScenarioError, match="can't go back"):
         view.cluster.rewind(0, keep_actions=False)
     from_ms = view.cluster.now_ms
@@ -138,4 +139,4 @@ def test_a_condition_may_read_from_a_playing_simulation(is_marked):
         assert cluster.now_ms > end_ms
         with pytest.raises(ZeroDivisionError):
             cluster.run_until(lambda c: c.now_ms > end_ms + 900 and 1 / 0)
-        assert cluster.pacer.error is None
+        assert control_of(cluster).pacer.error is None

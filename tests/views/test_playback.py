@@ -9,6 +9,7 @@ import pytest
 
 from clusterlab import Cluster, Message, Network, Node, Put, Raft, Timer, volatile
 from clusterlab._runtime import waiting
+from clusterlab.core.cluster import control_of
 from clusterlab.core.history import Invoked
 from clusterlab.core.node import WORLD
 from clusterlab.protocols.paxos import paxos_cluster
@@ -173,7 +174,7 @@ def test_a_slow_command_does_not_end_a_pause(watched):
     with view.feed.playback.standing_still(math.inf):
         view.tick(200)
     view.tick()
-    assert view.cluster.pacer.is_paused
+    assert control_of(view.cluster).pacer.is_paused
 
 
 def test_a_paxos_value_can_be_caught_with_one_vote(watched):
@@ -239,13 +240,15 @@ def test_a_rewind_waits_for_the_view_to_finish_moving_the_clock(watched, engine,
     view.tick(3)
     cell = threading.Thread(target=cluster.rewind, args=(before,))
 
-    def move_late(at_ms, move_to=cluster.pacer.move_to):
+    move_to = control_of(cluster).pacer.move_to
+
+    def move_late(at_ms):
         if cell.ident is None:
             cell.start()
             cell.join(1)
         move_to(at_ms)
 
-    monkeypatch.setattr(cluster.pacer, "move_to", move_late)
+    monkeypatch.setattr(control_of(cluster).pacer, "move_to", move_late)
     view.tick()
     cell.join()
     assert cluster.now_ms == pytest.approx(then_ms, abs=0.01)
@@ -318,7 +321,7 @@ def test_a_moment_that_repeats_slows_the_cluster_only_after_a_new_action(watched
 
 def test_the_clock_runs_by_itself_when_nothing_is_expected_or_nobody_watches(watched):
     view = settled_raft(watched, size=3)
-    pacer = view.cluster.pacer
+    pacer = control_of(view.cluster).pacer
     view.do("release_clock")
     view.tick(10)
     assert pacer.is_held
@@ -342,7 +345,10 @@ def test_a_pause_survives_a_reload_and_ends_when_the_last_view_is_removed(watche
     assert playback["paused"]
     assert "appends" in playback["caption"]["text"]
     view.widget.close()
-    assert (view.cluster.pacer.is_held, view.cluster.pacer.is_paused) == (False, False)
+    assert (control_of(view.cluster).pacer.is_held, control_of(view.cluster).pacer.is_paused) == (
+        False,
+        False,
+    )
 
 
 def test_a_cell_that_waits_for_a_paused_cluster_says_so_and_can_be_interrupted(
@@ -475,5 +481,5 @@ def test_the_controls_and_the_captions_in_a_browser(watched, show_page):
     assert screen.button("play").inner_text() == "Resume"
     screen.button("play").click()
     exchange()
-    assert not view.cluster.demand.is_required
+    assert not control_of(view.cluster).demand.is_required
     assert "time passes" not in screen.status

@@ -5,6 +5,7 @@ import random
 import pytest
 
 from clusterlab import Cluster, Network, Raft
+from clusterlab.core.cluster import control_of
 from clusterlab.views.claims import facts_of, false_parts, frame_at
 from clusterlab.views.feeds.playback import BEHIND_S_MAX, LAG_S, State
 from tests.views.test_playback import TICK_S, Watched
@@ -23,7 +24,7 @@ class Bench(Watched):
         cluster = Cluster(Raft.group(5), engine="sim", seed=seed, network=network)
         cluster.run_until_leader()
         super().__init__(cluster, monkeypatch)
-        self.playback, self.pacer, self.step_s = self.feed.playback, cluster.pacer, 0.0
+        self.playback, self.pacer, self.step_s = self.feed.playback, control_of(cluster).pacer, 0.0
         move_to = self.pacer.move_to
 
         def move_slowly(at_ms):
@@ -34,8 +35,10 @@ class Bench(Watched):
 
     def tick(self, count=1):
         for _ in range(count):
-            if not self.cluster.pacer.is_held:
-                self.cluster.pacer._play(1000 * TICK_S * self.cluster.pacer.speed)
+            if not control_of(self.cluster).pacer.is_held:
+                control_of(self.cluster).pacer._play(
+                    1000 * TICK_S * control_of(self.cluster).pacer.speed
+                )
             super().tick()
 
     def false_claims(self):

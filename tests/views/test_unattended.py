@@ -7,9 +7,10 @@ from typing import Any
 import pytest
 
 from clusterlab import Cluster, Raft, watch
+from clusterlab.core.cluster import control_of
 from clusterlab.live.machine import wait_for
 from clusterlab.replay.drawings import Drawings
-from clusterlab.sim import Simulation, simulation
+from clusterlab.sim import Simulation, player
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.feeds import feed as feed_module
 from clusterlab.views.feeds.feed import Feed
@@ -91,14 +92,14 @@ def test_a_feed_keeps_only_the_figures_that_a_new_view_needs() -> None:
 
 
 def has_paused(cluster: Simulation) -> bool:
-    with cluster.lock:  # the tick that makes a simulation idle still runs to its end
-        return cluster.is_idle
+    with control_of(cluster).lock:  # the tick that makes a simulation idle still runs to its end
+        return control_of(cluster).is_idle
 
 
 @pytest.fixture
 def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterView]]:
     """A watched simulation that has paused."""
-    monkeypatch.setattr(simulation, "IDLE_EVENTS_MAX", IDLE_EVENTS)
+    monkeypatch.setattr(player, "IDLE_EVENTS_MAX", IDLE_EVENTS)
     with Cluster(Raft.group(3), engine="sim") as cluster:
         view = watch(cluster, speed=20)
         assert wait_for(lambda: has_paused(cluster), 60)
@@ -113,7 +114,9 @@ def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterV
         pytest.param(lambda cluster, _: cluster.put("x", 1), id="operation"),
         pytest.param(lambda cluster, _: cluster.kill("n1"), id="fault"),
         pytest.param(
-            lambda cluster, _: cluster.rewind_to_event(len(cluster.trace), cluster.now_ms),
+            lambda cluster, _: control_of(cluster).rewind_to_event(
+                len(cluster.trace), cluster.now_ms
+            ),
             id="rewind",
         ),
         pytest.param(lambda _, view: view.feed.command({"do": "speed", "speed": 20}), id="button"),
@@ -122,7 +125,7 @@ def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterV
 def test_an_idle_simulation_pauses_until_it_is_used(idle, use: Callable[..., object]) -> None:
     cluster, view = idle
     paused_ms = cluster.now_ms
-    cluster.pacer._tick()
+    control_of(cluster).pacer._tick()
     assert cluster.now_ms == paused_ms
     use(cluster, view)
     assert wait_for(lambda: cluster.now_ms > paused_ms and has_paused(cluster), 60)
@@ -141,7 +144,7 @@ def test_pausing_changes_no_event_and_is_reported_to_the_view(idle) -> None:
 
 
 def test_playback_without_a_view_never_pauses(monkeypatch) -> None:
-    monkeypatch.setattr(simulation, "IDLE_EVENTS_MAX", IDLE_EVENTS)
+    monkeypatch.setattr(player, "IDLE_EVENTS_MAX", IDLE_EVENTS)
     with Cluster(Raft.group(3), engine="sim") as cluster:
         cluster.play(50)
         assert wait_for(lambda: len(cluster.trace) > 10 * IDLE_EVENTS, 60)

@@ -11,12 +11,12 @@ from clusterlab.check.invariants import named
 from clusterlab.check.model.bounds import Bounds, check_bounds_against_faults
 from clusterlab.check.model.faults import Faults, check_crashable_count, check_link
 from clusterlab.check.properties import PredicateResult, Property, always, validate_properties
-from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId, check_attributes
+from clusterlab.core.roster import check_nodes
 from clusterlab.core.routing import may_handle
 from clusterlab.core.spec import Spec
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Sequence
 from operator import getitem
 from typing import NamedTuple, TypeAlias
 
-from clusterlab.check.search.counterexample import ScriptedSimulation
+from clusterlab.check.search.counterexample import ScriptedRun
 from clusterlab.check.search.evaluator import PropertyEvaluator
 from clusterlab.check.search.moves import ImpossibleMoveError, Move, crashes_among
 from clusterlab.check.search.reductions import Reductions
@@ -441,4 +441,4 @@ class Search:
     ) -> Trace | None:
         """Run a path in the simulator. `name` is the property that it violates, if any."""
         clock = self.tables.step_table.clock
-        return ScriptedSimulation(self.nodes, clock, property=name).run_moves(start, path)
+        return ScriptedRun(self.nodes, clock, property=name).run_moves(start, path)

@@ -19,7 +19,7 @@ from clusterlab.classroom.sharing.scene import Scene
 from clusterlab.classroom.sharing.slides import Attack
 from clusterlab.classroom.sharing.steps import DISCUSS, Kind, Route, Step
 from clusterlab.cluster import ENGINE_VARIABLE
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import AUTO
@@ -201,7 +201,7 @@ class Lecture:
         if self._before_repair and isinstance(self._cluster, Simulation):
             self._stage.set_slide(**shown, caption="Undoing the repair …")
             with suppress(ScenarioError):  # neither can nodes that aren't deterministic
-                self._cluster.rewind_to_event(*self._before_repair)
+                control_of(self._cluster).rewind_to_event(*self._before_repair)
         self._damage, self._before_repair = "", None
 
     def _notes(self) -> dict[str, Any]:

@@ -10,11 +10,12 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab._runtime.locks import RLock
 from clusterlab.classroom.sharing.excerpt import Excerpt, captions_of, extent_at
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.notebook.playing.games import Game
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import player_of
 from clusterlab.views import show
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
 from clusterlab.views.cluster_view import ClusterView, newest_views
@@ -120,10 +121,10 @@ class Scene:
             return GameFeed(run, self._publish)
         if isinstance(run, BaseCluster) and run.is_running:
             check_layout(layout, run.servers)
-            if isinstance(run, Simulation) and run.slow_motion:
-                speed = run.slow_motion.speed
+            if isinstance(run, Simulation) and (slow_motion := player_of(run).slow_motion):
+                speed = slow_motion.speed
             else:
-                pacer = getattr(run, "pacer", None)
+                pacer = control_of(run).pacer
                 self._owns_playback = pacer is None
                 speed = start_background_run(run, pacer.speed if pacer and speed is None else speed)
             return Feed(run, self._publish, speed, layout, (), FRAME_S, PAST_LIMIT, slow=KINDS)
@@ -216,17 +217,17 @@ class Scene:
         if self._position is not None:
             return "past"
         cluster = self.feed.cluster
-        if (pacer := cluster.pacer) is None:
+        if (pacer := control_of(cluster).pacer) is None:
             return "paused" if isinstance(cluster, Simulation) else ""
-        return "paused" if pacer.is_paused or cluster.demand.is_resting else ""
+        return "paused" if pacer.is_paused or control_of(cluster).demand.is_resting else ""
 
     def pause(self) -> None:
         """Halt a simulation. Real processes keep running, but the pages stay at this moment."""
         if self.is_paused or not isinstance(self.feed, Feed):
             return
         self.is_paused = True
-        if isinstance(self.run, Simulation) and self.run.pacer is not None:
-            self._halted_speed = self.run.pacer.speed
+        if isinstance(self.run, Simulation) and (pacer := player_of(self.run).pacer):
+            self._halted_speed = pacer.speed
             self.run.halt()
         else:
             self.move_to({"at_ms": self.feed.cluster.now_ms})

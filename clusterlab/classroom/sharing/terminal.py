@@ -20,6 +20,7 @@ from clusterlab.experiments import known
 from clusterlab.experiments.base import Comparison, Experiment, Outcome, cluster_scope
 from clusterlab.sim import Simulation
 from clusterlab.sim.pace import SlowMotion
+from clusterlab.sim.simulation import player_of
 
 _DEFAULT_SPEED = 0.2
 _LONGEST_S = 300
@@ -137,12 +138,12 @@ class _Demo:
             f"Run {self._shown} of {self._runs}: {part.name}" if is_compared else "The run"
         )
         if isinstance(cluster, Simulation):
-            cluster.slow_motion = SlowMotion(cluster.speed)
+            player_of(cluster).slow_motion = SlowMotion(cluster.speed)
         self._stage.set_slide(heading=self._heading)
         self._room.show(cluster)
         yield cluster
         if isinstance(cluster, Simulation):
-            cluster.slow_motion = None
+            player_of(cluster).slow_motion = None
         if self._shown < self._runs:
             cluster.stop()
             _wait(self._console, "Press Enter for the next run.")

@@ -6,7 +6,7 @@ from clusterlab.core.spec import Buy, Put
 from clusterlab.course.decisions import roles
 from clusterlab.course.decisions.roles import SEAT
 from clusterlab.course.puzzle_setup import deliver_within, drop_all, elect, links_in_use
-from clusterlab.exercises.decisions import Arrival, Story
+from clusterlab.exercises.decisions import Arrival, Story, deliver
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.paxos import Propose
 from clusterlab.protocols.raft.flow_control import OVERDUE_HEARTBEATS
@@ -27,7 +27,7 @@ def _order(sim: Simulation, customer: str, *servers: NodeId, seat: int = SEAT) -
     sim.add_client(Customer(customer, servers=servers, give_up_ms=60_000))
     sim.submit(customer, Buy(seat, customer))
     deliver_within(sim, customer)
-    sim.deliver(customer, servers[0])
+    deliver(sim, customer, servers[0])
 
 
 def _only_among(sim: Simulation, *nodes: NodeId) -> None:
@@ -55,7 +55,7 @@ def _promotion(sim: Simulation) -> Story:
     sim.kill("n1")
     yield "n1 crashes."
     reply = _run_until_sent(sim, Arrival("n3", "m", "LogEnd"))
-    sim.deliver("n2", "m", "LogEnd")
+    deliver(sim, "n2", "m", "LogEnd")
     yield "The manager m asks the servers about their logs. n2 replies first."
     yield reply
     sim.run(100)
@@ -108,13 +108,13 @@ def _prepare(sim: Simulation, proposer: NodeId, customer: str, *acceptors: NodeI
     sim.submit(proposer, Propose(customer))
     deliver_within(sim, proposer)
     for acceptor in acceptors:
-        sim.deliver(proposer, acceptor, "Prepare")
-        sim.deliver(acceptor, proposer, "Promise")
+        deliver(sim, proposer, acceptor, "Prepare")
+        deliver(sim, acceptor, proposer, "Promise")
 
 
 def _late_accept(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
-    sim.deliver("p1", "a1", "Accept")
+    deliver(sim, "p1", "a1", "Accept")
     yield Evidence(["Accept from:p1"])
     yield "p1 proposes Ada, and a1 accepts her. The other Accept messages are slow."
     _prepare(sim, "p2", "Bob", "a2", "a3")
@@ -129,7 +129,7 @@ def _late_accept(sim: Simulation) -> Story:
 
 def _second_vote(sim: Simulation) -> Story:
     _prepare(sim, "p1", "Ada", "a1", "a2")
-    sim.deliver("p1", "a2", "Accept")
+    deliver(sim, "p1", "a2", "Accept")
     drop_all(sim)
     yield Evidence(["Accept from:p1"])
     yield "p1 proposes Ada, but its Accept reaches only a2."
@@ -152,7 +152,7 @@ def _two_reports(sim: Simulation) -> Story:
     yield "p2 runs both phases with a2 and a3."
     sim.kill("a3")
     _prepare(sim, "p3", "Cy", "a1")
-    sim.deliver("p3", "a2", "Prepare")
+    deliver(sim, "p3", "a2", "Prepare")
     yield "a3 crashes. p3, which has heard none of this, starts a ballot for Cy."
     yield Arrival("a2", "p3", "Promise")
 
@@ -211,7 +211,7 @@ def _old_leader(sim: Simulation) -> Story:
     yield Evidence(["AppendReply to:n2", "Reply to:Ada"])
     yield "While n1 is unreachable, n2 is elected, and sells the seat to Ada."
     sim.fire("n1", "HeartbeatDue")
-    sim.deliver("n1", "n3")
+    deliver(sim, "n1", "n3")
     yield "A heartbeat from n1 gets through to n3, which replies."
     yield Arrival("n3", "n1", "AppendReply")
     sim.kill("n2")
@@ -228,7 +228,7 @@ def _longer_log(sim: Simulation) -> Story:
     yield Evidence(_copies(sim, "n2"))
     yield "The leader n2 appends three orders, but its messages are lost."
     elect(sim, "n3", "n1")
-    sim.deliver("n3", "n2", "RequestVote")
+    deliver(sim, "n3", "n2", "RequestVote")
     _batch_ada_with_no_op(sim, "n3")
     _only_among(sim, "Ada", "n3", "n1")
     yield Evidence(["AppendReply from:n1 to:n3", "Reply to:Ada"], entry=3)
@@ -237,7 +237,7 @@ def _longer_log(sim: Simulation) -> Story:
     sim.fire("n2", "ElectionTimeout")
     yield "n3 crashes, and n2 starts an election."
     yield Arrival("n2", "n1", "RequestVote")
-    sim.deliver("n1", "n2")
+    deliver(sim, "n1", "n2")
     yield "n2 receives the reply. Bob is still retrying his order for Ada's seat."
 
 
@@ -248,8 +248,8 @@ def _conflicting_entry(sim: Simulation) -> Story:
     yield "The leader n1 appends Bob's order, but its messages are lost."
     elect(sim, "n2", "n3")
     _batch_ada_with_no_op(sim, "n2")
-    sim.deliver("n2", "n1")
-    sim.deliver("n1", "n2")
+    deliver(sim, "n2", "n1")
+    deliver(sim, "n1", "n2")
     yield Evidence(["AppendEntries from:n2 to:n1"], entry=3)
     yield "n2 is elected, appends Ada's order for the same seat, and sends its entries to n1."
     yield Arrival("n2", "n1", "AppendEntries")
@@ -287,15 +287,15 @@ def _old_entry(sim: Simulation) -> Story:
     yield "The leader n1 appends Ada's order, but its messages are lost."
     sim.fire("n3", "ElectionTimeout")
     for voter in ("n1", "n2"):  # n1 refuses first, so that only n3's messages are left to lose
-        sim.deliver("n3", voter, "RequestVote")
-        sim.deliver(voter, "n3", "VoteReply")
+        deliver(sim, "n3", voter, "RequestVote")
+        deliver(sim, voter, "n3", "VoteReply")
     drop_all(sim)
     yield Evidence(["AppendEntries from:n3"], entry=2)
     yield "n3 is elected and appends a no-op. Its messages are lost too."
     elect(sim, "n1", "n2")
-    sim.deliver("n1", "n3", "RequestVote")
+    deliver(sim, "n1", "n3", "RequestVote")
     for link in (("n1", "n2"), ("n2", "n1"), ("n1", "n2")):
-        sim.deliver(*link)
+        deliver(sim, *link)
     yield Evidence(["AppendEntries from:n1 to:n2"], entry=2, counts={})
     yield "n1 is elected again, and replicates Ada's order to n2."
     yield Arrival("n2", "n1", "AppendReply")

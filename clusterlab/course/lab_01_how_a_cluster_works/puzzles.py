@@ -16,12 +16,12 @@ from clusterlab.core.message import Tag
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Buy
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.records import Record
 from clusterlab.protocols.ticket_shop import TicketServer
+from clusterlab.sim import Simulation
 
 __all__ = ["sell_the_seat_once"]
 
@@ -107,7 +107,7 @@ class SeatGame(OperatorGame):
 
     @property
     def _running(self) -> list[NodeId]:
-        return [server for server in SERVERS if not self._sim.is_down(server)]
+        return [server for server in SERVERS if not self._world.is_down(server)]
 
     @property
     def _aware(self) -> list[NodeId]:
@@ -117,8 +117,8 @@ class SeatGame(OperatorGame):
     def _fill_ins(self) -> Iterable[FillIn]:
         return (row for command in self.commands() for row in fill_ins([command]))
 
-    def _start(self) -> MonitoredSimulation:
-        sim = MonitoredSimulation(Seller.group(3), network=Network(delay_ms=(HOP_MS, HOP_MS)))
+    def _start(self) -> Simulation:
+        sim = Simulation(Seller.group(3), network=Network(delay_ms=(HOP_MS, HOP_MS)))
         sim.add_client(Router("leader", servers=SERVERS, retry_ms=MOVE_MS))
         sim.trace.setup_end = len(sim.trace)
         return sim

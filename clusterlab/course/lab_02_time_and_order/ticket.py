@@ -23,10 +23,10 @@ from clusterlab.course.lab_02_time_and_order.offices import (
     Write,
     other,
 )
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.clocks import ClockStore, VectorStore, WallClockStore, Written
+from clusterlab.sim import Simulation
 
 MOVE_S = 2
 START_MS = 10_005
@@ -85,7 +85,7 @@ class TicketGame(OperatorGame):
         return (row for command in self.commands() for row in fill_ins([command]))
 
     def _office(self, name: NodeId) -> Office:
-        office = self._sim.node(name)
+        office = self._world.node(name)
         assert isinstance(office, Office)
         return office
 
@@ -95,13 +95,13 @@ class TicketGame(OperatorGame):
         form = "{} {}" if self.has_vectors else "{} ({})"
         return join_with_and(form.format(one.value, in_words(one.time)) for one in versions)
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self.writes: list[Turn] = []
         self.merges: list[Turn] = []
         self._transcript: list[tuple[NodeId, str, str]] = []
         self._error = ""
         offices = [self._office_class(name, members=OFFICES) for name in OFFICES]
-        sim = MonitoredSimulation(offices, network=Network(delay_ms=(1500, 1500)))
+        sim = Simulation(offices, network=Network(delay_ms=(1500, 1500)))
         sim.run(START_MS)
         sim.trace.setup_end = len(sim.trace)
         return sim

@@ -13,9 +13,9 @@ from clusterlab.core.display import draw
 from clusterlab.core.message import Tag
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.membership.downtime import TIMEOUT_MIN_S
+from clusterlab.sim import Simulation
 
 YOU, SERVERS = "you", ("n1", "n2")
 SECOND_MS, DELAY_MS = 1_000, 400
@@ -187,9 +187,9 @@ class DetectorGame(OperatorGame):
     def _monitor(self) -> Monitor:
         return Monitor(YOU)
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         nodes = [*map(Server, SERVERS), self._monitor()]
-        self._sim = MonitoredSimulation(nodes, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
+        self._sim = Simulation(nodes, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         self._next_silence()
         return self._sim
 
@@ -264,7 +264,7 @@ class NightGame(DetectorGame):
     def _monitor(self) -> Monitor:
         return NightMonitor(YOU, failover_s=self._failover_s, budget_s=self._budget_s)
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self._ended = self.false_positives = 0
         return super()._start()
 

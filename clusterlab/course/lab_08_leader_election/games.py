@@ -12,11 +12,11 @@ from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore
 from clusterlab.protocols.raft import Raft
+from clusterlab.sim import Simulation
 
 DELAY_MS = 20
 STORE = "store"
@@ -98,8 +98,8 @@ class ElectionGame(OperatorGame):
     def _is_won(self) -> bool:
         return len(self.leaders()) > 1
 
-    def _start(self) -> MonitoredSimulation:
-        sim = MonitoredSimulation(self._nodes(), network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
+    def _start(self) -> Simulation:
+        sim = Simulation(self._nodes(), network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         sim.run(self._warm_up_ms)
         return sim
 

@@ -30,9 +30,9 @@ from clusterlab.course.lab_13_convergence.offices import (
     Sync,
     other,
 )
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.operator_game import OperatorGame
+from clusterlab.sim import Simulation
 
 DELAY_MS = 10
 
@@ -109,15 +109,15 @@ class ConcertGame(OperatorGame):
         return (row for name in OFFICES for row in fill_ins(self._commands_of(name)))
 
     def _office(self, name: NodeId) -> Office:
-        office = self._sim.node(name)
+        office = self._world.node(name)
         assert isinstance(office, Office)
         return office
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self.turns, self._transcript, self._error = [], [], ""
         west, east = map(self._office_class, OFFICES)
         network = Network(delay_ms=(DELAY_MS, DELAY_MS))
-        return MonitoredSimulation([Fans(FANS), west, east], network=network)
+        return Simulation([Fans(FANS), west, east], network=network)
 
     def _carry_out(self, command: Message) -> list[str]:
         assert isinstance(command, Sell | Sync)

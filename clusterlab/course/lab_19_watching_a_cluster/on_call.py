@@ -16,7 +16,7 @@ from clusterlab.exercises.challenge import Challenge
 from clusterlab.notebook.traffic_challenge import ChallengeRun
 from clusterlab.notebook.traffic_run import NETWORK, TrafficRun, unfinished_code
 from clusterlab.protocols.monitoring.alerts import Alarm, Sample
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
 from clusterlab.views.charts.parts import Chart, figure_of
 from clusterlab.views.svg import BAD
 from clusterlab.views.traffic.telemetry import WINDOW_MS, Telemetry
@@ -172,7 +172,7 @@ def replay_alert(rule: type[Alarm], incident: TrafficRun) -> Chart:
             "Pass your rule's class and an incident, as in "
             'replay_alert(MyAlertRule, watch_traffic("19/on-call")).'
         )
-    shop = EndlessSimulation(service.healthy_shop(0.5, None), network=NETWORK)
+    shop = EndlessWorld(service.healthy_shop(0.5, None), network=NETWORK)
     alarm, before = rule("alarm"), Counter[str]()
     rates, firing = {}, []
     for minute in range(REPLAY_MINUTES):

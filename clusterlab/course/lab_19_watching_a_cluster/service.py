@@ -9,7 +9,7 @@ from clusterlab.core.faults import Heal, Link
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing import RoundRobin, Users
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
 
 WEB, SEATS, PAY = ("web1", "web2"), ("seats1", "seats2"), ("pay1", "pay2")
 MACHINES = (*WEB, *SEATS, *PAY)
@@ -143,7 +143,7 @@ def healthy_shop(requests_per_s: float = 20, health_check_ms: int | None = 1_000
     ]
 
 
-def set_fault(shop: EndlessSimulation, fault: str = "none", machine: NodeId = "") -> None:
+def set_fault(shop: EndlessWorld, fault: str = "none", machine: NodeId = "") -> None:
     """Give one machine of a running shop this fault, and remove any earlier fault."""
     for node in machines(fault, machine):
         shop.reconfigure(node)

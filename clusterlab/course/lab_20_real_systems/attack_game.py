@@ -22,10 +22,10 @@ from clusterlab.course.lab_20_real_systems.stores import (
     Wait,
 )
 from clusterlab.experiments.real.attacks import SKEW_MS
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.dynamo.messages import ReplicaWrite
+from clusterlab.sim import Simulation
 from clusterlab.views.damage import mark_lost
 
 MOVES_MAX = 5
@@ -67,9 +67,9 @@ class AttackGame(OperatorGame):
         welcome = "You are the attacker. Time stands still until you run a command."
         return {**position, "outcome": position["outcome"] or welcome}
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         network = Network(delay_ms=(DELAY_MS, DELAY_MS))
-        sim = MonitoredSimulation(self._store.nodes(self._setting), seed=0, network=network)
+        sim = Simulation(self._store.nodes(self._setting), seed=0, network=network)
         self._sim = sim
         self._cut: Message | None = None
         self._majority: Sequence[NodeId] = SERVERS  # the servers on the larger side
@@ -161,7 +161,7 @@ class AttackGame(OperatorGame):
         return f"{customer}'s ticket for {write.key} {result}. It is stored on {place}."
 
     def _owner(self, node: NodeId, seat: str) -> str | None:
-        server: Any = self._sim.node(node)
+        server: Any = self._world.node(node)
         return dict(server.latest()).get(seat)
 
     def _lost_write(self) -> int | None:
@@ -182,7 +182,7 @@ class AttackGame(OperatorGame):
 
     def _lost_to(self, customer: str) -> str:
         """Compare the timestamps of a lost transfer and of the one that Cassandra has kept."""
-        server: Any = self._sim.node("n1")
+        server: Any = self._world.node("n1")
         sent = (event.data["msg"] for event in self.trace.of("send"))
         versions = {v.value: v for m in sent if isinstance(m, ReplicaWrite) for v in m.versions}
         winner = max(versions.values(), key=lambda version: version.tag)

@@ -13,9 +13,10 @@ from clusterlab.core.errors import NodeError
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.experiments.computing.collectives import count_sequential_messages
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
+from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 SIZES = (2, 4, 6, 8)
 DELAY_MS = 10
@@ -107,9 +108,9 @@ class RaceGame(OperatorGame):
             timeout_ms=None,
         )
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self.times_ms = {}
-        sim = MonitoredSimulation(self._members(Attempt("star", SIZES[0])))
+        sim = Simulation(self._members(Attempt("star", SIZES[0])))
         sim.run(1)
         return sim
 
@@ -117,11 +118,13 @@ class RaceGame(OperatorGame):
         assert isinstance(command, Attempt)
         members = self._members(command)
         expected = tuple(map(sum, zip(*(member.vector for member in members), strict=True)))
-        sim = MonitoredSimulation(members, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
+        sim = Simulation(members, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         self._sim, self._since_ms = sim, 0.0
         self.times_ms[command] = None
         try:
-            sim.advance_until(lambda: len(sim.trace.notes("task counts")) >= command.size, LIMIT_MS)
+            world_of(sim).advance_until(
+                lambda: len(sim.trace.notes("task counts")) >= command.size, LIMIT_MS
+            )
         except NodeError as error:  # the learner's ring is unfinished or has a bug
             return [str(error)]
         if wrong := [name for name in sim.servers if sim.state(name).get("sums") != expected]:

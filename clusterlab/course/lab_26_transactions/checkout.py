@@ -11,7 +11,6 @@ from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, volatile
 from clusterlab.core.spec import Buy
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.client import Refused, Reply, Request
@@ -23,6 +22,7 @@ from clusterlab.protocols.transactions.statements import (
     Statement,
     Upsert,
 )
+from clusterlab.sim import Simulation
 
 SEAT, NOBODY = 7, "nobody"
 DELAY_MS = 10
@@ -143,8 +143,8 @@ class CheckoutGame(OperatorGame):
         """Give each customer a row of their own."""
         return (row for name in self._programs for row in fill_ins(self._commands_of(name)))
 
-    def _start(self) -> MonitoredSimulation:
-        sim = MonitoredSimulation([self._store()], network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
+    def _start(self) -> Simulation:
+        sim = Simulation([self._store()], network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         for name in self._programs:
             sim.add_client(Customer(name))
         sim.run(3 * DELAY_MS)

@@ -8,9 +8,9 @@ from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.course.lab_27_storage.servers import META, REPLICAS, Metadata, Replica, Storage
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn
 from clusterlab.notebook.playing.operator_game import OperatorGame
+from clusterlab.sim import Simulation
 
 RACKS = {"a": ("a1", "a2"), "b": ("b1", "b2"), "c": ("c1", "c2")}
 SERVERS = tuple(server for rack in RACKS.values() for server in rack)
@@ -73,10 +73,10 @@ class FileGame(OperatorGame):
     def _running(self) -> list[NodeId]:
         return [server for server in SERVERS if self._sim.health(server) != "dead"]
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         servers = (Storage(name, rack=rack) for rack, names in RACKS.items() for name in names)
         nodes = [Metadata(META, repair_ms=self._repair_ms), *servers]
-        self._sim = MonitoredSimulation(nodes, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
+        self._sim = Simulation(nodes, network=Network(delay_ms=(DELAY_MS, DELAY_MS)))
         self._sim.run(2 * DELAY_MS)
         return self._sim
 
@@ -119,7 +119,7 @@ class AttackGame(FileGame):
     def _left(self, kind: type[Message]) -> int:
         return self._budget[kind] - sum(isinstance(move, kind) for move in self.moves)
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         sim = super()._start()
         for chunk, servers in START.items():
             self._store(chunk, servers)
@@ -208,7 +208,7 @@ class PlacementGame(FileGame):
         }
         return [FillIn([[start], [servers for _, servers in places]], places)]
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self._defeat = self._victory = ""
         return super()._start()
 

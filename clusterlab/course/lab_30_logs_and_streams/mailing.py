@@ -14,11 +14,11 @@ from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId, volatile
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.streams import Broker, Sink, Worker
 from clusterlab.protocols.streams.groups import SessionExpired
 from clusterlab.protocols.streams.messages import ApplyRecord, CommitOffset, CommitRefused, Record
+from clusterlab.sim import Simulation
 
 CUSTOMERS = ("Ada", "Bob", "Cy", "Dee")
 ROUND_TRIP_MS = 25
@@ -188,7 +188,7 @@ class Mailing(OperatorGame):
             "transcript": {"columns": ["w1", "w2"], "rows": [*self._transcript]},
         }
 
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         self._transcript: list[tuple[NodeId, str, str]] = []
         self._error = ""
         self._has_stale_commit = False
@@ -206,7 +206,7 @@ class Mailing(OperatorGame):
             Mailer("w2", **settings),
             type(self._sink.__name__, bases, {})("mail"),
         ]
-        sim = MonitoredSimulation(nodes, network=Network(delay_ms=(10, 10)))
+        sim = Simulation(nodes, network=Network(delay_ms=(10, 10)))
         sim.run(3 * STEP_MS)
         sim.trace.setup_end = len(sim.trace)
         return sim

@@ -13,7 +13,7 @@ import ipywidgets
 from clusterlab._runtime.background import IN_BROWSER, BackgroundTask
 from clusterlab._runtime.local_api import LocalApi
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.shell import curl_command
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, OperationUnknown, ScenarioError
 from clusterlab.core.node import Message, NodeId
@@ -176,7 +176,7 @@ def _serve(cluster: BaseCluster, counter: Counter) -> str:
         return "On your own computer, you could also buy tickets with <code>curl</code>."
     api = ShopApi(counter)
     threading.Thread(target=api.serve_forever, name="clusterlab-shop", daemon=True).start()
-    cluster.at_stop(api.close)
+    control_of(cluster).at_stop(api.close)
     return f"Or, in a terminal:<br><code>{escape(api.example)}</code>"
 
 

@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.reprs import brief, format_call
 from clusterlab.core.display.sentences import declared_sentence, sentence
 from clusterlab.core.display.words import pluralize, truncate
 from clusterlab.core.message import snake_case
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace_events import AnyEvent, endpoints
 from clusterlab.design.database import Database

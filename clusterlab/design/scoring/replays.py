@@ -10,11 +10,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import ActiveFaults, Heal, Link, ProcessFault, Restart, Resume
 from clusterlab.core.node import Message, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent, endpoints
 from clusterlab.design.database import Database

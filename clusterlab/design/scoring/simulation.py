@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 from clusterlab.core.faults import (
     Fault,
@@ -15,12 +15,14 @@ from clusterlab.core.faults import (
     Resume,
 )
 from clusterlab.core.node import Node, NodeId, Start, restart, step
+from clusterlab.core.roster import check_fault_against
+from clusterlab.core.trace import status_reader
 from clusterlab.design.database import Database
 from clusterlab.design.scoring.blueprint import Blueprint, columns_of, ends_of, expand, names_in
 from clusterlab.design.scoring.job_writes import JobWrites
 from clusterlab.design.tiers import Users
 from clusterlab.protocols.streams.services import FanOutWorker
-from clusterlab.sim.endless import EndlessSimulation
+from clusterlab.sim.endless import EndlessWorld
 from clusterlab.sim.host import Host
 
 DRAIN_MS = 500
@@ -58,7 +60,7 @@ class Script(NamedTuple):
     actions: list[Action]
 
 
-class DesignSimulation(EndlessSimulation):
+class DesignSimulation(EndlessWorld):
     """Runs a design. Its faults may name parts, zones and regions as well as machines."""
 
     def __init__(self, design: Blueprint, seed: int, *, record: bool) -> None:
@@ -85,9 +87,11 @@ class DesignSimulation(EndlessSimulation):
         self.part_names |= {node: part.name for part in design.parts for node in part.node_ids()}
         self.columns = columns_of(design)
 
-    def _create_host(self, node: Node) -> Host:
+    @override
+    def create_host(self, node: Node) -> Host:
+        host = super().create_host(node)
         # Nothing reads the changes of the gauges, and recording them takes time.
-        host = Host(self.cluster_time, node.copy(), self.random, record=False)
+        host.read_status = status_reader(type(node), record=False)
         if isinstance(node, FanOutWorker):  # its status is read after every step
             host.read_status = self.job_writes.watch
         return host
@@ -116,7 +120,7 @@ class DesignSimulation(EndlessSimulation):
     def check_fault(self, fault: Fault) -> None:
         """Raise BadFault or UnknownName if a fault doesn't fit the design."""
         for part in expand(fault, self.design):
-            self.validate_fault(part)
+            check_fault_against(self, part)
 
     def inject(self, fault: Fault) -> bool:
         """Inject a fault, and return whether it had an effect."""

@@ -27,7 +27,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.node import NodeId
 from clusterlab.fuzz.guided.observer import ObservedStep, Observer, SentMessage
-from clusterlab.fuzz.monitor import MonitoredSimulation
+from clusterlab.sim.world import World
 
 FAULT_GAP_MS_MIN = 0.01
 """The minimum time between two groups of faults. A replay runs no steps within a group."""
@@ -69,9 +69,7 @@ class Adversary:
     A method does nothing if the model doesn't allow its fault.
     """
 
-    def __init__(
-        self, sim: MonitoredSimulation, inject: Callable[[Fault], bool], allowed: AllowedFaults
-    ) -> None:
+    def __init__(self, sim: World, inject: Callable[[Fault], bool], allowed: AllowedFaults) -> None:
         self.sim = sim
         self.observer = Observer(sim)
         self.on_step: Callable[[ObservedStep], None] = lambda _: None

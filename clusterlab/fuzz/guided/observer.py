@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import NamedTuple
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Message, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace_events import StateData
-from clusterlab.sim import Simulation
 from clusterlab.sim.recording import STEPS
+from clusterlab.sim.world import World
 
 
 class SentMessage(NamedTuple):
@@ -55,7 +55,7 @@ class ObservedStep:
 class Observer:
     """Turns the new events of a simulation into steps, and keeps track of the leaders."""
 
-    def __init__(self, sim: Simulation) -> None:
+    def __init__(self, sim: World) -> None:
         self._sim = sim
         self._servers = frozenset(sim.servers)
         self._position = 0
@@ -110,7 +110,7 @@ class Observer:
     def _complete(self, step: ObservedStep) -> ObservedStep:
         kinds = {sent.kind: None for sent in step.sent} if step.sent else ()
         step.signature = (step.kind, *kinds)
-        now, key = self._sim.exact_now_ms, (step.node, step.signature)
+        now, key = self._sim.now_ms, (step.node, step.signature)
         step.since_last_ms = now - self._last_ms.get(key, -inf)
         self._last_ms[key] = now
         if step.sent and step.node in self._servers:

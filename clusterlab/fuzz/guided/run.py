@@ -10,9 +10,9 @@ from random import Random
 from typing import Any
 
 from clusterlab.check.replica_notes import snapshot_replica
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
 from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
 from clusterlab.fuzz.guided.observer import ObservedStep

@@ -114,18 +114,21 @@ class Shrinker:
 
     def _run(self, start: StartConditions, steps: Iterable[ReplayStep]) -> ReplayResult:
         self.tries += 1
-        sim = StepReplayer(self.nodes, start)
-        sim.may_crash, sim.faults = self.may_crash, self.faults
-        violation = run_monitored(sim, self.properties, lambda: deque(map(sim.try_step, steps), 0))
-        self.steps_left -= len(sim.executed) + ATTEMPT_COST
+        replayer = StepReplayer(self.nodes, start, faults=self.faults, may_crash=self.may_crash)
+        violation = run_monitored(
+            replayer, self.properties, lambda: deque(map(replayer.try_step, steps), 0)
+        )
+        self.steps_left -= len(replayer.executed) + ATTEMPT_COST
         position = 0
         if violation is None and self.spec is not None:
-            verdict = check_linearizability(sim.history, self.spec)
+            verdict = check_linearizability(replayer.world.history, self.spec)
             if verdict.violation:
-                violation = Violation(LINEARIZABLE, verdict.explain(), sim.now_ms)
+                violation = Violation(LINEARIZABLE, verdict.explain(), replayer.world.now_ms)
             if verdict.failing_operation is not None:
                 position = round((verdict.failing_operation.returned_ms or 0) / STEP_MS)
-        return ReplayResult(tuple(sim.executed), violation, sim.env.clock_was_read, position)
+        return ReplayResult(
+            tuple(replayer.executed), violation, replayer.env.clock_was_read, position
+        )
 
     def _reproduce(self, steps: Iterable[ReplayStep]) -> ReplayResult | None:
         """Run these steps. If they violate the same property, return the result."""

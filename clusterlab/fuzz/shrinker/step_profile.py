@@ -29,14 +29,15 @@ class StepProfile:
         """The operation that each step begins, by step number."""
         self._idle: set[int] = set()
         self._takes_invoke = {node.id for node in nodes if hasattr(node, "on_invoke")}
-        sim = StepReplayer(nodes, start)
+        replayer = StepReplayer(nodes, start)
+        world = replayer.world
         keys: dict[NodeId, Hashable] = {}
         with suppress(NodeError):
             for step in steps:
-                host, first_event = sim.host(step.move.node), len(sim.trace)
+                host, first_event = world.hosts[step.move.node], len(world.trace)
                 before = keys.pop(host.id) if host.id in keys else host.node.frozen_key()
-                sim.try_step(step)
-                events = sim.trace.events[first_event:]
+                replayer.try_step(step)
+                events = world.trace.events[first_event:]
                 for event in events:
                     if event.kind == "invoke":
                         self.operation_starts[step.number] = event.data["operation"]

@@ -9,7 +9,7 @@ rather than by its contents. Removing an election changes the term in every late
 messages should still match. The fingerprints in Scott et al., "Minimizing Faulty Executions of
 Distributed Systems", 2016, solve the same problem.
 
-A `StepReplayer` is a simulation that runs only the given steps, and skips any that are no longer
+A `StepReplayer` runs only the given steps, and skips any that are no longer
 possible. If the step that sent a message was removed, it delivers the newest message of the same
 class on that link instead.
 """
@@ -17,12 +17,13 @@ class on that link instead.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple, TypeAlias, override
 
 from clusterlab.check.global_state import Envelope
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import Property
-from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
+from clusterlab.check.search.counterexample import ScriptedRun, apply_move
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED, BoundedClock
 from clusterlab.core.effects import ACCURATE_CLOCK
@@ -36,18 +37,23 @@ from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SendEvent, fault_of
 from clusterlab.core.values.former_names import former_names
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.fuzz.crashes import CrashStop
+from clusterlab.fuzz.monitor import ANY_FAULTS, PropertyMonitor, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
-from clusterlab.sim.host import Channel, Host
+from clusterlab.sim.event_queue import Scheduled
+from clusterlab.sim.host import Entry, Host
+from clusterlab.sim.observer import Observer
+from clusterlab.sim.world import World
 
+HEAP_SLACK = 100
 STEP_MS = 1.0
 """The time between replayed steps. It serves only to order client operations."""
 
 MessageSource: TypeAlias = "int | NodeId"
 """The origin of a message: a step number, or a node ID for that node's initial start."""
 
-MayCrash: TypeAlias = Callable[[MonitoredSimulation, NodeId], bool]
+MayCrash: TypeAlias = Callable[[World, NodeId], bool]
 """A function that says whether the fault model allows a node to crash now."""
 
 
@@ -228,35 +234,60 @@ class _ScriptEnv(Env):
         return options[self.choices_made[-1]]
 
 
-class StepReplayer(MonitoredSimulation):
-    """A simulation in which only the given steps happen.
+class StepReplayer(Observer):
+    """Drives a world in which only the given steps happen.
 
     A step is skipped if it would reorder FIFO links, or crash a node that isn't crashable.
+
+    Attributes:
+        executed: The steps that have happened, with the messages and the choices that they had.
+        monitor: The monitor of the properties, once `run_monitored` has been called.
     """
 
-    may_crash: MayCrash | None = None
-
-    def __init__(self, nodes: Iterable[Node], start: StartConditions = DEFAULT_START) -> None:
-        self.undelivered: dict[MessageId, tuple[NodeId, Message]] = {}
-        self.undelivered_by_link: dict[tuple[NodeId, NodeId, str], dict[MessageId, None]] = (
-            defaultdict(dict)
-        )
-        self._missed: set[MessageId] = set()  # these may have reached a node that was down
-        self._before_crashes: list[set[MessageId]] = []  # each crash may have lost these
+    def __init__(
+        self,
+        nodes: Iterable[Node],
+        start: StartConditions = DEFAULT_START,
+        *,
+        faults: Faults = ANY_FAULTS,
+        may_crash: MayCrash | None = None,
+    ) -> None:
+        self.world = World(nodes, network=Network(delay_ms=(0, 0)), record=False, start=False)
         self.env = _ScriptEnv()
         self.executed: list[ReplayStep] = []
-        self._start_conditions = start
+        self.monitor: PropertyMonitor | None = None
+        self._may_crash = may_crash
+        self._entries: dict[MessageId, Scheduled] = {}
+        """The queue's entry of every message so far. The world knows which are in flight."""
+        self._ids_by_link: defaultdict[tuple[NodeId, NodeId], list[MessageId]] = defaultdict(list)
+        self._missed: set[MessageId] = set()  # these may have reached a node that was down
+        self._before_crashes: list[set[MessageId]] = []  # each crash may have lost these
         self._source: MessageSource = ""
         self._sent_counts: Counter[tuple[NodeId, str]] = Counter()
-        super().__init__(nodes, network=Network(delay_ms=(0, 0)), record=False)
+        self._compact_at = HEAP_SLACK
+        self.assume(faults)
+        for name, host in self.world.hosts.items():
+            host.env = self.env
+            self._begin_step(name, start.choices.get(name, ()), start.clock_ms.get(name, 0))
+            self.world.start(host)
+
+    def assume(self, faults: Faults) -> None:
+        """Follow this system model from now on. Only the steps decide which messages are lost."""
+        self.faults = faults
+        self.world.observers = (self,) if faults.allows(Restart) else (self, CrashStop())
+        if self.monitor is not None:
+            self.monitor.faults = faults
+            self.world.observers += (self.monitor,)
+
+    # --- steps ---
 
     def try_step(self, step: ReplayStep) -> bool:
         """Run one step, or return False if it is not possible. Handler exceptions propagate."""
-        host = self.hosts[step.move.node]
+        host = self.world.hosts[step.move.node]
         if step.move.kind != "corrupt" and host.alive is (step.move.kind == "restart"):
             return False
         crashes = step.move.kind == "kill" or step.move.effects is not None
-        if crashes and self.may_crash is not None and not self.may_crash(self, host.id):
+        if crashes and self._may_crash is not None and not self._may_crash(self.world, host.id):
             return False
         crashable = self.faults.crashable
         if crashes and isinstance(crashable, Collection) and host.id not in crashable:
@@ -266,10 +297,8 @@ class StepReplayer(MonitoredSimulation):
             actual = self._in_order(actual)
         if actual is None:
             return False
-        self.exact_now_ms += STEP_MS
-        self._source = step.number
-        self._sent_counts.clear()
-        self.env.prepare_step(step.move.choices, step.clock_ms)
+        self.world.now_ms += STEP_MS
+        self._begin_step(step.number, step.move.choices, step.clock_ms)
         self.executed.append(actual)
         try:
             self._execute(actual, host)
@@ -278,12 +307,21 @@ class StepReplayer(MonitoredSimulation):
             self.executed[-1] = actual._replace(move=move)
         return True
 
+    def _begin_step(self, source: MessageSource, choices: Sequence[int], clock_ms: int) -> None:
+        self._source = source
+        self._sent_counts.clear()
+        self.env.prepare_step(choices, clock_ms)
+        queue = self.world.queue
+        if len(queue.heap) > self._compact_at:  # no event loop pops the entries that are done
+            self._compact_at = 2 * len(queue.compact()) + HEAP_SLACK
+
     def _in_order(self, step: ReplayStep) -> ReplayStep | None:
         """Drop the messages that a step would overtake, or return None if they can't be lost."""
         move = step.move
         if move.kind == "restart":
-            self._missed.update(sent for sent in self.undelivered if sent.dst == move.node)
-            own = {sent for sent, (src, _) in self.undelivered.items() if src == move.node}
+            undelivered = self.undelivered()
+            self._missed.update(sent for sent in undelivered if sent.dst == move.node)
+            own = {sent for sent in undelivered if self.envelope(sent).src == move.node}
             self._before_crashes.append(own)
         if step.message_id is None:
             return step
@@ -292,7 +330,9 @@ class StepReplayer(MonitoredSimulation):
         lost = (sent for sent in self._before_crashes if step.message_id not in sent)
         if not (self.faults.loses_messages or self._missed.union(*lost).issuperset(skipped)):
             return None
-        drops = tuple(Move("drop", move.node, *self.undelivered[sent]) for sent in skipped)
+        drops = tuple(
+            Move("drop", move.node, move.src, self.envelope(sent).msg) for sent in skipped
+        )
         for message_id in skipped:
             self.discard(message_id)
         return step._replace(drops=drops)
@@ -307,7 +347,7 @@ class StepReplayer(MonitoredSimulation):
             message_id = self._find_message(step)
             if message_id is None:
                 return None
-            src, msg = self.undelivered[message_id]
+            src, _, msg = self.envelope(message_id)
             return step._replace(move=move._replace(src=src, msg=msg), message_id=message_id)
         return step
 
@@ -316,13 +356,14 @@ class StepReplayer(MonitoredSimulation):
         if move.kind != "corrupt":  # disk corruption doesn't run a handler
             host.crash_after = move.effects
         if step.message_id is None:
-            apply_move(self, host, move)
+            apply_move(self.world, host, move)
             return
-        assert move.src is not None
-        assert move.msg is not None
-        if not move.is_duplicate:
-            self.discard(step.message_id)
-        self.arrive(host, self.links.channel(move.src, host.id), move.msg, None)
+        entry = self._entries[step.message_id]
+        if move.is_duplicate:  # the original stays in flight
+            assert entry.channel is not None
+            self.world.arrive(host, entry.channel, entry.payload, None)
+        else:
+            self.world.take(entry)
 
     def _find_message(self, step: ReplayStep) -> MessageId | None:
         """Return the step's message.
@@ -330,70 +371,49 @@ class StepReplayer(MonitoredSimulation):
         If that message isn't in flight, return the newest message of the same class on that link.
         """
         message_id, move = step.message_id, step.move
-        if message_id in self.undelivered:
+        if message_id is not None and self._is_in_flight(message_id):
             return message_id
         kind = type(move.msg).__name__ if message_id is None else message_id.kind
-        return next(reversed(self.undelivered_by_link[move.src or "", move.node, kind]), None)
+        on_link = reversed(self._ids_by_link[move.src or "", move.node])
+        return next((one for one in on_link if one.kind == kind and self._is_in_flight(one)), None)
+
+    # --- the names of the messages ---
+
+    @override
+    def after_send(self, entry: Entry) -> None:
+        sent = Scheduled._make(entry)
+        assert sent.channel is not None
+        key = sent.host.id, type(sent.payload).__name__
+        message_id = MessageId(self._source, *key, self._sent_counts[key])
+        self._sent_counts[key] += 1
+        self._entries[message_id] = sent
+        self._ids_by_link[sent.channel.src, sent.host.id].append(message_id)
+
+    def _is_in_flight(self, message_id: MessageId) -> bool:
+        entry = self._entries.get(message_id)
+        return entry is not None and entry.number not in self.world.queue.removed
+
+    def envelope(self, message_id: MessageId) -> Envelope:
+        """Return a message with its sender and its receiver."""
+        entry = self._entries[message_id]
+        assert entry.channel is not None
+        return Envelope(entry.channel.src, entry.host.id, entry.payload)
 
     def discard(self, message_id: MessageId) -> None:
         """Take a message off the network."""
-        src, _ = self.undelivered.pop(message_id)
-        del self.undelivered_by_link[src, message_id.dst, message_id.kind][message_id]
+        self.world.queue.drop(self._entries[message_id])
 
-    def envelopes(self) -> Iterator[Envelope]:
-        """Yield the messages that no step has delivered yet."""
-        for message_id, (src, msg) in self.undelivered.items():
-            yield Envelope(src, message_id.dst, msg)
-
-    def timers_of(self, node: NodeId) -> tuple[Timer, ...]:
-        """The pending timers of a node."""
-        return tuple(self.host(node).timers)
+    def undelivered(self) -> list[MessageId]:
+        """Return the messages in flight, oldest first."""
+        return [*filter(self._is_in_flight, self._entries)]
 
     def undelivered_between(
         self, src: NodeId | None, dst: NodeId, kind: str | None
     ) -> list[MessageId]:
         """Return the messages from `src` to `dst`, oldest first. `kind` filters by class name."""
-        return [
-            message_id
-            for message_id, (sender, msg) in self.undelivered.items()
-            if (sender, message_id.dst) == (src, dst) and kind in (None, *scenario_names(msg))
-        ]
-
-    # --- hooks called by the simulator ---
-
-    def _start(self, host: Host, cause: int | None) -> None:
-        host.env = self.env
-        if cause is None:
-            self._source = host.id
-            self._sent_counts.clear()
-            start = self._start_conditions
-            self.env.prepare_step(start.choices.get(host.id, ()), start.clock_ms.get(host.id, 0))
-        super()._start(host, cause)
-
-    def _sent_in_step(self, _: int) -> tuple[tuple[NodeId, Message], ...]:
-        ids = (
-            MessageId(self._source, dst, kind, number)
-            for (dst, kind), count in self._sent_counts.items()
-            for number in range(count)
-        )
-        return tuple((one.dst, self.undelivered[one][1]) for one in ids)
-
-    def _next_number(self) -> int:
-        """Return a fresh event number without scheduling anything, since all steps are scripted."""
-        self.queue.count += 1
-        return self.queue.count
-
-    def _schedule(self, host: Host, channel: Channel | None, msg: Message, *_: Any) -> int:
-        """Hold a message until a step delivers it."""
-        if channel is None:  # a timer, which its host keeps
-            return self._next_number()
-        name, dst = type(msg).__name__, host.id
-        key = (dst, name)
-        message_id = MessageId(self._source, *key, self._sent_counts[key])
-        self._sent_counts[key] += 1
-        self.undelivered[message_id] = (channel.src, msg)
-        self.undelivered_by_link[channel.src, dst, name][message_id] = None
-        return self._next_number()
+        on_link = self._ids_by_link[src or "", dst]
+        on_link[:] = filter(self._is_in_flight, on_link)
+        return [one for one in on_link if kind in (None, *scenario_names(self.envelope(one).msg))]
 
 
 def scenario_names(message: Message) -> tuple[str, ...]:
@@ -411,16 +431,16 @@ def _pending_timer(host: Host, requested: Message | None) -> Timer | None:
 
 
 def run_monitored(
-    sim: StepReplayer, properties: Sequence[Property], run: Callable[[], object]
+    replayer: StepReplayer, properties: Sequence[Property], run: Callable[[], object]
 ) -> Violation | None:
     """Call `run` while checking the properties. Return the first violation, if any."""
     try:
-        sim.monitor = PropertyMonitor(sim, properties)
+        replayer.monitor = PropertyMonitor(replayer.world, properties, replayer.faults)
         run()
     except ViolationError as error:
         return error.violations[0]
     except NodeError as error:
-        return Violation(HANDLERS_SUCCEED, str(error), sim.now_ms)
+        return Violation(HANDLERS_SUCCEED, str(error), replayer.world.now_ms)
     return None
 
 
@@ -438,9 +458,9 @@ def trace_of_steps(
         *(start.clock_ms.get(name, 0) for name in names),
         *(step.clock_ms for step in steps for _ in (*step.drops, step.move)),
     ]
-    sim = ScriptedSimulation(nodes, BoundedClock(1, 1) if clock else BoundedClock())
+    script = ScriptedRun(nodes, BoundedClock(1, 1) if clock else BoundedClock())
     with_drops = [move for step in steps for move in (*step.drops, step.move)]
-    trace = sim.run_moves(starts, with_drops, clocks_ms)
+    trace = script.run_moves(starts, with_drops, clocks_ms)
     moves = [*starts, *(step.move for step in steps if step.move.kind not in ("kill", "corrupt"))]
     events = trace.of("start", "deliver", "fire")
     if len(events) == len(moves):

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.histories.durability import missing_from_log
 from clusterlab.interviews.incidents.scene import DATA_CENTER_NETWORK, Action, Plan, Scene
 from clusterlab.protocols.client import Client, Workload, counting_writes, scramble

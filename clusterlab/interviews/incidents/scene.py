@@ -12,8 +12,8 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import EventData
-from clusterlab.sim.resume import resume_simulation
-from clusterlab.sim.simulation import Simulation
+from clusterlab.sim.simulation import Simulation, simulation_around, world_of
+from clusterlab.sim.snapshots import snapshot_of, world_from
 
 DATA_CENTER_NETWORK = Network(delay_ms=(0.5, 1.5))
 """The network within one data center."""
@@ -85,9 +85,9 @@ class Scene:
         while due := [entry for entry in self._plan if entry[0] <= end_ms]:
             first = min(due, key=lambda entry: entry[0])
             self._plan.remove(first)
-            self.cluster.advance_to(max(first[0], self.now_ms))
+            world_of(self.cluster).advance_to(max(first[0], self.now_ms))
             self.do(first[1])
-        self.cluster.advance_to(max(end_ms, self.now_ms))
+        world_of(self.cluster).advance_to(max(end_ms, self.now_ms))
 
     # ---- Changing and copying the cluster --------------------------------------------------------
 
@@ -121,15 +121,17 @@ class Scene:
         return other
 
     def _situation(self) -> ClusterSnapshot:
-        self.cluster.advance_to(self.now_ms)  # deliver any request that was just submitted
-        now = self.cluster.snapshot()
+        world_of(self.cluster).advance_to(
+            self.now_ms
+        )  # deliver any request that was just submitted
+        now = snapshot_of(world_of(self.cluster))
         assert now is not None, "scheduled crashes happen between a node's steps, never during one"
         return now
 
     def _resume(self, now: ClusterSnapshot, *, record: bool = False) -> None:
         seed = self.cluster.seed + 1  # avoid repeating the same random numbers
-        self.cluster = resume_simulation(
-            now, seed=seed, network=self.cluster.network, record=record
+        self.cluster = simulation_around(
+            world_from(now, seed=seed, network=self.cluster.network, record=record)
         )
 
     # ---- Monitoring ------------------------------------------------------------------------------

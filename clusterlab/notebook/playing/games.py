@@ -13,7 +13,9 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitor import MonitoredSimulation
+from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
+from clusterlab.sim.world import World
 
 Goal: TypeAlias = Callable[[GlobalState], object] | Property | str
 
@@ -25,7 +27,7 @@ class Game[M](ABC):
     """How the view arranges the nodes. A ring has the longest links, with room for messages."""
     is_winnable = True
     """False if the lesson is that every attempt fails. A loss then opens the lab's explanation."""
-    _sim: MonitoredSimulation
+    _sim: Simulation
 
     def __init__(self, description: str) -> None:
         self.description = description
@@ -41,6 +43,10 @@ class Game[M](ABC):
     def trace(self) -> Trace:
         """The run so far, which `show` can replay."""
         return self._sim.trace
+
+    @property
+    def _world(self) -> World:
+        return world_of(self._sim)
 
     def state(self, node: NodeId) -> dict[str, Any]:
         """Return a node's fields. For a crashed node, return the contents of its disk."""

@@ -11,23 +11,25 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
+from clusterlab.core.cluster import control_of
 from clusterlab.core.display.narration import Point
 from clusterlab.core.display.reprs import brief, format_call
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import truncate
 from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.faults import DropMessage, DuplicateMessage, Kill, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import class_names
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.core.spec import KeyValue, Put
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.notebook.playing.games import Game, Goal, as_property, describe_goal
-from clusterlab.protocols.client import Client
+from clusterlab.notebook.playing.hand_run import HandRun
 from clusterlab.protocols.paxos import Propose, Proposer
 from clusterlab.replay.drawings import OBSERVER, Drawings
-from clusterlab.sim import Simulation
-from clusterlab.sim.host import Entry
+from clusterlab.sim import Simulation, by_hand
+from clusterlab.sim.event_queue import Scheduled
 
 MOVE_MS = 5
 """The cluster time that each move takes.
@@ -72,62 +74,57 @@ class Move(NamedTuple):
     target: int | NodeId
 
 
-class ManualSimulation(MonitoredSimulation):
-    """A simulation that lists its pending events and carries out single moves."""
+class ManualRun(HandRun):
+    """A run that numbers its pending messages and timers, and carries out single moves."""
 
     do_moves_take_time = True
 
     def __init__(self, nodes: list[Node], seed: int) -> None:
-        clients = [node for node in nodes if node.status().get("role") == "client"]
-        servers = [node for node in nodes if node not in clients]
-        super().__init__(servers or clients, seed=seed, client=lambda n, s: Client(n, servers=s))
-        for client in clients if servers else ():
-            self.add_client(client)
-        self.trace.meta["by_hand"] = True
+        super().__init__(nodes, seed)
         self._numbers: dict[bool, dict[int, int]] = {True: {}, False: {}}
 
-    def choices(self, *, timers: bool) -> list[tuple[Pending, Entry]]:
-        """Return the pending timers or messages, oldest first, with their heap entries."""
+    def choices(self, *, timers: bool) -> list[tuple[Pending, Scheduled]]:
+        """Return the pending timers or messages, oldest first, with their entries in the queue."""
         numbers = self._numbers[timers]
-        pending: list[tuple[Pending, Entry]] = []
-        for entry in sorted(self.queue.pending(), key=lambda entry: entry.number):
-            _, key, host, line, payload, _, _ = entry
-            if (line is None) == timers:
-                number = numbers.setdefault(key, len(numbers) + 1)
-                pending.append(
-                    (Pending(number, line.src if line else None, host.id, payload), entry)
-                )
-        return pending
+        choices = []
+        for entry in sorted(self.world.pending(), key=lambda entry: entry.number):
+            if (entry.channel is None) == timers:
+                number = numbers.setdefault(entry.number, len(numbers) + 1)
+                src = None if entry.channel is None else entry.channel.src
+                choices.append((Pending(number, src, entry.host.id, entry.payload), entry))
+        return choices
 
     def make(self, move: Move) -> None:
         """Carry out a move that is known to be legal."""
-        action, target = move
+        world, (action, target) = self.world, move
         if self.do_moves_take_time:
-            self.exact_now_ms += MOVE_MS
+            world.now_ms += MOVE_MS
         if isinstance(target, str):
-            (self.kill if action == "kill" else self.restart)(target)
+            world.apply(Kill(target) if action == "kill" else Restart(target))
             return
         choices = self.choices(timers=action == "fire")
         entry = next(entry for pending, entry in choices if pending.number == target)
-        due_ms, key, host, line, payload, cause, _ = entry
-        self._unpaused_host(host.id)
-        if line is None:
-            if self.do_moves_take_time:  # a timer may fire late, but never early
-                self.exact_now_ms = max(self.exact_now_ms, due_ms)
-            self.fire_timer(host, payload, cause)
-        elif action == "deliver":
-            self.queue.removed.add(key)
-            self.arrive(host, line, payload, cause)
-        else:
-            assert cause is not None
-            (self.drop_message if action == "drop" else self.duplicate_message)(cause)
+        by_hand.check_not_paused(world, entry.host.id)
+        if action in MESSAGE_FAULTS:
+            assert entry.cause is not None
+            world.apply((DropMessage if action == "drop" else DuplicateMessage)(entry.cause))
+            if self.monitor is not None:  # no node took a step, but the goal may count messages
+                self.monitor.start_liveness_checks()
+            return
+        if action == "fire" and self.do_moves_take_time:  # a timer may be late, but never early
+            world.now_ms = max(world.now_ms, entry.due_ms)
+        world.take(entry)
+
+    def receiver_of(self, node: NodeId, operation: Message) -> NodeId:
+        """Return the node that gets an operation for `node`, which may be a new client."""
+        return control_of(self.cluster).receiver_of(node, operation)
 
     def hand_over(self, node: NodeId, operation: Message) -> None:
         """Submit an operation, and let it reach the node, or the client on the node's machine."""
-        self.exact_now_ms += MOVE_MS
+        self.world.now_ms += MOVE_MS
         receiver = self.receiver_of(node, operation)
-        self.submit_at(receiver, operation)
-        self.deliver(WORLD, receiver)
+        self.world.submit(receiver, operation)
+        by_hand.deliver(self.world, WORLD, receiver)
 
 
 class NetworkGame(Game[Move]):
@@ -144,7 +141,7 @@ class NetworkGame(Game[Move]):
         outcome: A description of the last move.
     """
 
-    _sim: ManualSimulation
+    _run: ManualRun
     obstacle: Callable[[Simulation], str] | None = None
     """Says what stands between a position and the goal, if anything."""
     dead_end: Callable[[Simulation], str] | None = None
@@ -182,12 +179,12 @@ class NetworkGame(Game[Move]):
     @property
     def messages(self) -> list[Pending]:
         """The messages in flight, oldest first."""
-        return [message for message, _ in self._sim.choices(timers=False)]
+        return [message for message, _ in self._run.choices(timers=False)]
 
     @property
     def timers(self) -> list[Pending]:
         """The timers that are set, oldest first."""
-        return [timer for timer, _ in self._sim.choices(timers=True)]
+        return [timer for timer, _ in self._run.choices(timers=True)]
 
     def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> None:
         """Deliver the oldest message from `src` to `dst`, optionally filtered by class name."""
@@ -240,7 +237,7 @@ class NetworkGame(Game[Move]):
         """Return the goal and the available moves as JSON."""
         sim = self._sim
 
-        sent_at = {pending.number: cause for pending, (*_, cause, _) in sim.choices(timers=False)}
+        sent_at = {one.number: entry.cause for one, entry in self._run.choices(timers=False)}
 
         def listed(pending: Pending) -> dict[str, Any]:
             src = None if pending.src == WORLD else pending.src
@@ -311,22 +308,24 @@ class NetworkGame(Game[Move]):
     # --- moves ---
 
     def _replay(self, moves: list[Move]) -> None:
-        self._sim = sim = ManualSimulation(self._nodes, self._seed)
-        self.moves, self.violation = [], None
+        self._run = run = ManualRun(self._nodes, self._seed)
+        self._sim = run.cluster
+        run.start()
+        self.moves = []
         self.reached, self.outcome, self._loss = False, "", ""
         if self._setup is not None:
-            self._setup(sim)
+            self._setup(run.cluster)
         for action, target in moves:
             if action == "submit":
-                sim.receiver_of(*self._requests[int(target)])
-        sim.trace.setup_end = len(sim.trace)
-        self._offers_requests = self._setup is None and not (self._goal and any(sim.pending()))
+                run.receiver_of(*self._requests[int(target)])
+        self.trace.setup_end = len(self.trace)
+        self._offers_requests = self._setup is None and not (self._goal and run.world.pending())
         if self._goal is not None:
             try:
-                sim.monitor = PropertyMonitor(sim, [self._goal])
-                sim.monitor.start_liveness_checks()
+                run.monitor = PropertyMonitor(run.world, [self._goal])
+                run.monitor.start_liveness_checks()
             except ViolationError as broken:
-                self.violation, sim.monitor = broken.violations[0], None
+                run.end_monitoring(broken.violations[0])
         self._check_goal()
         for move in moves:
             self._make(move)
@@ -335,14 +334,11 @@ class NetworkGame(Game[Move]):
         outcome, start = self._describe_move(move), len(self.trace)
         try:
             if move.action == "submit":
-                self._sim.hand_over(*self._requests[int(move.target)])
+                self._run.hand_over(*self._requests[int(move.target)])
             else:
-                self._sim.make(move)
-            if self._sim.monitor is not None and move.action in ("drop", "duplicate"):
-                # No node took a step, but the goal may depend on messages.
-                self._sim.monitor.start_liveness_checks()
+                self._run.make(move)
         except ViolationError as broken:
-            self.violation, self._sim.monitor = broken.violations[0], None
+            self._run.end_monitoring(broken.violations[0])
         except NodeError as error:  # the node has crashed, and the learner can undo that
             outcome = str(error)
         if self.obstacle is not None and not self.reached:
@@ -364,11 +360,10 @@ class NetworkGame(Game[Move]):
         return "" if can_move or self._goal is None else "No move is left."
 
     def _check_goal(self) -> None:
-        watch = self._sim.monitor
-        self.reached = self.violation is not None or bool(watch and watch.reached)
+        self.violation, self.reached = self._run.violation, self._run.has_reached_goal
         # Number new events now, so that a replay assigns the same numbers.
         for timers in (True, False):
-            self._sim.choices(timers=timers)
+            self._run.choices(timers=timers)
 
     def _describe_move(self, move: Move) -> str:
         """Return a sentence about a move, or raise ScenarioError if the move isn't possible."""

@@ -12,9 +12,9 @@ from clusterlab.core.display.narration import Point
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, NodeId
-from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.games import Game
+from clusterlab.sim import Simulation
 
 MOVES_MAX = 20
 """The maximum number of commands in one game. The limit keeps undo fast."""
@@ -42,7 +42,7 @@ class OperatorGame(Game[Message]):
         super().__init__(description)
 
     @property
-    def cluster(self) -> MonitoredSimulation:
+    def cluster(self) -> Simulation:
         """The simulation, which an undo replaces."""
         return self._sim
 
@@ -63,7 +63,7 @@ class OperatorGame(Game[Message]):
     # --- what a subclass defines ---
 
     @abstractmethod
-    def _start(self) -> MonitoredSimulation:
+    def _start(self) -> Simulation:
         """Return a new simulation in the starting position."""
 
     @abstractmethod

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple, cast
 
 from clusterlab.check.global_state import Envelope
@@ -18,16 +19,16 @@ from clusterlab.check.search.budgets import timer_budgets, timer_kind
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Invoke
-from clusterlab.core.node import WORLD, Message, Node, NodeId, Send, Timer
+from clusterlab.core.node import WORLD, Message, NodeId, Send, Timer
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import EventKind
 from clusterlab.exercises.exercise import Answer
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
-from clusterlab.notebook.playing.network_game import ManualSimulation, Move, Pending
+from clusterlab.notebook.playing.network_game import ManualRun, Move, Pending
 from clusterlab.replay.choices import ScriptEnv
 from clusterlab.sim.host import Host
-from clusterlab.sim.recording import STEPS, RecordData
+from clusterlab.sim.recording import STEPS
+from clusterlab.sim.world import World
 
 CLOCKS = "all clocks"
 ALARM = "assertion"
@@ -120,13 +121,17 @@ def steps_of(trace: Trace, *, with_drops: bool) -> list[Step]:
 class _SceneEnv(ScriptEnv):
     """Makes a node's choices as in the counterexample, and reads the scene's clock."""
 
-    __slots__ = ("sim",)
-    sim: _SceneSimulation
+    __slots__ = ("_world",)
+
+    def __init__(self, scene: Scene, world: World, host: Host) -> None:
+        super().__init__(0, scene.choices.get(host.id, ()))
+        self._world = world
 
     @property
     def now_ms(self) -> int:
         """The time on the model's clock, if it has one."""
-        return int(self.sim.now_ms) if self.sim.clock_ms is None else self.sim.clock_ms
+        clock_ms = self._world.scripted_clock_ms
+        return int(self._world.now_ms) if clock_ms is None else clock_ms
 
     def choose[T](self, options: Sequence[T]) -> T:
         """Pick the next option of the script."""
@@ -135,45 +140,34 @@ class _SceneEnv(ScriptEnv):
         return options[index % len(options)]
 
 
-class _SceneSimulation(ManualSimulation):
-    def __init__(self, scene: Scene, model: Model) -> None:
-        self._choices = scene.choices
-        self.network_model = network_model(model.bounds, model.faults)
-        self.clock_ms = None if model.bounds.ticks is None else 0
-        # If the player advances the clocks, the timeline must show the time that the nodes read.
-        self.do_moves_take_time = not model.bounds.ticks
-        servers, clients = model.cluster(scene.seed)
-        super().__init__([n for n in (*servers, *clients) if n.id in scene.names], scene.seed)
-        self.trace.choices = None  # a replay works them out
-
-    def _create_host(self, node: Node) -> Host:
-        host = super()._create_host(node)
-        host.env = env = _SceneEnv(0, self._choices.get(node.id, ()))
-        env.sim = self
-        return host
-
-    def _log(self, node: NodeId, kind: EventKind, data: RecordData, cause: int | None) -> int:
-        if kind in STEPS and self.clock_ms is not None and isinstance(data, Mapping):
-            data = cast("RecordData", {**data, "now_ms": self.clock_ms})
-        return super()._log(node, kind, data, cause)
+def _start_run(scene: Scene, model: Model) -> ManualRun:
+    """Start the model's nodes that take part, with the scene's choices and the model's clock."""
+    servers, clients = model.cluster(scene.seed)
+    run = ManualRun([node for node in (*servers, *clients) if node.id in scene.names], scene.seed)
+    # If the player advances the clocks, the timeline must show the time that the nodes read.
+    run.do_moves_take_time = not model.bounds.ticks
+    world = run.world
+    world.scripted_clock_ms = None if model.bounds.ticks is None else 0
+    world.trace.choices = None  # a replay works them out
+    world.create_env = partial(_SceneEnv, scene)
+    for host in world.hosts.values():
+        host.env = world.create_env(world, host)
+    run.start()
+    return run
 
 
-class _SceneMonitor(PropertyMonitor):
-    """Shows a property the messages that the model checker would show it."""
+class _EverSentMonitor(PropertyMonitor):
+    """Shows a property all messages so far, as the model checker does if any may arrive again."""
 
     def _message_reader(
         self, classes: tuple[str, ...] | None
     ) -> Callable[[], tuple[Envelope, ...]]:
-        sim, in_flight = cast("_SceneSimulation", self._sim), super()._message_reader(classes)
-
         def ever_sent() -> tuple[Envelope, ...]:
-            every = (e for e in sim.trace.of("send") if e.data["dst"] != WORLD)
+            every = (e for e in self.world.trace.of("send") if e.data["dst"] != WORLD)
             envelopes = (Envelope(e.node or "", e.data["dst"], e.data["msg"]) for e in every)
             return tuple(e for e in envelopes if not classes or type(e.msg).__name__ in classes)
 
-        if sim.network_model == "set":
-            return ever_sent
-        return lambda: tuple(envelope for envelope in in_flight() if envelope.src != WORLD)
+        return ever_sent
 
 
 class Rehearsal:
@@ -183,22 +177,22 @@ class Rehearsal:
         steps: The steps that were taken.
         starts: For each step, the number of its first event in the trace.
         opening, opening_starts: The same for the steps before `begin_puzzle`.
-        violation: The damage, once it has been done.
         error: The message of the exception that the last step raised, or "".
         has_failed: Whether any step has raised an exception.
     """
 
     def __init__(self, scene: Scene, answer: Answer) -> None:
         model = scene.model_for(answer)
-        self.sim = sim = _SceneSimulation(scene, model)
-        self._bounds, self._is_fifo = model.bounds, sim.network_model == "fifo"
+        self.run = _start_run(scene, model)
+        self.world = self.run.world
+        self._network_model = network_model(model.bounds, model.faults)
+        self._bounds, self._is_fifo = model.bounds, self._network_model == "fifo"
         self.faults = model.faults
-        self.own_nodes = [node.id for node in sim.trace.nodes if isinstance(node, answer)]
+        self.own_nodes = [node.id for node in self.world.trace.nodes if isinstance(node, answer)]
         self.steps: list[Step] = []
         self.starts: list[int] = []
         self.opening: list[Step] = []
         self.opening_starts: list[int] = []
-        self.violation: Violation | None = None
         self.error, self.has_failed = "", False
         self.newest_first = False
         self._delayed: set[int] = set()
@@ -207,15 +201,21 @@ class Rehearsal:
         self._solution: Sequence[Step] | None = None
         for node, operation in model.invoke:
             if node in scene.names:
-                sim.submit(node, operation)
+                self.run.cluster.submit(node, operation)
         with suppress(ViolationError):  # if no step is needed for that, there is no puzzle
-            sim.monitor = _SceneMonitor(sim, [scene.goal])
+            monitor = _EverSentMonitor if self._network_model == "set" else PropertyMonitor
+            self.run.monitor = monitor(self.world, [scene.goal])
+
+    @property
+    def violation(self) -> Violation | None:
+        """The damage, once it has been done."""
+        return self.run.violation
 
     def begin_puzzle(self, solution: Sequence[Step], spare: int) -> None:
         """End the opening. Of its messages, go on offering the solution's and `spare` others."""
         used = {(step.src, step.node, step.kind) for step in solution}
         kinds = {step.kind for step in solution}
-        if self.sim.network_model == "set":  # the goal sees these whether or not they arrive
+        if self._network_model == "set":  # the goal sees these whether or not they arrive
             self._evidence = {*(self._goal.messages or ())} - kinds
         if not self._is_fifo:
             steps = {one.number: self.step_for(one) for one in self.offered(timers=False)}
@@ -234,14 +234,16 @@ class Rehearsal:
             useful = (one for one in in_order if type(one.payload).__name__ not in self._evidence)
             return [one for one in useful if one.number not in self._delayed]
         limits, used = self._bounds.timers, {step.kind for step in self._solution or ()}
-        budgets, order = timer_budgets(limits), [*self.sim.servers, *self.sim.clients]
+        budgets, order = timer_budgets(limits), [*self.world.servers, *self.world.clients]
         allowed = [
             one
             for one in sorted(pending, key=lambda one: order.index(one.dst))
             if type(one.payload).__name__ in used
             or budgets.get(timer_kind(limits, cast("Timer", one.payload))) != 0
         ]
-        can_tick = (self.sim.clock_ms or 0) < (self._bounds.ticks or 0) * self._bounds.tick_ms
+        can_tick = (self.world.scripted_clock_ms or 0) < (
+            self._bounds.ticks or 0
+        ) * self._bounds.tick_ms
         return [*allowed, Pending(0, None, CLOCKS, LetTimePass())] if can_tick else allowed
 
     def listed(self) -> list[Pending]:
@@ -258,16 +260,16 @@ class Rehearsal:
             return self.faults.allows(Kill) and self._may_crash(node)
         if action == "restart":
             return self.faults.allows(Restart)
-        if action == "drop" and self.sim.health(node) == "dead":
+        if action == "drop" and self.world.health(node) == "dead":
             return True
         return action not in ("drop", "duplicate") or self.faults.loses_messages
 
     def _may_crash(self, node: NodeId) -> bool:
         crashable, down_max = self.faults.crashable, self.faults.down_max
-        if down_max is not None and sum(map(self.sim.is_down, self.sim.servers)) >= down_max:
+        if down_max is not None and sum(map(self.world.is_down, self.world.servers)) >= down_max:
             return False
         if isinstance(crashable, int):
-            return len({node, *(event.node for event in self.sim.trace.of("kill"))}) <= crashable
+            return len({node, *(event.node for event in self.world.trace.of("kill"))}) <= crashable
         return crashable is None or node in crashable
 
     def move_for(self, step: Step) -> Move | None:
@@ -275,7 +277,7 @@ class Rehearsal:
         if not self.allows(step.action, step.node):
             return None
         if step.action in ("kill", "restart"):
-            applies = (self.sim.health(step.node) == "dead") == (step.action == "restart")
+            applies = (self.world.health(step.node) == "dead") == (step.action == "restart")
             return Move(step.action, step.node) if applies else None
         is_timer = step.action == "fire"
         is_opening = self._solution is None and is_timer and step != TICK  # it has no budgets
@@ -289,10 +291,10 @@ class Rehearsal:
         """Take the steps that apply, until the damage is done."""
         for step in steps:
             if step.action == "tick":
-                while (self.sim.clock_ms or 0) < int(step.text) and self.move_for(TICK):
+                while (self.world.scripted_clock_ms or 0) < int(step.text) and self.move_for(TICK):
                     self.take(TICK)
             elif step.action == "keep sends":
-                since, sent = self.starts[-1], self.sim.choices(timers=False)
+                since, sent = self.starts[-1], self.run.choices(timers=False)
                 latest = [one for one, (*_, cause, _) in sent if (cause or 0) >= since]
                 for unsent in latest[int(step.text) :]:
                     self.make(Move("drop", unsent.number))
@@ -313,36 +315,34 @@ class Rehearsal:
             options = {one.number: one for one in self._pending(timers=action == "fire")}
             step = self.step_for(options[target], action) if target else TICK
         self.steps.append(step)
-        self.starts.append(len(self.sim.trace))
+        self.starts.append(len(self.world.trace))
         self.error = ""
         try:
             if step == TICK:
-                self.sim.clock_ms = (self.sim.clock_ms or 0) + self._bounds.tick_ms
-                self.sim.exact_now_ms = self.sim.clock_ms
+                clock_ms = (self.world.scripted_clock_ms or 0) + self._bounds.tick_ms
+                self.world.now_ms = self.world.scripted_clock_ms = clock_ms
             else:
-                self.sim.make(move)
-            if self.sim.monitor is not None and action in ("drop", "duplicate"):
-                self.sim.monitor.start_liveness_checks()  # the goal may depend on messages
+                self.run.make(move)
         except ViolationError as broken:
-            self.violation, self.sim.monitor = broken.violations[0], None
+            self.run.end_monitoring(broken.violations[0])
         except NodeError as error:
             cause = str(error.__cause__) if isinstance(error.__cause__, AssertionError) else ""
             if any(words in cause for words in self._alarms):
                 text = f"{step.node} was stopped by the protocol's own safety check: {cause}"
-                self.violation, self.sim.monitor = self.violation or Violation(ALARM, text), None
+                self.run.end_monitoring(Violation(ALARM, text))
             else:
                 self.error, self.has_failed = str(error), True
         for timers in (True, False):
-            self.sim.choices(timers=timers)  # numbers new events in the order of their arrival
+            self.run.choices(timers=timers)  # numbers new events in the order of their arrival
 
     def observe(self, step: Step) -> Outcome | None:
         """Take a step and return its outcome, unless it doesn't apply or the damage is done."""
-        start, count = len(self.sim.trace), len(self.steps)
+        start, count = len(self.world.trace), len(self.steps)
         self.follow([step])
         if len(self.steps) == count:
             return None
         outcome = Outcome([], [], is_damage=self.violation is not None)
-        for event in (self.sim.trace[seq] for seq in range(start, len(self.sim.trace))):
+        for event in (self.world.trace[seq] for seq in range(start, len(self.world.trace))):
             if event.kind == "send":
                 outcome.sends.append(Send(event.data["dst"], event.data["msg"]))
             elif event.kind == "note":
@@ -351,18 +351,18 @@ class Rehearsal:
 
     def replace_methods(self, methods: Mapping[str, Any]) -> None:
         """Give the answer's nodes other methods from now on. Their fields stay as they are."""
-        for node in map(self.sim.node, self.own_nodes):
+        for node in map(self.world.node, self.own_nodes):
             changed = type(type(node).__name__, (type(node),), dict(methods))
             object.__setattr__(node, "__class__", changed)
 
     def _first_on_each_link(self) -> list[Pending]:
         """Return the oldest message of each link. A duplicate is as old as its original."""
         sent = {
-            one.number: (_original(self.sim.trace, cause) or 0, one.number)
-            for one, (*_, cause, _) in self.sim.choices(timers=False)
+            one.number: (_original(self.world.trace, cause) or 0, one.number)
+            for one, (*_, cause, _) in self.run.choices(timers=False)
         }
         by_age = sorted(self._pending(timers=False), key=lambda one: sent[one.number])
         return list({(one.src, one.dst): one for one in reversed(by_age)}.values())
 
     def _pending(self, *, timers: bool) -> list[Pending]:
-        return [pending for pending, _ in self.sim.choices(timers=timers)]
+        return [pending for pending, _ in self.run.choices(timers=timers)]

@@ -8,7 +8,8 @@ By default, timers fire only when the learner waits. Nothing here depends on a p
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, NamedTuple
+from contextlib import contextmanager, suppress
+from typing import Any, NamedTuple, override
 
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import truncate
@@ -16,20 +17,22 @@ from clusterlab.core.errors import NodeError, ScenarioError, UnhandledMessage
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
-from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
-from clusterlab.core.result import Violation
+from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, RawEffect, Timer, step
 from clusterlab.core.values import equal
 from clusterlab.core.values.frozen import frozen_hashable
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.notebook.playing import message_forms
 from clusterlab.notebook.playing.fill_ins import FillIn, fill_ins
 from clusterlab.notebook.playing.games import Game, Goal, as_property, describe_goal
+from clusterlab.notebook.playing.hand_run import HandRun
 from clusterlab.notebook.playing.narration import describe_reactions
 from clusterlab.protocols.byzantine.faulty import Defect, Tell, Traitor, Waited
 from clusterlab.protocols.byzantine.signatures import Signed, mark_forgeries, signatures_in
-from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
-from clusterlab.sim.host import Entry, Host
+from clusterlab.sim.event_queue import Scheduled
+from clusterlab.sim.host import Host
+from clusterlab.sim.observer import Observer
+from clusterlab.sim.world import World
 
 NETWORK = Network(delay_ms=(20, 20))
 LAST_MOMENT_MS = 30
@@ -57,86 +60,88 @@ class Wait(NamedTuple):
     """A move that lets time pass."""
 
 
-class _TurnSimulation(MonitoredSimulation):
-    """A simulation in which every message arrives before the next timer fires."""
+class _Changes(Observer):
+    """Notes, for each node and field, the number of the event that last changed it."""
 
-    violation: Violation | None = None
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self.changed_at: dict[tuple[NodeId, str], int] = {}
+
+    @override
+    def before_step(self, host: Host, src: NodeId | None, m: Message | None) -> None:
+        self._old, self._seq = host.node.copy().state(), len(self._world.trace) - 1
+
+    @override
+    def after_step(
+        self, host: Host, src: NodeId | None, m: Message | None, effects: Sequence[RawEffect]
+    ) -> None:
+        for field, value in host.node.state().items():
+            if not equal(self._old.get(field), value):
+                self.changed_at[host.id, field] = self._seq
+
+
+class _TurnRun(HandRun):
+    """A run in which every message arrives before the next timer fires."""
 
     def __init__(self, nodes: list[Node], seed: int) -> None:
-        self.changed_at: dict[tuple[NodeId, str], int] = {}
-        """For each node and field, the number of the event that last changed it in this move."""
-        clients = [node for node in nodes if node.status().get("role") == "client"]
-        servers = [node for node in nodes if node not in clients]
-        super().__init__(
-            servers, seed=seed, network=NETWORK, client=lambda n, s: Client(n, servers=s)
-        )
-        for client in clients:
-            self.add_client(client)
-        self.trace.meta["by_hand"] = True
+        super().__init__(nodes, seed, NETWORK)
+        self.start()
+        changes = _Changes(self.world)
+        self.world.observers += (changes,)
+        self.changed_at = changes.changed_at
 
     def settle(self, timers_until_ms: float = -1) -> None:
-        """Deliver all messages, and fire the timers that are due by the given time."""
+        """Take steps until no message is in flight, and no timer is due by the given time."""
+        world = self.world
         for _ in range(EVENTS_MAX):
-            pending = self.queue.compact()
-            messages = (entry for entry in pending if entry.channel is not None)
-            timers = (entry for entry in pending if entry.due_ms <= timers_until_ms)
-            entry = next(messages, None) or next(timers, None)
+            entry = self._next_entry(world.queue.compact(), timers_until_ms)
             if entry is None:
                 break
-            self._handle_entry(entry)
-        self.exact_now_ms = max(self.exact_now_ms, timers_until_ms)
+            world.now_ms = max(world.now_ms, entry.due_ms)
+            with self._surviving():
+                world.take(entry)
+        world.now_ms = max(world.now_ms, timers_until_ms)
 
-    def _handle_entry(self, entry: Entry) -> None:
-        due_ms, key, host, line, payload, cause, _ = entry
-        self.exact_now_ms = max(self.exact_now_ms, due_ms)
-        if line is None:
-            self.fire_timer(host, payload, cause)
-        else:
-            self.queue.removed.add(key)
-            self.arrive(host, line, payload, cause)
+    def _next_entry(self, pending: list[Scheduled], timers_until_ms: float) -> Scheduled | None:
+        messages = (entry for entry in pending if entry.channel is not None)
+        timers = (entry for entry in pending if entry.due_ms <= timers_until_ms)
+        return next(messages, None) or next(timers, None)
 
-    def _run_step(
-        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
-    ) -> None:
-        """Take a step. The game goes on after a violation, and after a lie has crashed a node."""
-        old, seq = host.node.copy().state(), len(self.trace) - 1
+    def command(self, traitor: NodeId, message: Message) -> None:
+        """Tell a traitor what to do."""
+        with self._surviving():
+            self.world.force_deliver(WORLD, traitor, message)
+
+    @contextmanager
+    def _surviving(self) -> Iterator[None]:
+        """Let the game go on after a violation, and after a lie has crashed a node."""
         try:
-            super()._run_step(host, src, m, cause)
+            with suppress(NodeError):
+                yield
         except ViolationError as broken:
-            self.violation, self.monitor = broken.violations[0], None
-        except NodeError:
-            if m is None:
-                raise
-        for field, value in host.node.state().items():
-            if not equal(old.get(field), value):
-                self.changed_at[host.node.id, field] = seq
+            self.end_monitoring(broken.violations[0])
 
 
-class _DeadlineSimulation(_TurnSimulation):
-    """A simulation in which a timer can fire while a message is in flight."""
+class _DeadlineRun(_TurnRun):
+    """A run in which a timer can fire while a message is in flight."""
 
-    def settle(self, timers_until_ms: float = -1) -> None:
-        """Handle events in the order of their times, until no message is in flight."""
-        for _ in range(EVENTS_MAX):
-            pending = self.queue.compact()
-            if not any(e.channel is not None or e.due_ms <= timers_until_ms for e in pending):
-                break
-            self._handle_entry(pending[0])
-        self.exact_now_ms = max(self.exact_now_ms, timers_until_ms)
+    @override
+    def _next_entry(self, pending: list[Scheduled], timers_until_ms: float) -> Scheduled | None:
+        return pending[0] if super()._next_entry(pending, timers_until_ms) else None
 
     def next_deadline_ms(self) -> float | None:
         """Return the time at which the next timer fires, if one is set."""
-        return min((entry.due_ms for entry in self.queue.pending()), default=None)
+        return min((entry.due_ms for entry in self.world.pending()), default=None)
 
     def skip_to_last_moment(self) -> str:
         """Wait until just before a deadline, or past it if it is that close. Describe the wait."""
         due_ms = self.next_deadline_ms()
-        if due_ms is not None and due_ms <= self.now_ms + LAST_MOMENT_MS:
+        if due_ms is not None and due_ms <= self.world.now_ms + LAST_MOMENT_MS:
             self.settle(due_ms)
         if (due_ms := self.next_deadline_ms()) is None:
             return "You waited, and no deadline is left."
         self.settle(due_ms - LAST_MOMENT_MS)
-        return f"You waited until {due_ms - self.now_ms:,g} ms before the next deadline."
+        return f"You waited until {due_ms - self.world.now_ms:,g} ms before the next deadline."
 
 
 class TraitorGame(Game[Lie | Wait]):
@@ -153,7 +158,7 @@ class TraitorGame(Game[Lie | Wait]):
         outcome: A description of the last move, and of how the honest nodes reacted.
     """
 
-    _sim: _TurnSimulation
+    _run: _TurnRun
 
     def __init__(
         self,
@@ -218,7 +223,7 @@ class TraitorGame(Game[Lie | Wait]):
             raise ScenarioError(f"{message!r} is not a message. See `game.drafts` for examples.")
         message = frozen_hashable(message, f"You send {message!r}")
         with self.lock:
-            if not _has_handler(self._sim.node(dst), src, message):
+            if not _has_handler(self._world.node(dst), src, message):
                 kind = type(message).__name__
                 raise ScenarioError(f"{dst} doesn't understand {kind}. Choose another receiver.")
             self._play(Lie(src, dst, message))
@@ -272,8 +277,8 @@ class TraitorGame(Game[Lie | Wait]):
 
     def _has_waited(self) -> bool:
         """Whether the honest nodes have had the time to react to the attack."""
-        if isinstance(self._sim, _DeadlineSimulation):
-            return self._sim.next_deadline_ms() is None
+        if isinstance(self._run, _DeadlineRun):
+            return self._run.next_deadline_ms() is None
         return self.moves[-1:] == [Wait()]
 
     def _honest(self) -> list[NodeId]:
@@ -302,7 +307,7 @@ class TraitorGame(Game[Lie | Wait]):
             versions.append(
                 {**self._describe(message, suggestions), "options": options, "sent": sent}
             )
-        src, node = self.traitors[0], self._sim.node
+        src, node = self.traitors[0], self._world.node
         receivers = [name for name in self._honest() if _has_handler(node(name), src, first)]
         return {"parts": fill_in.parts, "receivers": receivers, "versions": versions}
 
@@ -339,43 +344,44 @@ class TraitorGame(Game[Lie | Wait]):
             self._notify()
 
     def _replay(self, moves: list[Lie | Wait]) -> None:
-        simulation = _DeadlineSimulation if self._wait_ms is None else _TurnSimulation
-        self._sim = sim = simulation(self._nodes, self._seed)
+        run_class = _DeadlineRun if self._wait_ms is None else _TurnRun
+        self._run = run = run_class(self._nodes, self._seed)
+        self._sim = run.cluster
         self.moves, self.outcome, self._narration = [], "", []
         if self._setup is not None:
-            self._setup(sim)
+            self._setup(run.cluster)
             for name in self.traitors:
-                sim.force_deliver(WORLD, name, Defect(), None)
-        sim.settle()
+                run.command(name, Defect())
+        run.settle()
         try:
-            sim.monitor = PropertyMonitor(sim, self._goals)
+            run.monitor = PropertyMonitor(run.world, self._goals)
         except ViolationError as broken:
-            sim.violation = broken.violations[0]
+            run.end_monitoring(broken.violations[0])
         self._check_goal()
         for move in moves:
             self._make(move)
 
     def _make(self, move: Lie | Wait) -> None:
-        sim, start = self._sim, len(self.trace)
-        self._since_ms = sim.now_ms
-        sim.changed_at.clear()
-        before = {name: sim.node(name).copy() for name in self._honest()}
+        run, start = self._run, len(self.trace)
+        self._since_ms = run.world.now_ms
+        run.changed_at.clear()
+        before = {name: run.world.node(name).copy() for name in self._honest()}
         if isinstance(move, Lie):
             message = mark_forgeries(move.message, self.traitors, self._genuine_signatures())
             move = move._replace(message=message)
-            sim.force_deliver(WORLD, move.src, Tell(move.dst, message), None)
-            sim.settle()
+            run.command(move.src, Tell(move.dst, message))
+            run.settle()
             you = f"As {move.src}, you" if len(self.traitors) > 1 else "You"
             action = f"{you} told {move.dst} “{truncate(sentence(message))}”."
-        elif isinstance(sim, _DeadlineSimulation):
-            action = sim.skip_to_last_moment()
-            sim.force_deliver(WORLD, self.traitors[0], Waited(), None)
+        elif isinstance(run, _DeadlineRun):
+            action = run.skip_to_last_moment()
+            run.command(self.traitors[0], Waited())
         else:
             assert self._wait_ms is not None
-            sim.settle(sim.now_ms + self._wait_ms)
+            run.settle(run.world.now_ms + self._wait_ms)
             action = f"You waited for {self._wait_ms:,g} ms."
-        after = {name: sim.node(name) for name in before}
-        reactions = describe_reactions(before, after, self.trace.events[start:], sim.changed_at)
+        after = {name: run.world.node(name) for name in before}
+        reactions = describe_reactions(before, after, self.trace.events[start:], run.changed_at)
         reactions = reactions[:REACTIONS_MAX]
         self._narration = [action, *map(truncate, reactions or ["Nothing visible happens."])]
         self.outcome = " ".join(self._narration)
@@ -383,9 +389,7 @@ class TraitorGame(Game[Lie | Wait]):
         self._check_goal()
 
     def _check_goal(self) -> None:
-        watch = self._sim.monitor
-        self.violation = self._sim.violation
-        self.reached = self.violation is not None or bool(watch and watch.reached)
+        self.violation, self.reached = self._run.violation, self._run.has_reached_goal
 
     def _genuine_signatures(self) -> set[Signed]:
         """Return the signed messages that the traitors have seen, and can therefore forward."""

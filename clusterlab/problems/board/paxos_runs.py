@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from clusterlab.core.display.words import join_with_and
+from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.problems.board.position import Run
 from clusterlab.protocols.paxos import Ballot, Propose, Proposer
@@ -58,8 +59,8 @@ class PaxosRun(Run):
         name = each.ballot.proposer
         self.drop_all()
         if self.node(name).user_request is not None:
-            self.kill(name)
-            self.restart(name)
+            self.apply(Kill(name))
+            self.apply(Restart(name))
         self.submit(name, Propose(each.value))
         self.pass_on(WORLD, name)
         while self.node(name).round < each.ballot.round:

@@ -3,13 +3,14 @@
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple, override
 
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.problems.board.rows import Row
-from clusterlab.sim import Simulation
+from clusterlab.sim import by_hand
+from clusterlab.sim.world import World
 from clusterlab.views.chapters import Chapter
 
 STEP_MS = 5
@@ -19,21 +20,29 @@ VERDICTS = {True: "Yes.", False: "No.", None: "Undecided."}
 UNDECIDED = "The search found no history that leads here, but it couldn't rule out all of them."
 
 
-class Run(Simulation):
-    """A simulation in which a script chooses every event, and writes captions."""
+class Run(World):
+    """A world in which a script chooses every event, and writes captions."""
 
     def __init__(self, nodes: Iterable[Node]) -> None:
         super().__init__(nodes)
         self.trace.meta["by_hand"] = True
         self.chapters: list[Chapter] = []
 
+    @override
     def node(self, name: NodeId) -> Any:
-        """Return a node itself, which the caller must not change."""
         return self.hosts[name].node
 
     def tick(self) -> None:
         """Let some time pass without any event, so that a replay can show the order of steps."""
-        self.exact_now_ms += STEP_MS
+        self.now_ms += STEP_MS
+
+    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> None:
+        """Deliver a link's oldest message, or its oldest of a class."""
+        by_hand.deliver(self, src, dst, message)
+
+    def fire(self, node: NodeId, timer: str) -> None:
+        """Fire a node's next timer of a class."""
+        by_hand.fire(self, node, timer)
 
     def pass_on(self, src: NodeId, dst: NodeId) -> bool:
         """Deliver the oldest message from `src` to `dst`, and return whether there was one."""
@@ -46,7 +55,7 @@ class Run(Simulation):
     def drop_all(self) -> None:
         """Lose every message that is in flight."""
         for message in self.in_flight():
-            self.drop(message.src, message.dst)
+            by_hand.drop(self, message.src, message.dst)
 
     def say(self, caption: str) -> None:
         """Attach a caption to the latest event."""

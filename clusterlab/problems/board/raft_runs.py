@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and, pluralize
+from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import NodeId, Timer
 from clusterlab.problems.board.position import Run
 from clusterlab.problems.board.raft_future import voters
@@ -93,8 +94,8 @@ class RaftRun(Run):
 
     def _elect(self, candidate: NodeId, term: int) -> None:
         if self.node(candidate).role == LEADER:
-            self.kill(candidate)
-            self.restart(candidate)
+            self.apply(Kill(candidate))
+            self.apply(Restart(candidate))
             self.say(f"{candidate} crashes and restarts, so it is no longer the leader.")
         while self.node(candidate).current_term < term:
             self.drop_all()

@@ -21,6 +21,7 @@ from clusterlab.problems.prose import agreeing
 from clusterlab.protocols.clocks import LamportStore, VectorStore
 from clusterlab.protocols.clocks.store import ClockStore
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 PROCESSES = ("P1", "P2", "P3")
 DIAGRAM = "The diagram shows three processes. Each dot is an event, and each arrow is a message."
@@ -89,9 +90,9 @@ def _clocks(store: type[ClockStore], field: str, events: tuple[Event, ...]) -> d
     for name, process, sent_by in events:
         if sent_by:
             sender, message = sent[sent_by]
-            sim.force_deliver(sender, process, message, None)
+            world_of(sim).force_deliver(sender, process, message)
         else:
-            sim.force_deliver(WORLD, process, Invoke(Put("x", name)), None)
+            world_of(sim).force_deliver(WORLD, process, Invoke(Put("x", name)))
             sent[name] = process, sim.trace.of("send")[-1].data["msg"]
         clock = sim.state(process)[field]
         clocks[name] = tuple(clock[p] for p in PROCESSES) if isinstance(clock, dict) else clock

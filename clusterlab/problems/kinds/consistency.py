@@ -20,6 +20,7 @@ from clusterlab.problems.problem import Answer, Kind, Misconception, Part, Probl
 from clusterlab.protocols.client import RoundRobinClient
 from clusterlab.protocols.dynamo import Coordinator
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 History: TypeAlias = Sequence[Interval]
 Precedes: TypeAlias = Callable[[Interval, Interval], bool]
@@ -71,7 +72,7 @@ def _run(random: Random, size: int) -> tuple[Interval, ...]:
     while waiting or len(idle) < len(clients):
         messages = sorted((m.src, m.dst) for m in sim.pending()[0])
         if waiting and idle and (len(idle) == len(clients) or random.random() < 0.12):
-            sim.force_deliver(WORLD, random.choice(idle), Invoke(waiting.pop(0)), None)
+            world_of(sim).force_deliver(WORLD, random.choice(idle), Invoke(waiting.pop(0)))
         else:
             weights = [1 if src != dst and {src, dst} <= {*names} else 30 for src, dst in messages]
             sim.deliver(*random.choices(messages, weights)[0])

@@ -13,6 +13,7 @@ from clusterlab.protocols.active_active import AddItem
 from clusterlab.protocols.crdt import Add, Counter, ObservedRemoveSet
 from clusterlab.protocols.crdt.sets import RemoveItem
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 ITEMS = ("bread", "eggs", "milk", "rice", "tea")
 ADDS_THE_VALUES = Misconception(
@@ -42,7 +43,7 @@ ADD_ALWAYS_WINS = Misconception(
 
 def _send_state(sim: Simulation, src: NodeId, dst: NodeId) -> None:
     sim.fire(src, "GossipDue")
-    sim.force_deliver(src, dst, sim.trace.of("send")[-1].data["msg"], None)
+    world_of(sim).force_deliver(src, dst, sim.trace.of("send")[-1].data["msg"])
 
 
 def _converge(sim: Simulation) -> None:
@@ -57,7 +58,7 @@ def _counter(random: Random, difficulty: int, _: None) -> Problem | None:
     for _step in range(4 * len(names)):
         src, dst = random.sample(names, 2)
         amount = random.choice((1, 2, 3, 4, 5, *((-1, -2, -3) if difficulty else ())))
-        sim.force_deliver(WORLD, src, Invoke(Add(amount)), None)
+        world_of(sim).force_deliver(WORLD, src, Invoke(Add(amount)))
         if random.random() < 0.4:
             _send_state(sim, src, dst)
     fields = ("ups", "downs") if difficulty else ("ups",)
@@ -124,7 +125,7 @@ def _set(random: Random, difficulty: int, missing: int) -> Problem | None:
             continue
         steps.append(Step(replica, "removes" if item in shown else "adds", item))
         operation = RemoveItem(item) if item in shown else AddItem(item)
-        sim.force_deliver(WORLD, replica, Invoke(operation), None)
+        world_of(sim).force_deliver(WORLD, replica, Invoke(operation))
         for pair in sorted(sim.state(replica)["added"]):
             adds.setdefault(pair, len(steps))
         for pair in sorted(sim.state(replica)["removed"]):

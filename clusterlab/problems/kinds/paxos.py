@@ -14,6 +14,7 @@ from clusterlab.problems.problem import Kind, Misconception, Problem, choice, se
 from clusterlab.problems.prose import subject
 from clusterlab.protocols.paxos import Acceptor, Propose, Proposer
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 VALUES = ("apple", "kiwi", "lime", "pear", "plum")
 MOST_REPORTED = Misconception(
@@ -60,7 +61,7 @@ def _run(random: Random, difficulty: int) -> tuple[list[State], str]:
     sim = Simulation([*nodes, *(Acceptor(name, learners=()) for name in acceptors)])
     majority = len(acceptors) // 2 + 1
     for proposer, value in zip(proposers, values, strict=True):
-        sim.force_deliver(WORLD, proposer, Invoke(Propose(value)), None)
+        world_of(sim).force_deliver(WORLD, proposer, Invoke(Propose(value)))
         for acceptor in random.sample(acceptors, majority):
             sim.deliver(proposer, acceptor, "Prepare")
             sim.deliver(acceptor, proposer, "Promise")

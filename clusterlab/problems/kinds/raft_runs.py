@@ -9,6 +9,7 @@ from clusterlab.core.spec import Put
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import AppendEntries, Raft
 from clusterlab.sim import Simulation
+from clusterlab.sim.simulation import world_of
 
 Log: TypeAlias = tuple[int, ...]
 """The term of each entry. By Log Matching, an index and a term identify an entry."""
@@ -82,7 +83,9 @@ class RaftRun:
             return False
         for _ in range(commands):
             self._serial += 1
-            sim.force_deliver("client", leader, Request(self._serial, Put("x", self._serial)), None)
+            world_of(sim).force_deliver(
+                "client", leader, Request(self._serial, Put("x", self._serial))
+            )
         is_first = sim.state(leader)["current_term"] == 1
         for name in random.sample(followers, reach):
             self._replicate(leader, name, 20 if is_first else random.randint(1, 4))
@@ -108,5 +111,5 @@ class RaftRun:
     def _deliver(self, leader: NodeId, follower: NodeId, message: object) -> None:
         assert isinstance(message, AppendEntries)
         before = self._log(follower)
-        self._sim.force_deliver(leader, follower, message, None)
+        world_of(self._sim).force_deliver(leader, follower, message)
         self.deliveries.append(Delivery(before, message, self._log(follower)))

@@ -121,11 +121,11 @@ KEY_VALUE.fuzzed(seeds=50)
 
 def _work_within_disk_budget(run: Run, operations: int) -> None:
     """Run operations, and measure the disks after every write."""
-    run.sim.disk_bytes_max = 0
+    run.steps.disk_bytes_max = 0
     for _ in range(operations // 10):
         run.work(10)
-        run.budget("bytes on a disk", run.sim.disk_bytes_max, DISK_BYTES_MAX)
-    run.sim.disk_bytes_max = None
+        run.budget("bytes on a disk", run.steps.disk_bytes_max, DISK_BYTES_MAX)
+    run.steps.disk_bytes_max = None
 
 
 @SNAPSHOTS.scripted(seeds=2, points=2)

@@ -394,12 +394,12 @@ def disk_budget_with_faults(run: Run) -> None:
         driver.keep_away([follower])
         run.work(30)
         driver.keep_away([])
-    run.sim.disk_bytes_max = 0
+    run.steps.disk_bytes_max = 0
     for number in range(240):
         run.call(Get("a") if kind == "reads" else Put("a", f"{number:08}"))
         if kind == "restarts" and number % 5 == 0:
             driver.reboot(follower)
-    run.budget("bytes on a disk", run.sim.disk_bytes_max, DISK_BYTES_MAX)
+    run.budget("bytes on a disk", run.steps.disk_bytes_max, DISK_BYTES_MAX)
 
 
 @RECOVERY.scripted(seeds=5, since=2)

@@ -6,7 +6,7 @@ majority of the real members must be able to work, and no other set of servers m
 
 from functools import partial
 
-from clusterlab.core.faults import Link
+from clusterlab.core.faults import DropMessage, Link
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get
 from clusterlab.project.delays import STOPPED
@@ -118,9 +118,9 @@ def reads_at_new_leader(run: Run) -> None:
         driver.attempt(Get("a"), "c2", 150)  # in the meantime, the client tries every server
         driver.set_clocks([*rest, "c2"], 1.0)
         driver.promote(successor, rest)
-        for message in run.sim.pending()[0] if is_first_lost else ():
+        for message in run.sim.in_flight() if is_first_lost else ():
             if message.src == successor and message.seq is not None:
-                run.sim.drop_message(message.seq)
+                run.sim.apply(DropMessage(message.seq))
         with driver.traffic.losing(
             lambda sent: sent.after_save and sent.src in run.servers,
             "messages that follow a disk write are lost",
@@ -142,7 +142,7 @@ class Changes:
         self.driver, self.run = driver, driver.run
         self.spares = self.run.random.sample(self.run.servers[3:], 3)
         self._pending: dict[NodeId, AddServer | RemoveServer] = {}
-        self.run.sim.step_hooks.append(self._notice_result)
+        self.run.steps.hooks.append(self._notice_result)
 
     def _notice_result(self, client: NodeId, _trigger: Message | None, _seq: int) -> None:
         run = self.run

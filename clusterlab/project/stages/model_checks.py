@@ -60,8 +60,8 @@ def _explore(
         bounds=Bounds(timers=timers, crashes=crashes, network="multiset", states_max=states_max),
     )
     run.sim.advance_to(run.sim.now_ms)  # start the operations that have just been submitted
-    run.sim.step_hooks[:] = [driver.check_step]
-    report = explore_simulation(run.sim, model, [Envelope(*sent[1:4]) for sent in late])
+    run.steps.hooks[:] = [driver.check_step]
+    report = explore_simulation(run.monitor, model, [Envelope(*sent[1:4]) for sent in late])
     if report.interrupted:
         raise KeyboardInterrupt
     run.explored.append((report.states, report.depth))

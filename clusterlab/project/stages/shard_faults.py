@@ -7,6 +7,7 @@ the messages between groups by their senders and receivers.
 from collections.abc import Hashable
 from functools import partial
 
+from clusterlab.core.faults import DropMessage
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Get, Put
 from clusterlab.project.delays import STOPPED
@@ -321,10 +322,10 @@ def snapshot_halfway(run: Run) -> None:
 
 
 def _drop_in_flight(store: ContestedStore) -> None:
-    for message in store.run.sim.pending()[0]:
+    for message in store.run.sim.in_flight():
         groups = {store.group_of.get(name) for name in (message.src, message.dst)}
         if len(groups) == 2 and message.seq is not None:
-            store.run.sim.drop_message(message.seq)
+            store.run.sim.apply(DropMessage(message.seq))
 
 
 def rivals_halfway(run: Run) -> None:

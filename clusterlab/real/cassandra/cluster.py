@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 
 from clusterlab.core.cluster import DEFAULT_CLIENT
 from clusterlab.core.errors import BadFault, OperationFailed, OperationUnknown, ScenarioError
-from clusterlab.core.faults import Fault, Kill, Skew
+from clusterlab.core.faults import Kill, Skew
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
@@ -161,7 +161,7 @@ class CassandraCluster(ServerCluster):
             self._check_up(name)
 
         def agrees(group: set[NodeId]) -> bool:
-            states = [self.last_statuses.get(name, {}) for name in group]
+            states = [self.status(name) for name in group]
             # A node that lost its disk can't serve requests until it has the schema again.
             same_schema = len({state.get("schema") for state in states}) == 1
             return same_schema and all(set(state.get("up", ())) == group for state in states)
@@ -172,17 +172,17 @@ class CassandraCluster(ServerCluster):
     def shut_down(self, name: NodeId) -> None:
         """Stop a node gracefully, so that it flushes its data and notifies its peers."""
         self._check_up(name)
-        self._health[name] = "dead"  # the exit is expected
+        self._engine.server_health[name] = "dead"  # the exit is expected
         with suppress(OSError, ValueError):  # the node exits without replying
             self._admin(name, "exit", limit_s=self.start_limit_s)
-        with self._control_lock:
+        with self._engine.fault_lock:
             self._wait_for(partial(self.members.has_exited, name))
-            self._apply_server_fault(name, Kill(name))
+            self._engine.apply_server_fault(name, Kill(name))
 
     def _check_up(self, name: NodeId) -> None:
-        self.check_running()
+        self._control.check_running()
         check_name(name, self.servers)
-        if self._health[name] != "up":
+        if self.health(name) != "up":
             raise ScenarioError(f"{name} isn't running. Restart or resume it first.")
 
     def _admin(self, name: NodeId, *request: str, limit_s: float = 10.0) -> Any:
@@ -199,24 +199,17 @@ class CassandraCluster(ServerCluster):
 
     # --- clock skew ---
 
-    def _check_possible(self, fault: Fault) -> None:
-        if not isinstance(fault, Skew):
-            super()._check_possible(fault)
-        elif fault.node not in self.servers:
-            raise BadFault(f"Coordinators assign the timestamps, so skew a node, not {fault.node}.")
-        elif abs(fault.offset_ms) > MAX_SKEW_MS:
+    def _skew(self, fault: Skew) -> None:
+        name = fault.node
+        if name not in self.servers:
+            raise BadFault(f"Coordinators assign the timestamps, so skew a node, not {name}.")
+        if abs(fault.offset_ms) > MAX_SKEW_MS:
             raise BadFault(f"Cassandra's clock can be off by at most {MAX_SKEW_MS:,} ms (one day).")
-
-    def _apply_server_fault(self, name: NodeId, fault: Fault) -> None:
-        if not isinstance(fault, Skew):
-            super()._apply_server_fault(name, fault)
-            return
         self._clock[name] = f"{time.time() * 1000:.0f} {fault.offset_ms:.0f} {fault.rate}"
         self._write_clock(name)
-        if self._health[name] == "up":
+        if self.health(name) == "up":
             with suppress(OSError):  # the node is still starting, so the next poll updates it
                 self._admin(name, "status")  # any request makes the launcher read the file
-        self._record(name, fault.kind, fault.data())
 
     def _write_clock(self, name: NodeId) -> None:
         draft = self.members.folder[name] / "clock.new"

@@ -16,9 +16,9 @@ from typing import Any, ClassVar
 from clusterlab.core.display.tables import Table
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.history import Returned
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
+from clusterlab.core.requests import OPERATION_LIMIT_MS
 from clusterlab.real.clients import AdminConnection, Caller, Session
 from clusterlab.real.cluster import Access
 from clusterlab.real.etcd import TLS_OPTIONS, EtcdCluster, Gateway, make_certificate
@@ -147,8 +147,10 @@ class KubernetesCluster(EtcdCluster):
             name: Api(self._control_port[name], "", str(self._certificate), 1.0)
             for name in (CONTROLLERS, SCHEDULER)
         }
-        self._admin_connections |= {API: AdminConnection(self.api)}
-        self._admin_connections |= {name: AdminConnection(api) for name, api in self._loops.items()}
+        self._engine.admin_connections |= {API: AdminConnection(self.api)}
+        self._engine.admin_connections |= {
+            name: AdminConnection(api) for name, api in self._loops.items()
+        }
         self.access = self.members.root / "access.json"
         """A file with the API server's port and credentials.
 
@@ -347,7 +349,7 @@ class KubernetesCluster(EtcdCluster):
     def running(self, machine: NodeId) -> dict[str, dict[str, Any]]:
         """Return the pods that are actually running on a node, whatever the API server reports."""
         check_name(machine, self.machines, "machine")
-        if self._health[machine] == "dead":
+        if self.health(machine) == "dead":
             return {}
         seen = self.members.folder[machine] / "pods.json"
         listed = json.loads(seen.read_text()) if seen.exists() else []
@@ -492,23 +494,21 @@ class KubernetesCluster(EtcdCluster):
         """Kill a pod's process to simulate an application crash."""
         for machine in self.machines:
             if entry := self.running(machine).get(pod):
-                self._record(machine, "note", {"name": "crash", "data": pod})
+                self._engine.record(machine, "note", {"name": "crash", "data": pod})
                 os.kill(entry["pid"], signal.SIGKILL)
                 return
         raise ScenarioError(f"No node is running a pod {pod!r}. Use `cluster.pods()` to list them.")
 
     # --- clients ---
 
-    def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
+    def invoke(
+        self, client: NodeId, operation: Message, limit_ms: float = OPERATION_LIMIT_MS
+    ) -> Any:
         """Invoke an operation.
 
         Operations addressed to the API server are sent by a client named `kubectl`.
         """
-        if node == API:
-            node = "kubectl"
-            if node not in self.clients:
-                self.start_client(node)
-        return super()._invoke(node, operation, limit_ms)
+        return super().invoke("kubectl" if client == API else client, operation, limit_ms)
 
     def _session(self, client: Caller) -> Session:  # type: ignore[override]
         api = Api(

@@ -4,11 +4,11 @@ from collections.abc import Callable, Hashable, Mapping
 from operator import attrgetter
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display import draw
 from clusterlab.core.display.narration import Narrator
 from clusterlab.core.node import Message, Node
 from clusterlab.core.quorum import majority
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import canonical_key, equal
 from clusterlab.replay.changes import fields_of

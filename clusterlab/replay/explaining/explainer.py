@@ -9,11 +9,11 @@ from operator import attrgetter
 from typing import Any
 
 from clusterlab._runtime.debugging import unobserved
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.narration import Narrator, Point, has_phrases
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy, Put
 from clusterlab.core.trace_events import AFTER_THE_FAULTS, AnyEvent, InvokeEvent, StateEvent
 from clusterlab.replay.agreement import OUTPUTS, STEPS

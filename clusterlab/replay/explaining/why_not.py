@@ -12,10 +12,10 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any, NamedTuple
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.sentences import answer_of
 from clusterlab.core.history import Returned
 from clusterlab.core.node import WORLD, Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace_events import AnyEvent, SendEvent
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import glimpse

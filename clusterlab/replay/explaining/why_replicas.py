@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal

@@ -6,8 +6,8 @@ from contextlib import suppress
 from itertools import islice, product
 from typing import Any, NamedTuple
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy, Get, Put
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal

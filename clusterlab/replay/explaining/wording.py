@@ -9,10 +9,10 @@ from math import inf
 from string import Formatter
 from typing import Any
 
-from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.display.sentences import name_operation, sentence
 from clusterlab.core.display.words import join_with_and, truncate
 from clusterlab.core.node import Message, Timer
+from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy, Get, Put
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.changes import glimpse

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.node import NodeId
 
 WAIT_S = 0.2
@@ -21,7 +21,7 @@ class CommandQueues:
     """Runs the commands for each node in order, and those for different nodes concurrently."""
 
     def __init__(self, cluster: BaseCluster) -> None:
-        self._cluster = cluster
+        self._cluster, self._control = cluster, control_of(cluster)
         self._lock = RLock()
         self._latest: dict[NodeId | None, threading.Thread] = {}
 
@@ -34,14 +34,14 @@ class CommandQueues:
 
         `node` is None for a command that concerns the network. `work` must not raise.
         """
-        if not self._cluster.has_processes:  # every fault is instant, and a browser has no threads
+        if not self._control.has_processes:  # every fault is instant, and a browser has no threads
             return work()
         results: list[bool] = []
 
         def in_turn(before: threading.Thread | None) -> None:
             if before is not None:
                 before.join()
-            while node in self._cluster.starting_nodes and self._cluster.health(node) == "dead":
+            while node in self._control.starting_nodes and self._cluster.health(node) == "dead":
                 time.sleep(POLL_S)  # a cell is restarting the node
             results.append(work())
 

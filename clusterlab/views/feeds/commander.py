@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol, runtime_checkable
 
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.faults import Fault
@@ -25,7 +25,7 @@ Send = Callable[[dict[str, Any]], None]
 
 @runtime_checkable
 class Playable(Protocol):
-    """A cluster in which time passes by itself only on request, as in a simulation."""
+    """A simulation's control, for which time passes by itself only on request."""
 
     @property
     def is_idle(self) -> bool:
@@ -33,6 +33,9 @@ class Playable(Protocol):
 
     def start_pacer(self, speed: float) -> None:
         """Let time pass in the background, with a new pacer."""
+
+    def pause_when_idle(self) -> None:
+        """Stop after many events that nobody has waited for or acted on."""
 
 
 class Commander:
@@ -54,21 +57,22 @@ class Commander:
         may_rewind: bool,
     ) -> None:
         self._cluster, self._catch_up = cluster, catch_up
+        self._control = control = control_of(cluster)
         self._playback = playback_of(cluster)
-        self.playable = cluster if isinstance(cluster, Playable) else None
+        self.playable = control if isinstance(control, Playable) else None
         self.speed = speed
-        self.may_rewind = may_rewind and cluster.can_rewind
+        self.may_rewind = may_rewind and control.can_rewind
         self.queues = CommandQueues(cluster)
         self.undo_stack = UndoStack(cluster)
 
     @property
     def can_pace(self) -> bool:
         """Whether the cluster can be paused and slowed down. Real servers can't."""
-        return self._cluster.pacer is not None or self.playable is not None
+        return self._control.pacer is not None or self.playable is not None
 
     def starting(self) -> list[NodeId]:
         """Return the crashed nodes whose new processes are starting."""
-        listed = sorted({*self._cluster.starting_nodes})
+        listed = sorted({*self._control.starting_nodes})
         return [node for node in listed if self._cluster.health(node) == "dead"]
 
     # --- the moment ---
@@ -92,7 +96,7 @@ class Commander:
         """
         has_stopped = self._playback.has_stopped_since(seq)
         later = self._cluster.trace.events[seq + 1 :]
-        if self._cluster.pacer is None or any(event.fault is not None for event in later):
+        if self._control.pacer is None or any(event.fault is not None for event in later):
             return False
         ends = (event.cause for event in later if event.kind in ("deliver", "drop"))
         return has_stopped or content.get("message", -1) in ends
@@ -112,7 +116,7 @@ class Commander:
     def _rewind(self, count: int, at_ms: float) -> None:
         if not self.may_rewind:
             raise ScenarioError("This cluster's past can only be viewed.")
-        self._cluster.rewind_to_event(count, at_ms)
+        self._control.rewind_to_event(count, at_ms)
 
     # --- the command ---
 
@@ -195,7 +199,7 @@ class Commander:
         node, operation = next_request(self._cluster, node)
         if node not in self._cluster.servers + self._cluster.clients:
             notify(f"Starting the client {node} …")
-        receiver = self._cluster.receiver_of(node, operation)
+        receiver = self._control.receiver_of(node, operation)
         with self._playback.standing_still():
             self._playback.expect_moments(operation)
             self._cluster.submit(receiver, operation)
@@ -218,10 +222,11 @@ def start_background_run(cluster: BaseCluster, speed: float | None) -> float:
 
 def _working_pacer(cluster: BaseCluster, speed: float) -> Pacing | None:
     """Return the cluster's pacer. A simulation that has stopped playing first starts again."""
-    pacer = cluster.pacer
-    if isinstance(cluster, Playable) and (pacer is None or pacer.error or cluster.is_idle):
-        cluster.start_pacer(speed)
-    return cluster.pacer
+    control = control_of(cluster)
+    pacer = control.pacer
+    if isinstance(control, Playable) and (pacer is None or pacer.error or control.is_idle):
+        control.start_pacer(speed)
+    return control.pacer
 
 
 def _checked_speed(speed: float) -> float:

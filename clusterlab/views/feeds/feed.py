@@ -11,7 +11,7 @@ from typing import Any
 
 from clusterlab._runtime.background import BackgroundTask
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import NodeId
 from clusterlab.replay.drawings import Drawings
@@ -188,7 +188,9 @@ class Feed:
             self._follow_trace()
             self.sent = len(self._trace)
             if self._views:
-                discarded = describe_discarded(old, self._trace, self.cluster.latest_rewind())
+                discarded = describe_discarded(
+                    old, self._trace, control_of(self.cluster).rewinds[-1]
+                )
                 self.drawings.follow(self.sent, REWIND_FOLLOW_S)
                 self._send_history(None, self.sent, discarded=discarded)
 
@@ -262,7 +264,7 @@ class Feed:
                 "can_pace": self._commander.can_pace,
                 "can_request": self._commander.can_pace and takes_requests(trace.nodes),
                 "can_rewind": self._commander.may_rewind,
-                "has_processes": self.cluster.has_processes,
+                "has_processes": control_of(self.cluster).has_processes,
                 "speed": self._commander.speed,
                 "unfold": self._unfold,
                 "old_runs": self._old_runs,
@@ -275,7 +277,7 @@ class Feed:
 
     def _describe_playback(self) -> dict[str, Any]:
         """Describe the clock. If a simulation isn't playing, name the exception that stopped it."""
-        pacer = self.cluster.pacer
+        pacer = control_of(self.cluster).pacer
         if pacer is not None and pacer.error is None:
             return {"playback": self.playback.describe()}
         if self._commander.playable is None:
@@ -285,14 +287,14 @@ class Feed:
 
     def _describe_processes(self, *, in_detail: bool) -> dict[str, Any]:
         """Return what the trace doesn't record about the servers' processes, for a message."""
-        if not self._shows_processes or not self.cluster.has_processes:
+        if not self._shows_processes or not control_of(self.cluster).has_processes:
             return {}
         if not in_detail:
-            return {"pids": self.cluster.server_pids()}
+            return {"pids": control_of(self.cluster).server_pids()}
         self._details_at = time.monotonic()
         return {
-            "pids": self.cluster.server_pids(),
-            "details": self.cluster.process_details(),
+            "pids": control_of(self.cluster).server_pids(),
+            "details": control_of(self.cluster).process_details(),
             "source": Source.of(self._trace)._asdict(),  # a server may have joined
         }
 
@@ -346,10 +348,10 @@ class Feed:
         """Send any new events. If there are none, send the current time occasionally."""
         starting = self._commander.starting()  # first, so that the trace has any finished restart
         self._notice_rewind()
-        playback, pacer = self._describe_playback(), self.cluster.pacer
+        playback, pacer = self._describe_playback(), control_of(self.cluster).pacer
         trace, now_ms, at = self._trace, self.cluster.now_ms, time.monotonic()
         quiet_s = KEEPALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
-        if pacer is not None and (pacer.is_held or self.cluster.demand.is_resting):
+        if pacer is not None and (pacer.is_held or control_of(self.cluster).demand.is_resting):
             end = self._length = min(pacer.count_events(), len(trace))
         else:
             end = self._end_of_finished_steps(now_ms)

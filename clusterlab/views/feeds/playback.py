@@ -26,7 +26,7 @@ from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from clusterlab._runtime.locks import RLock
-from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.node import Message
 from clusterlab.core.pacing import Pacing
 from clusterlab.replay.figures import label_of
@@ -86,6 +86,7 @@ class Playback:
 
     def __init__(self, cluster: BaseCluster, clock: Callable[[], float] = time.monotonic) -> None:
         self._cluster, self.clock = cluster, clock
+        self._control = control_of(cluster)
         self._lock = RLock()
         self._audiences: tuple[Audience, ...] = ()
         self._captions: Captions | None = None
@@ -98,12 +99,12 @@ class Playback:
 
     def describe(self) -> dict[str, Any]:
         """Return what a view needs to know. This doesn't wait for a step or a command."""
-        if (pacer := self._cluster.pacer) is None:
+        if (pacer := self._control.pacer) is None:
             return {}
         captions, caption = self._captions, None
         if captions and (current := captions.current) and captions.trace is self._cluster.trace:
             caption = captions.moments.with_evidence(current.chapter.seq, current.chapter.text)
-        is_resting = self._cluster.demand.is_resting
+        is_resting = self._control.demand.is_resting
         return {
             "paused": pacer.is_paused or is_resting,
             "resting": is_resting and not pacer.is_paused,
@@ -121,14 +122,14 @@ class Playback:
         """Forget an audience for good. A pause ends with the last one, which had Resume."""
         with self._lock:
             self._audiences = tuple(one for one in self._audiences if one is not audience)
-            if not self._audiences and (pacer := self._cluster.pacer) is not None:
+            if not self._audiences and (pacer := self._control.pacer) is not None:
                 self._enter(pacer, State.RUNNING)
             self.look_away()
 
     def look_away(self) -> None:
         """Note that a feed no longer ticks. Its page may be reloading, so a pause goes on."""
         with self._lock:
-            if (pacer := self._cluster.pacer) and not (pacer.is_paused or self._is_watched):
+            if (pacer := self._control.pacer) and not (pacer.is_paused or self._is_watched):
                 self._enter(pacer, State.RUNNING)
 
     # --- what the learner does ---
@@ -136,7 +137,7 @@ class Playback:
     def expect_moments(self, request: Message | None = None) -> None:
         """Prepare for the consequences of a click or a cell, even if they have played before."""
         with self._lock:
-            if (pacer := self._cluster.pacer) is None or not (captions := self._sync(pacer)):
+            if (pacer := self._control.pacer) is None or not (captions := self._sync(pacer)):
                 return
             captions.play_again()
             self._lag_s = 0.0
@@ -163,9 +164,9 @@ class Playback:
     def resume(self, pacer: Pacing) -> None:
         """End a pause. Unless a call waits for the clock, also let it run without `Demand`."""
         with self._lock:
-            if self._cluster.demand.is_resting:
+            if self._control.demand.is_resting:
                 self.expect_moments()
-                self._cluster.demand.require(is_required=False)
+                self._control.demand.require(is_required=False)
             self.pause(pacer, is_paused=False)
 
     def set_speed(self, pacer: Pacing, speed: float) -> None:
@@ -187,9 +188,9 @@ class Playback:
 
     def step(self, pacer: Pacing) -> str:
         """Pause, and go to the next step that matters. If there is none, return the reason."""
-        with self._lock, self._cluster.between_rewinds():
+        with self._lock, self._control.between_rewinds():
             self.pause(pacer, is_paused=True)
-            with self._cluster.demand.waiting():
+            with self._control.demand.waiting():
                 return self._step(pacer)
 
     def _step(self, pacer: Pacing) -> str:
@@ -222,7 +223,7 @@ class Playback:
     @contextmanager
     def standing_still(self, limit_s: float = BEHIND_S_MAX) -> Iterator[None]:
         """Hold the clock while a command takes effect, so that it acts on one moment."""
-        if (pacer := self._cluster.pacer) is None:
+        if (pacer := self._control.pacer) is None:
             yield
             return
         until_s = self.clock() + limit_s
@@ -234,8 +235,8 @@ class Playback:
         finally:
             with self._lock:
                 self._commands_until_s = [s for s in self._commands_until_s if s is not until_s]
-                if (pacer := self._cluster.pacer) is not None:
-                    with self._cluster.demand.waiting(self._cluster.now_ms):
+                if (pacer := self._control.pacer) is not None:
+                    with self._control.demand.waiting(self._cluster.now_ms):
                         pacer.hold()  # a new request or an early timeout is due now
                     self.expect_moments()
                     self._enter(pacer, self.state)
@@ -243,7 +244,7 @@ class Playback:
     def has_stopped_since(self, seq: int) -> bool:
         """Whether the views were to stop for a caption after event `seq`."""
         with self._lock:
-            if (pacer := self._cluster.pacer) is None or not (captions := self._sync(pacer)):
+            if (pacer := self._control.pacer) is None or not (captions := self._sync(pacer)):
                 return False
             self._read(pacer, captions)
             return captions.latest_seq > seq
@@ -252,10 +253,10 @@ class Playback:
 
     def tick(self) -> None:
         """Move the clock as far as is due. Each feed calls this before it sends a batch."""
-        if (pacer := self._cluster.pacer) is None or not self._lock.acquire(blocking=False):
+        if (pacer := self._control.pacer) is None or not self._lock.acquire(blocking=False):
             return
         try:
-            with self._cluster.between_rewinds():  # or it would aim at a time of the old run
+            with self._control.between_rewinds():  # or it would aim at a time of the old run
                 self._tick(pacer)
         finally:
             self._lock.release()
@@ -266,7 +267,7 @@ class Playback:
             return
         is_up_to_date, at_s = self._read(pacer, captions), self.clock()
         passed_s, self._ticked_s = at_s - self._ticked_s, at_s
-        if self.state is State.PAUSED or self._cluster.demand.is_resting:
+        if self.state is State.PAUSED or self._control.demand.is_resting:
             if captions.waiting and captions.current is None:
                 self._show_next(pacer, captions)
         elif not self._is_watched or self.state is State.RUNNING:
@@ -396,7 +397,7 @@ class Playback:
             pacer.move_to(due_ms)
             if not self._read(pacer, captions) or captions.waiting or self.clock() > end_s:
                 return False
-            if self._cluster.now_ms >= self._cluster.demand.limit_ms():
+            if self._cluster.now_ms >= self._control.demand.limit_ms():
                 return True
         self._creep(pacer, target_ms)
         return True

@@ -72,7 +72,7 @@ class _Sandbox(ProjectSandbox):
         (test,) = find_tests(name)
         assert isinstance(test, ScriptedTest)
         run = Run(test.system(SandboxedCode(self, SpotCheck(Random(0)))), seed, test.network)
-        run.sim.step_hooks.append(lambda *_: run.expect(run.sim.steps <= steps_max, "It is stuck."))
+        run.steps.hooks.append(lambda *_: run.expect(run.steps.count <= steps_max, "It is stuck."))
         unmet = None
         try:
             with no_garbage_collection():
@@ -185,7 +185,7 @@ def _survey(
         for case in cases:
             with unless_it_raises():
                 run, damage = sandbox.play(*case)
-                passed |= {} if damage else {case: run.sim.steps}
+                passed |= {} if damage else {case: run.steps.count}
             for number, value in sandbox.call("take_seen"):
                 seen[case] |= {(triggers[number], bool(value)), (triggers[number], None)}
     return seen, passed

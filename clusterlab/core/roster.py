@@ -1,0 +1,116 @@
+"""Which nodes a cluster has: the checks of new nodes, and their entries in the trace."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from io import IOBase
+from typing import Any, Protocol
+
+from clusterlab.core.arguments import start_from
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import CompoundFault, Fault, check_fault
+from clusterlab.core.node import Node, NodeId
+from clusterlab.core.trace import Trace
+
+
+class Roster(Protocol):
+    """The nodes of an engine or of a simulated world."""
+
+    @property
+    def servers(self) -> tuple[NodeId, ...]:
+        """The servers' IDs."""
+
+    @property
+    def clients(self) -> tuple[NodeId, ...]:
+        """The clients' IDs."""
+
+    def initial_nodes(self) -> tuple[Node, ...]:
+        """Return the servers and clients as they were created."""
+
+
+def initial_servers(roster: Roster) -> list[Node]:
+    """Return the servers as they were created."""
+    return [node for node in roster.initial_nodes() if node.id in roster.servers]
+
+
+def node_list(nodes: Iterable[Node]) -> list[Node]:
+    """Return a cluster's nodes as a list, or raise ScenarioError if they are something else."""
+    if not isinstance(nodes, Iterable):
+        name = nodes.__name__ if isinstance(nodes, type) and hasattr(nodes, "group") else "Raft"
+        raise ScenarioError(
+            f"A cluster needs a list of nodes, not {nodes!r}. Write Cluster({name}.group(3))."
+        )
+    return list(nodes)
+
+
+def check_nodes(nodes: list[Node]) -> None:
+    """Raise ScenarioError unless `nodes` is a nonempty list of nodes with unique IDs."""
+    for node in nodes:
+        if not isinstance(node, Node):
+            raise ScenarioError(
+                f"A cluster is made of nodes, but {node!r} is not a node. Pass instances of a Node "
+                "subclass, such as [Raft(name, members=names) for name in names]."
+            )
+        if type(node.id) is not str or not node.id:
+            raise ScenarioError(
+                f"{node!r} has the ID {node.id!r}. An ID must be a nonempty string, such as 'n1'."
+            )
+        for name, value in node.configuration().items():
+            if isinstance(value, Iterator) and not isinstance(value, IOBase):
+                raise ScenarioError(
+                    f"{node}'s `{name}` is an iterator, which would be empty after its first use. "
+                    f"Pass `{name}=tuple(...)` instead."
+                )
+        if assigned := node.unexpanded_initial_state():
+            start_from(node, assigned)
+    names = [node.id for node in nodes]
+    duplicates = sorted({name for name in names if names.count(name) > 1})
+    if duplicates:
+        raise ScenarioError(f"Two nodes have the ID {duplicates[0]}. Give each node a unique ID.")
+    if not nodes:
+        raise ScenarioError("A cluster needs at least one node. Pass a list of Node objects.")
+
+
+def is_same_node(first: Node, second: Node) -> bool:
+    """Whether two nodes have the same class name and configuration.
+
+    Classes are compared by name because rerunning a notebook cell redefines them.
+    """
+
+    def settings(node: Node) -> dict[str, Any]:
+        configuration = node.configuration().items()
+        return {name: getattr(value, "__code__", value) for name, value in configuration}
+
+    return type(first).__qualname__ == type(second).__qualname__ and settings(first) == settings(
+        second
+    )
+
+
+def check_fault_against(roster: Roster, fault: Fault) -> None:
+    """Raise BadFault or UnknownName unless a fault and its parts fit these nodes."""
+    check_fault(fault, roster.servers, roster.clients)
+    if type(fault).validate_for is not Fault.validate_for:
+        for node in roster.initial_nodes():
+            if node.id == fault.affected_node:
+                fault.validate_for(node)
+    for part in fault.parts() if isinstance(fault, CompoundFault) else ():
+        check_fault_against(roster, part)
+
+
+def new_trace[T: Trace](cls: type[T], engine: str, seed: int, servers: Sequence[Node]) -> T:
+    """Return the empty trace of a cluster that starts with these servers."""
+    trace = cls(
+        engine=engine,
+        seed=seed,
+        servers=[node.id for node in servers],
+        clients=[],
+        classes={node.id: type(node).__name__ for node in servers},
+    )
+    trace.nodes = tuple(node.copy() for node in servers)
+    return trace
+
+
+def register(trace: Trace, node: Node, *, is_server: bool) -> None:
+    """Add a node that joins a running cluster to the trace's description of the cluster."""
+    for key in ("servers", "joined") if is_server else ("clients",):
+        trace.meta[key] = [*trace.meta.get(key, ()), node.id]
+    trace.meta["classes"][node.id] = type(node).__name__
+    trace.nodes += (node.copy(),)

@@ -1,0 +1,570 @@
+"""The live engine, in which each server is a separate process and faults are real.
+
+`LiveEngine` owns the run's files, waits for conditions and reads the nodes' states. It leaves
+starting and watching the processes to `supervisor.py`, and faults to `fault_injector.py`.
+"""
+
+import math
+import shutil
+import sys
+import tempfile
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any, ClassVar, Self, cast, override
+
+from clusterlab._runtime import temporary
+from clusterlab._runtime.interrupts import allow_interrupt, deferring_interrupts
+from clusterlab._runtime.locks import RLock
+from clusterlab._runtime.real_time import Poll, RealTimeEngine
+from clusterlab._runtime.starting import shown_as_starting
+from clusterlab._runtime.waiting import ipython_shell
+from clusterlab.core import roster
+from clusterlab.core.engine import RewindableEngine
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import Fault, Health, Restart, Resume, inject_with_parts
+from clusterlab.core.history import Returned
+from clusterlab.core.marks import Place
+from clusterlab.core.network import Network
+from clusterlab.core.node import Message, Node, NodeId, restart
+from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent, StateData
+from clusterlab.live import host_faults
+from clusterlab.live.clocks import CLOCK_FILE, ClusterClock
+from clusterlab.live.collect import Collector
+from clusterlab.live.disk import read_disk
+from clusterlab.live.fault_injector import FaultInjector
+from clusterlab.live.host import Host
+from clusterlab.live.pace import LivePacer
+from clusterlab.live.processes import CLIENTS, Processes
+from clusterlab.live.remains import Memory, Remains
+from clusterlab.live.remote import Machines
+from clusterlab.live.rewind import Gate, check_resumable, counts_at, end_of_step
+from clusterlab.live.session import PREFIX, Progress, session
+from clusterlab.live.supervisor import Supervisor, remove_old_files
+from clusterlab.live.wire import Wire, vocabulary
+
+TICK_S = 1 / 30
+TRACE_LIMIT = 1_000_000
+"""Once the trace has this many events, further messages, timers and saves are left out."""
+NOTICE_LIMIT_MS = 60_000
+SHUT_DOWN = (
+    "This cluster stopped because ray.shutdown() was called. Create a new cluster, which starts "
+    "Ray again. To stop a cluster, use cluster.stop() instead."
+)
+
+
+def _sent(events: Iterable[AnyEvent]) -> Iterator[InFlight]:
+    """Yield the messages that these events put on the network."""
+    for event in events:
+        if event.kind == "send" and (delay_ms := event.data.get("delay_ms")) is not None:
+            dst, msg = event.data["dst"], event.data["msg"]
+            yield InFlight(cast("NodeId", event.node), dst, msg, event.at_ms + delay_ms, event.seq)
+
+
+class LiveEngine(RealTimeEngine, RewindableEngine):
+    """Runs nodes as Ray actors, once `start` has been called. `LiveCluster` has the arguments."""
+
+    name: ClassVar[str] = "live"
+    runs_nodes: ClassVar[bool] = True
+    pacer: LivePacer | None = None
+
+    def __init__(
+        self, nodes: list[Node], *, seed: int, network: Network, speed: float, record: bool
+    ) -> None:
+        super().__init__(nodes, seed=seed, network=network)
+        self._speed, self._record = speed, record
+        self._trace.meta["record"] = record
+        self.can_rewind = record
+        self._clock = ClusterClock(time.monotonic(), speed)
+        self._end_ms: float | None = None
+        self._gate = Gate()
+        self._control_lock = RLock()
+        self._pacer_lock = RLock()
+        self._ticked = threading.Condition(RLock())
+        self._failures: list[Exception] = []
+        self._lost: set[str] = set()  # machines whose loss was reported
+        self._remains = Remains()
+        self._is_connected: Callable[[], bool] = lambda: True
+        self._ended_by_shutdown = False
+        self._cleanups = ExitStack()
+        """What `stop` has to undo, however far `start` has got."""
+
+    # --- start and stop ---
+
+    def start(
+        self,
+        nodes: list[Node],
+        *,
+        address: str | None,
+        directory: str | Path | None,
+        progress: Progress | None,
+    ) -> None:
+        """Start Ray if necessary, and then the servers. After an error, nothing is left."""
+        self._progress = progress or _print_progress
+        try:
+            if address in (None, "local"):
+                session.check_memory_for(len(nodes) + 1)  # the clients share one more process
+            is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
+            with shown_as_starting(self.servers if is_drawn else ()):
+                self._cleanups.callback(session.leave, self)
+                session.join(self, address, self._progress)
+                self._prepare(nodes, address, directory)
+                self._start_servers(nodes)
+            if address not in (None, "local"):
+                self._progress(self._describe_placement())
+            thread = threading.Thread(
+                target=_collect, args=(weakref.ref(self),), name="clusterlab-collect", daemon=True
+            )
+            thread.start()
+            self._cleanups.callback(_wait_for_end, thread)
+        except BaseException:
+            self.stop()
+            raise
+
+    def _prepare(self, nodes: list[Node], address: str | None, kept: str | Path | None) -> None:
+        """Create the run's folders, and the objects that will look after its processes."""
+        self._wire = Wire(vocabulary(nodes))
+        folder = session.folder
+        if folder is None:  # an external Ray cluster won't clean up our files
+            folder = temporary.TemporaryFolder(PREFIX)
+            self._cleanups.callback(folder.remove)
+        root = session.directory or folder.path
+        self._directory = self._make_directory(kept, root)
+        self._sockets = self._make_temporary_directory("mail-", root)
+        self.machines = Machines.find(address, self._directory, self._sockets, len(nodes))
+        if address not in (None, "local") and self.machines.local in self.machines.for_servers:
+            session.check_memory_for(math.ceil(len(nodes) / len(self.machines.for_servers)) + 1)
+        self._collector = Collector(
+            self._trace, self.statuses, self._wire, TRACE_LIMIT, self.machines.fetch
+        )
+        if session.directory is None:
+            self.machines.local.home = root
+        self.processes = processes = Processes(self._wire, self._directory, self.machines, folder)
+        self._supervisor = Supervisor(
+            processes,
+            self._collector,
+            self._wire,
+            self._failures,
+            network=self.network,
+            seed=self.seed,
+            record=self._record,
+        )
+        self._injector = FaultInjector(
+            self._supervisor, processes, self._collector, self._control_lock
+        )
+        self._is_connected = lambda: processes.connection.is_open
+        self._cleanups.callback(self._stop_processes)
+
+    def _make_directory(self, kept: str | Path | None, root: Path) -> Path:
+        if kept is None:
+            return self._make_temporary_directory("run-", root)
+        path = Path(kept).absolute()
+        path.mkdir(parents=True, exist_ok=True)
+        for name in (*self.servers, CLIENTS):
+            remove_old_files(path, name)
+        self._cleanups.callback((path / CLOCK_FILE).unlink, missing_ok=True)
+        return path
+
+    def _make_temporary_directory(self, prefix: str, root: Path) -> Path:
+        path = Path(tempfile.mkdtemp(prefix=prefix, dir=root))
+        self._cleanups.callback(shutil.rmtree, path, ignore_errors=True)
+        return path
+
+    def _start_servers(self, nodes: list[Node]) -> None:
+        subject = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
+        self._progress(f"starting {subject} in its own process ...")
+        start_s = time.monotonic()
+        self._supervisor.start_servers(nodes, self._speed)
+        self._clock = self.processes.clock
+        self.pacer = LivePacer(self.processes, self._collector, self.demand, self._pacer_lock)
+        self._cleanups.callback(self.pacer.stop)
+        subject = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
+        self._progress(f"{subject} up ({time.monotonic() - start_s:.1f} s).")
+
+    def _describe_placement(self) -> str:
+        """Return a message that lists the nodes on each machine."""
+        placement = self.servers_by_machine()
+        if len(placement) == 1:
+            return (
+                "This Ray cluster has only one machine, so all nodes run on it. To add another "
+                "machine, run `ray start --address=...` there."
+            )
+        return "; ".join(f"{name}: {', '.join(nodes)}" for name, nodes in placement.items())
+
+    @override
+    @deferring_interrupts()
+    def stop(self) -> None:
+        with self.in_use(), self._control_lock:
+            if self.is_stopped:
+                return
+            self._ended_by_shutdown = not self._is_connected()
+            self.is_stopped = True
+        self._cleanups.close()
+        self.on_stop()
+
+    def _stop_processes(self) -> None:
+        """End the processes, but keep the nodes' last states and events."""
+        processes = self.processes
+        try:
+            self._remains.keep(processes.stop(processes.all()), processes)
+        finally:
+            self._end_ms = self.now_ms
+            self._remains.close()
+        self._collector.finish()
+        self._supervisor.process_crashes()
+        processes.leave()
+
+    @override
+    def stop_if_lost(self) -> str:
+        if not self.is_stopped and not self._is_connected():
+            self.stop()
+        return SHUT_DOWN if self._ended_by_shutdown else ""
+
+    def servers_by_machine(self) -> dict[str, list[NodeId]]:
+        """Return the servers on each machine, keyed by the machine's address."""
+        found: dict[str, list[NodeId]] = {machine.name: [] for machine in self.machines.for_servers}
+        for node in self.servers:
+            found[self.processes.of(node).machine.name].append(node)
+        return found
+
+    # --- time ---
+
+    @property
+    @override
+    def now_ms(self) -> float:
+        return self._clock.now_ms() if self._end_ms is None else self._end_ms
+
+    @override
+    def wait_until(self, condition: Callable[[], bool], end_ms: float, poll: Poll) -> bool:
+        """Wait for a condition. If a node fails with an error, raise that error."""
+
+        def is_met() -> bool:
+            if not self.stop_if_lost() and not self.is_stopped:
+                self._raise_failure()
+            return condition()
+
+        def seconds_left() -> float:
+            with self.in_use():
+                return self._clock.seconds(end_ms - self.now_ms)
+
+        if is_met():  # without starting a clock that stands still
+            return True
+        with self.demand.waiting(end_ms):
+            while (left_s := seconds_left()) > 0:
+                poll()
+                with deferring_interrupts(), self._ticked:
+                    self._ticked.wait(0.05 if self._clock.is_held else min(left_s, 0.05))
+                if is_met():
+                    return True
+        return False
+
+    # --- going back in time; see `rewind.py` ---
+
+    @override
+    def in_use(self) -> AbstractContextManager[Any]:
+        return self._gate.passing()
+
+    @override
+    def present_place(self) -> Place:
+        self.processes.control_all(Host.finish_turn)  # an operation may just have been submitted
+        count = self._collector.flush()
+        return Place(0, self.now_ms, count)
+
+    @override
+    def place_after(self, count: int, at_ms: float) -> Place:
+        trace = self.trace
+        count = end_of_step(trace, count)
+        return Place(
+            0, min(at_ms, trace[count].at_ms if count < len(trace) else self.now_ms), count
+        )
+
+    @override
+    def places_at(self, at_ms: float) -> tuple[Place, Place]:
+        before, after = counts_at(self.trace, at_ms)
+        return Place(0, at_ms, before), Place(0, at_ms, after)
+
+    @override
+    def resumed_at(self, place: Place, confirm: Callable[[], None]) -> Self:
+        """Start the nodes again. They keep their processes, so the engine stays the same."""
+        old = self.trace
+        if old.notes("trace is full"):
+            raise ScenarioError("This run can't go back, because its trace is full.")
+        from clusterlab.replay.snapshots import snapshot_after  # noqa: PLC0415 - not for actors
+
+        checkpoints = self._collector.checkpoints(place.events)
+        try:
+            snapshot = snapshot_after(old, place.events, old.nodes, place.at_ms, checkpoints)
+        except ScenarioError as error:
+            raise ScenarioError(f"This run can't go back to that moment: {error}") from None
+        check_resumable(snapshot, self._injector.kill_requests)
+        self._continue_from(snapshot, confirm)
+        return self
+
+    def _continue_from(self, snapshot: ClusterSnapshot, confirm: Callable[[], None]) -> None:
+        assert self.pacer is not None
+        with self._gate.closed(), self._pacer_lock:
+            confirm()
+            servers = tuple(node.id for node in snapshot.servers)
+            clients = tuple(node.id for node in snapshot.clients)
+            trace = Trace()
+            trace.events = list(snapshot.events)
+            trace.take_nodes_from(self._trace, servers, clients)
+            was_held = self.pacer.is_held
+            self.pacer.hold()
+            try:
+                self._supervisor.continue_from(snapshot, trace)
+                self._trace = trace
+                self.rewinds += (Place(0, snapshot.now_ms, len(snapshot.events)),)
+                self._failures.clear()
+                self._injector.forget_kills_after(snapshot.now_ms)
+            finally:
+                self.pacer.hold()  # it learns when the next steps are due
+                if not was_held:
+                    self.pacer.release()
+
+    # --- recording ---
+
+    @override
+    def status(self, node: NodeId) -> Mapping[str, Any]:
+        self._catch_up()
+        return super().status(node)
+
+    @property
+    @override
+    def trace(self) -> Trace:
+        self._catch_up()
+        return self._trace
+
+    def _catch_up(self) -> None:
+        if not self.is_stopped:
+            self._collector.flush()
+
+    # --- background work ---
+
+    def tick(self) -> None:
+        """Collect new records and detect processes that have exited unexpectedly."""
+        try:
+            if self.stop_if_lost():
+                return
+            with self.in_use():
+                self._supervisor.read_journals()
+                self._supervisor.detect_exits(lambda: self.is_stopped)
+                self._report_lost_machines()
+        except Exception as error:  # noqa: BLE001 - keep going; the next wait raises the error
+            if not self._failures:
+                self._failures.append(error)
+        with self._ticked:
+            self._ticked.notify_all()
+
+    def _report_lost_machines(self) -> None:
+        """Report each lost machine once, with the nodes that were on it."""
+        for machine in self.machines.for_servers:
+            if machine.gone and machine.name not in self._lost:
+                self._lost.add(machine.name)
+                nodes = [p.name for p in self.processes.all() if p.machine is machine]
+                message = (
+                    f"The machine {machine.name} is gone, along with {' and '.join(nodes)}. The "
+                    "other nodes keep running, but that machine's last events are missing from "
+                    "the trace."
+                )
+                self._progress(message)
+                self._collector.note("machine is gone", message)
+
+    def _raise_failure(self) -> None:
+        if self._failures:
+            raise self._failures.pop(0)
+
+    # --- inspection ---
+
+    @override
+    def state(self, node: NodeId) -> dict[str, Any]:
+        if (memory := self._read_memory(node)) is not None:
+            return dict(memory[0])
+        # The disk holds only the fields that changed. The others keep their initial values.
+        return {**self._supervisor.initial_nodes[node].saved(), **self._read_disk(node)}
+
+    def _read_memory(self, node: NodeId) -> Memory | None:
+        """Return a node's fields and timers, or None if its process can't report them."""
+        process, memory = self.processes.of(node), None
+        is_launching = self._supervisor.is_dead(node) and not process.has_started
+        if not self.is_stopped and process.alive and not process.paused and not is_launching:
+            memory = self.processes.query(process, Host.state, node)
+        # A stopped cluster's process may already belong to the next cluster.
+        return self._remains.memory(node, self._wire) if self.is_stopped else memory
+
+    def _read_disk(self, node: NodeId) -> dict[str, Any]:
+        process, saved = self.processes.of(node), {}
+        if not self.is_stopped:
+            saved = read_disk(process.disk, node, self._wire, process.machine.call)
+        return self._remains.disk(node, self._wire) if self.is_stopped else saved
+
+    @override
+    def health(self, node: NodeId) -> Health:
+        return self._supervisor.health[node]
+
+    @override
+    def server_pids(self) -> dict[NodeId, int]:
+        running = (node for node in self.servers if self.health(node) != "dead")
+        return {} if self.is_stopped else {node: self.processes.of(node).pid for node in running}
+
+    @override
+    def process_details(self) -> dict[NodeId, dict[str, str]]:
+        return {node: self.processes.describe(node) for node in self.servers}
+
+    @override
+    def snapshot(self) -> ClusterSnapshot | None:
+        """Return an approximate snapshot of the cluster, which keeps running in the meantime.
+
+        The nodes are queried one after another. So that no message is missing, the snapshot has
+        every message that was in flight during that time, even if its receiver has handled it.
+        """
+        now_ms, names = self.now_ms, self.servers + self.clients
+        if not all(self.processes.of(name).machine.is_responsive for name in names):
+            return None
+        first = len(self.trace.events)
+        in_flight = self._collector.in_flight()
+        nodes, timers = {}, []
+        for name in names:
+            node = self._supervisor.initial_nodes[name].copy()
+            if self._supervisor.health[name] == "up":
+                result = self._read_memory(name)
+                if result is None:
+                    return None
+                state, pending = result
+                vars(node).update(state)
+                timers += [PendingTimer(name, timer, due_ms, 0) for timer, due_ms in pending]
+            else:
+                node = restart(node, self.state(name))
+            nodes[name] = node
+        events = list(self.trace.events)
+        listed = {message.seq for message in in_flight}
+        in_flight += [message for message in _sent(events[first:]) if message.seq not in listed]
+        return ClusterSnapshot(
+            now_ms=now_ms,
+            servers=[nodes[name] for name in self.servers],
+            clients=[nodes[name] for name in self.clients],
+            disks={name: node.saved() for name, node in nodes.items()},
+            dead=frozenset(name for name in names if self._supervisor.health[name] == "dead"),
+            paused=frozenset(name for name in names if self._supervisor.health[name] == "paused"),
+            timers=sorted(timers, key=lambda timer: timer.due_ms),
+            faults=tuple(self._supervisor.network_faults),
+            statuses={name: cast("StateData", self.status(name)) for name in names},
+            in_flight=in_flight,
+            events=events,
+        )
+
+    # --- new nodes and operations ---
+
+    @override
+    def add_client(self, node: Node) -> None:
+        with self._control_lock:
+            self._supervisor.prepare_client(node)  # a client is listed only once its process is up
+            roster.register(self._trace, node, is_server=False)
+            self._supervisor.add_client(node)
+
+    @override
+    def add_server(self, node: Node) -> None:
+        with self._control_lock:
+            if self.processes.place(node.id) is self.machines.local:
+                session.check_memory_for(1)
+            remove_old_files(self._directory, node.id)
+            self._supervisor.add_server(node, partial(roster.register, self._trace, is_server=True))
+
+    @override
+    def invoke(
+        self, node: NodeId, operation: Message, limit_ms: float, poll: Poll
+    ) -> Returned | None:
+        self._raise_failure()
+        end_ms = self.now_ms + limit_ms
+        process = self.processes.of(node)
+
+        def check_process() -> bool:
+            process.check_can_run_clients()
+            return False
+
+        with self.demand.waiting():
+            if self.health(node) != "dead":
+                call = self.processes.invoke(process, node, operation, end_ms)
+                while self._clock.seconds(self.now_ms - end_ms) < 0.5:
+                    is_done, result = call(0.05)
+                    if is_done:
+                        if result is not None:
+                            return result
+                        break
+                    self._raise_failure()
+                    poll()
+            # No result will arrive, but waiting can still raise an error that explains the failure.
+            self.wait_until(check_process, end_ms, poll)
+        return None
+
+    @override
+    def submit(self, node: NodeId, operation: Message) -> None:
+        if self.health(node) != "dead":
+            self.processes.submit(self.processes.of(node), node, operation)
+
+    @override
+    def fire(self, node: NodeId, timer: str | None) -> None:
+        process = self.processes.of(node) if self.health(node) == "up" else None
+        if not (process and self.processes.query(process, host_faults.fire_timer, node, timer)):
+            raise ScenarioError(f"{node} isn't running, or has no such timer.")
+
+    # --- faults ---
+
+    @override
+    def apply(self, fault: Fault) -> bool:
+        return self._injector.apply(fault)
+
+    @override
+    def repair(self, repairs: Iterable[Fault]) -> None:
+        """Restart the servers together, so that none runs for long without the others."""
+        self._cancel_pending_kills()
+        restarts: list[Restart] = []
+        for repair in repairs:
+            if isinstance(repair, Restart):
+                restarts.append(repair)
+            else:
+                inject_with_parts(repair, self.apply)
+        self._injector.restart_together(restarts)
+
+    def _cancel_pending_kills(self) -> None:
+        for node in [*self._injector.pending_kills]:
+            process = self.processes.of(node)
+            if process.paused:  # a stopped process can't reply
+                self.apply(Resume(node))
+            has_crashed = partial(self._supervisor.is_dead, node)
+            if not has_crashed() and not self.processes.query(
+                process, host_faults.cancel_kill, node
+            ):
+                # The node has just crashed, and can be restarted only once that has been noticed.
+                self.wait_until(has_crashed, self.now_ms + NOTICE_LIMIT_MS, allow_interrupt)
+            self._injector.pending_kills.discard(node)
+
+
+def _collect(engine_ref: weakref.ref[LiveEngine]) -> None:
+    """Run the collector thread until the engine is stopped or garbage-collected."""
+    while True:
+        start_s = time.monotonic()
+        engine = engine_ref()
+        if engine is None or engine.is_stopped:
+            return
+        engine.tick()
+        del engine
+        time.sleep(max(0.005, TICK_S - (time.monotonic() - start_s)))
+
+
+def _wait_for_end(thread: threading.Thread) -> None:
+    if thread is not threading.current_thread():
+        thread.join(5.0)
+
+
+def _print_progress(text: str) -> None:
+    """Print progress if the output is a notebook or a terminal."""
+    if ipython_shell() is not None or sys.stdout.isatty():
+        sys.stdout.write(text + "\n")
+        sys.stdout.flush()

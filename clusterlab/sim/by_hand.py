@@ -1,0 +1,63 @@
+"""Steps that a user or a script picks by name, as in "deliver n1's RequestVote to n2".
+
+They ignore the due times and don't move the time, but partitions and blocked links still apply.
+Each function raises ScenarioError if there is no such message or timer.
+"""
+
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.message import class_names
+from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.node import WORLD, Message, NodeId
+from clusterlab.core.trace_events import AnyEvent
+from clusterlab.sim.event_queue import Scheduled
+from clusterlab.sim.world import World
+
+
+def deliver(world: World, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
+    """Deliver a link's oldest message, or its oldest of a class, and return the first event."""
+    check_not_paused(world, dst)
+    before = len(world.trace)
+    world.take(_oldest_message(world, src, dst, message))
+    return world.trace[min(before, len(world.trace) - 1)]
+
+
+def drop(world: World, src: NodeId, dst: NodeId, message: str | Message | None = None) -> None:
+    """Drop a link's oldest message, or its oldest of a class or equal to a message."""
+    check_name(src, world.hosts)
+    world.lose(_oldest_message(world, src, dst, message))
+
+
+def fire(world: World, node: NodeId, timer: str | None = None) -> None:
+    """Fire a node's next timer, or its next timer of a class."""
+    check_not_paused(world, node)
+    timers = world.queue.timers(world.hosts[node])
+    for entry in timers:
+        if timer is None or timer in class_names(type(entry.payload)):
+            world.take(entry)
+            return
+    names = ", ".join(type(entry.payload).__name__ for entry in timers) or "none"
+    raise ScenarioError(
+        f"{node} has no {timer or 'timer'} pending. Its pending timers are: {names}."
+    )
+
+
+def check_not_paused(world: World, node: NodeId) -> None:
+    """Raise ScenarioError unless a node exists and can take a step."""
+    check_name(node, world.hosts)
+    if world.hosts[node].paused:
+        raise ScenarioError(f"{node} is paused, so it can't handle events. Resume it first.")
+
+
+def _oldest_message(
+    world: World, src: NodeId, dst: NodeId, message: str | Message | None
+) -> Scheduled:
+    check_name(dst, world.hosts)
+    if src != WORLD:
+        check_name(src, world.hosts)
+    if (entry := world.queue.oldest(src, world.hosts[dst], message)) is not None:
+        return entry
+    names = ", ".join(f"{m.src}->{m.dst} {type(m.msg).__name__}" for m in world.in_flight())
+    raise ScenarioError(
+        f"No {message or 'message'} is in flight from {src} to {dst}. The messages in flight are: "
+        f"{names or 'none'}."
+    )

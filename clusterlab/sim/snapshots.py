@@ -1,0 +1,88 @@
+"""Converts between a `World` and a `ClusterSnapshot`, which any engine can produce."""
+
+from typing import cast
+
+from clusterlab.core.faults import Skew
+from clusterlab.core.network import Network
+from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
+from clusterlab.core.trace_events import StateData, fault_of
+from clusterlab.core.values import copy_value
+from clusterlab.sim.world import World
+
+
+def snapshot_of(world: World) -> ClusterSnapshot | None:
+    """Describe a world, or return None if a node is about to crash in its next step."""
+    hosts = world.hosts
+    if any(host.crash_after is not None for host in hosts.values()):
+        return None
+    timers, messages = [], []
+    for due_ms, _, host, channel, m, cause, _ in world.pending():
+        if channel is None:
+            timers.append(PendingTimer(host.id, m, due_ms, cause or 0))
+        elif channel.src != WORLD:
+            messages.append(InFlight(channel.src, host.id, m, due_ms, cause))
+    return ClusterSnapshot(
+        now_ms=world.now_ms,
+        servers=[hosts[name].node.copy() for name in world.servers],
+        clients=[hosts[name].node.copy() for name in world.clients],
+        disks={name: host.read_disk() for name, host in hosts.items()},
+        dead=frozenset(name for name in hosts if world.health(name) == "dead"),
+        paused=frozenset(name for name in hosts if world.health(name) == "paused"),
+        in_flight=messages,
+        timers=timers,
+        clocks={name: host.clock for name, host in hosts.items()},
+        faults=tuple(world.links.switch.faults),
+        statuses=cast("dict[NodeId, StateData]", dict(world.statuses)),
+        events=list(world.trace.events),
+    )
+
+
+def world_from(
+    snapshot: ClusterSnapshot,
+    *,
+    seed: int = 0,
+    network: Network | None = None,
+    record: bool = True,
+) -> World:
+    """Return a world that continues from a snapshot, with new random numbers."""
+    nodes = [*snapshot.servers, *snapshot.clients]
+    world = World(nodes, network=network, seed=seed, record=record, start=False)
+    world.now_ms = snapshot.now_ms
+    world.servers = tuple(node.id for node in snapshot.servers)
+    world.clients = tuple(node.id for node in snapshot.clients)
+    trace = world.trace
+    trace.meta.update(servers=list(world.servers), clients=list(world.clients), **snapshot.meta)
+    trace.events = list(snapshot.events)
+    trace.nodes = tuple(snapshot.initial_nodes)
+    for fault in snapshot.faults:
+        world.links.apply(fault)
+    _restore_hosts(world, snapshot)
+    _restore_queue(world, snapshot)
+    return world
+
+
+def _restore_hosts(world: World, snapshot: ClusterSnapshot) -> None:
+    for event in snapshot.events:  # a program's monotonic clock leaves out the earlier jumps
+        if event.kind == "skew" and event.node in world.hosts:
+            world.hosts[event.node].set_clock(fault_of(event, Skew).clock(event.at_ms))
+    for name, host in world.hosts.items():
+        host.alive = name not in snapshot.dead
+        host.paused = name in snapshot.paused
+        host.disk = copy_value(dict(snapshot.disks[name]))
+        if name in snapshot.clocks:
+            host.clock = snapshot.clocks[name]
+        if name in snapshot.statuses:
+            host.last_status = world.statuses[name] = snapshot.statuses[name]
+
+
+def _restore_queue(world: World, snapshot: ClusterSnapshot) -> None:
+    for pending in snapshot.timers:
+        host = world.hosts[pending.node]
+        number = world.queue.push(pending.due_ms, host, None, pending.timer, pending.cause)
+        host.timers[pending.timer] = number
+    for flight in sorted(snapshot.in_flight, key=lambda message: message.seq or 0):
+        channel = world.links.channel(flight.src, flight.dst)
+        world.queue.push(flight.due_ms, channel.target, channel, flight.msg, flight.seq)
+        if flight.in_order:
+            channel.last_due_ms = max(flight.due_ms, channel.last_due_ms)

@@ -1,0 +1,624 @@
+"""A simulated cluster as plain state, and the steps that change it.
+
+A `World` is all that a run consists of: the nodes with their disks and clocks (`host.py`), the
+messages and timers (`event_queue.py`), the links (`links.py`), the time, the random numbers and the
+trace (`recording.py`). It has no lock, thread, wall clock or output, and simultaneous events are
+ordered by a counter. So the same seed and the same calls give the same run on every machine.
+
+A world can list what may happen next (`pending`), take any one of those steps (`take`) or the ones
+that are due (`advance`), and be copied (`copy`). It trusts its callers to pass valid arguments.
+Users go through a `Simulation`, which checks them.
+
+This is how a message gets from `send` to its handler:
+
+1. A handler's call of `self.send` only adds a `Send` effect to the list that the step returns.
+2. `_run_step` performs that effect. `_send` asks the link for a delay, and `_schedule` queues the
+   message with the time at which it is due.
+3. `advance` pops the earliest entry from the queue, and moves the time to that moment.
+4. `arrive` drops the message if its link or its receiver is down. Otherwise, `_run_step` calls the
+   receiver's handler, and the cycle begins again.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from heapq import heappop, heappush
+from random import Random
+from typing import Any, ClassVar, Literal, NoReturn, Self, cast
+
+from clusterlab.core import faults, roster
+from clusterlab.core.delays import draw_ms
+from clusterlab.core.errors import NodeError, unknown_receiver
+from clusterlab.core.faults import Fault, Health
+from clusterlab.core.history import Call, History, Invoke, Invoked, Returned, complete_call
+from clusterlab.core.network import MessageCopy, Network
+from clusterlab.core.node import (
+    WORLD,
+    Env,
+    Message,
+    Node,
+    NodeId,
+    Note,
+    RawEffect,
+    Save,
+    Send,
+    SetTimer,
+    Timer,
+    handle_event,
+)
+from clusterlab.core.roles import leader_among
+from clusterlab.core.snapshot import InFlight
+from clusterlab.core.trace import check_status, no_garbage_collection
+from clusterlab.core.trace_events import EventKind, NoteData, SendData
+from clusterlab.core.values import copy_value
+from clusterlab.core.values.copying import Copies, copy_graph
+from clusterlab.core.values.frozen import sealed
+from clusterlab.core.values.shapes import all_immutable
+from clusterlab.sim.event_queue import EventQueue, Scheduled
+from clusterlab.sim.host import DUE_MS, Channel, Entry, Host, HostEnv, copy_hosts
+from clusterlab.sim.limits import CHECK_INTERVAL, check_event_count, check_node_count
+from clusterlab.sim.links import Links, apply_message_fault
+from clusterlab.sim.observer import Observer
+from clusterlab.sim.recording import RecordData, Recording
+
+UNLIMITED = -1
+
+
+class World:
+    """A cluster on virtual time, with all randomness from one seed.
+
+    Args:
+        servers: The servers, which are copied.
+        seed: The seed for all delays, losses and choices.
+        network: The conditions of every link.
+        record: If False, the trace leaves out sends, deliveries, timers and saves.
+        keep_choices: Whether the trace notes what each call of `choose` returned.
+        start: Pass False to prepare the hosts first, and then call `start` for each one.
+
+    >>> from clusterlab import Raft
+    >>> world = World(Raft.group(3))
+    >>> [(entry.host.id, entry.payload) for entry in world.pending()][0]
+    ('n3', ElectionTimeout())
+    >>> future = world.copy()
+    >>> future.advance_to(1000)
+    >>> future.leader(), world.leader()
+    ('n3', None)
+    """
+
+    trace_class: ClassVar[type[Recording]] = Recording
+
+    def __init__(
+        self,
+        servers: Iterable[Node],
+        *,
+        seed: int = 0,
+        network: Network | None = None,
+        record: bool = True,
+        keep_choices: bool = False,
+        start: bool = True,
+    ) -> None:
+        servers = roster.node_list(servers)
+        check_node_count(len(servers))
+        roster.check_nodes(servers)
+        self.seed, self.random = seed, Random(seed)
+        self.now_ms = 0.0
+        self.servers: tuple[NodeId, ...] = tuple(node.id for node in servers)
+        self.clients: tuple[NodeId, ...] = ()
+        self.hosts: dict[NodeId, Host] = {}
+        self.queue = EventQueue()
+        self.links = Links(network or Network(), self.hosts)
+        self.statuses: dict[NodeId, Mapping[str, Any]] = {}
+        """Each node's latest `status()`."""
+
+        self.is_recording = record
+        self.trace = roster.new_trace(self.trace_class, "sim", seed, servers)
+        self.trace.meta["record"] = record
+        self.trace.choices = {} if keep_choices and record else None
+        self.last_note_seq = -1
+        """The latest `note`, `invoke` or `return` event, which saves monitors a search."""
+        self.scripted_clock_ms: int | None = None
+        """If a script sets the nodes' clocks, their time, which the trace notes with each step."""
+        self.observers: tuple[Observer, ...] = ()
+        self.create_env: Callable[[World, Host], Env] = HostEnv
+        """Gives each new host its clock and its choices."""
+        self._next_size_check = CHECK_INTERVAL  # a value of `queue.count`
+
+        for node in servers:
+            self.hosts[node.id] = self.create_host(node)
+        for host in self.hosts.values() if start else ():
+            self.start(host)
+
+    def copy(self, trace: Recording | None = None) -> Self:
+        """Return a world that would go on exactly like this one. It has no observers.
+
+        Every attribute of the world and its parts is copied, so new state needs no code here.
+
+        Args:
+            trace: The copy's trace. The default is a copy of the whole trace.
+        """
+        if trace is None:
+            trace = self.trace.copy_of_first(len(self.trace), self.servers, self.clients)
+        new, random = object.__new__(type(self)), Random(0)
+        random.setstate(self.random.getstate())
+        copies: Copies = {
+            id(old): (old, copy)
+            for old, copy in ((self, new), (self.random, random), (self.trace, trace))
+        }
+        copy_hosts(self.hosts.values(), copies)
+        for name, value in vars(self).items():
+            setattr(new, name, () if name == "observers" else copy_graph(value, copies))
+        return new
+
+    # --- Nodes ---
+
+    def create_host(self, node: Node) -> Host:
+        """Return a host with a copy of a node."""
+        host = Host(node.copy(), record=self.is_recording)
+        host.env = self.create_env(self, host)
+        return host
+
+    def start(self, host: Host, cause: int | None = None) -> None:
+        """Run a node's `on_start`."""
+        self._run_step(host, None, None, self._log_step(host, "start", {}, cause))
+
+    def add_server(self, node: Node) -> None:
+        """Add a server and start it."""
+        self.servers += (node.id,)
+        self._join(node, is_server=True)
+
+    def add_client(self, node: Node) -> None:
+        """Add a client and start it."""
+        self.clients += (node.id,)
+        self._join(node, is_server=False)
+
+    def _join(self, node: Node, *, is_server: bool) -> None:
+        roster.register(self.trace, node, is_server=is_server)
+        self.hosts[node.id] = host = self.create_host(node)
+        self.start(host)
+
+    def submit(self, node: NodeId, operation: Message) -> Call:
+        """Queue an operation for a node, and return the call that will get its result."""
+        invoke, host = sealed(Invoke(operation)), self.hosts[node]
+        host.calls.append(call := Call(invoke.operation))
+        self.queue.push(self.now_ms, host, Channel(WORLD, host), invoke, None)
+        return call
+
+    # --- The present ---
+
+    @property
+    def network(self) -> Network:
+        """The conditions of the links that have no fault."""
+        return self.links.switch.default
+
+    @property
+    def history(self) -> History:
+        """The client operations so far, with their results."""
+        return History.of(self.trace)
+
+    def node(self, name: NodeId) -> Node:
+        """Return a node itself, not a copy. A crashed node is as it was just before the crash."""
+        return self.hosts[name].node
+
+    def initial_nodes(self) -> tuple[Node, ...]:
+        """Return the nodes as they were created, or as they are now if the trace lacks them."""
+        initial = {node.id: node for node in self.trace.nodes}
+        return tuple(initial.get(name, host.node) for name, host in self.hosts.items())
+
+    def state(self, name: NodeId) -> dict[str, Any]:
+        """Return a copy of a node's fields, or of its disk if it has crashed."""
+        host = self.hosts[name]
+        return host.node.state() if host.alive else host.read_disk()
+
+    def health(self, name: NodeId) -> Health:
+        """Return whether a node is up, paused or crashed."""
+        host = self.hosts[name]
+        if not host.alive:
+            return "dead"
+        return "paused" if host.paused else "up"
+
+    def is_down(self, name: NodeId) -> bool:
+        """Whether a node has crashed, or will crash during its next step."""
+        host = self.hosts[name]
+        return not host.alive or host.crash_after is not None
+
+    def status(self, name: NodeId) -> Mapping[str, Any]:
+        """Return a node's latest `status()`, which may be empty."""
+        return self.statuses.get(name, {})
+
+    def leader(self) -> NodeId | None:
+        """Return the running server that claims to lead the highest epoch, if there is one."""
+        return leader_among(self.servers, self.status, self.health)
+
+    def in_flight(self) -> list[InFlight]:
+        """Return the messages among `pending`."""
+        return self.queue.in_flight(self.now_ms)
+
+    def undelivered(self) -> list[Scheduled]:
+        """Return every message that may still arrive: at a paused node, held, or in flight."""
+        waiting = (Scheduled(*entry) for host in self.hosts.values() for entry in host.missed)
+        entries = (*waiting, *self.queue.held.values(), *self.queue.messages())
+        return [entry for entry in entries if entry.channel is not None]
+
+    # --- Steps in any order ---
+    # These methods ignore the due times, and don't move the time.
+
+    def pending(self) -> list[Scheduled]:
+        """Return what may happen next: the messages in flight and the timers, by due time."""
+        return self.queue.pending()
+
+    def take(self, entry: Scheduled) -> None:
+        """Deliver one of the pending messages, or fire one of the pending timers."""
+        if entry.channel is None:
+            self.fire_timer(entry.host, entry.payload, entry.cause)
+        else:
+            self.queue.drop(entry)
+            self.arrive(entry.host, entry.channel, entry.payload, entry.cause)
+
+    def lose(self, entry: Scheduled, reason: str = "lost") -> None:
+        """Drop a message that is in flight or held."""
+        assert entry.channel is not None
+        self.queue.drop(entry)
+        self._log_drop(entry.host.id, entry.channel.src, entry.payload, reason, entry.cause)
+
+    def fire_timer(self, host: Host, timer: Timer, cause: int | None) -> None:
+        """Fire a pending timer. `cause` is the event that set it."""
+        del host.timers[timer]
+        seq = self._log_step(host, "fire", {"timer": timer}, cause) if self.is_recording else None
+        self._run_step(host, None, timer, seq)
+
+    def arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
+        """Deliver a message that has reached its host, unless the host or the link is down."""
+        if not host.alive or channel.delay_range is None:
+            reason = self.links.drop_reason(host, channel)
+            if reason is not None:
+                if channel.src == WORLD:
+                    host.calls.clear()
+                else:
+                    self._log_drop(host.id, channel.src, msg, reason, cause)
+                return
+        if self.is_recording:
+            self._deliver(host, channel.src, msg, cause)
+        else:
+            self._run_step(host, channel.src, msg, None)
+
+    def force_deliver(
+        self, src: NodeId, dst: NodeId, msg: Message, cause: int | None = None
+    ) -> None:
+        """Deliver a message whatever the link's state. An equal one in flight doesn't arrive."""
+        host = self.hosts[dst]
+        if (entry := self.queue.oldest(src, host, msg)) is not None:
+            self.queue.drop(entry)
+        self._deliver(host, src, msg, cause)
+
+    def duplicate(self, src: NodeId, dst: NodeId, msg: Message, sent: int | None) -> Scheduled:
+        """Put a copy of the message that the event `sent` sent in flight. It is due at once."""
+        seq = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, sent)
+        channel = self.links.channel(src, dst)
+        number = self.queue.push(self.now_ms, channel.target, channel, msg, seq)
+        return Scheduled(self.now_ms, number, channel.target, channel, msg, seq, 0.0)
+
+    def deliver_again(self, src: NodeId, dst: NodeId, msg: Message, sent: int | None) -> None:
+        """If its receiver is up, deliver an earlier message again, whatever the link's state."""
+        if self.hosts[dst].alive:
+            copy = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, sent)
+            self._deliver(self.hosts[dst], src, msg, copy)
+
+    def _deliver(self, host: Host, src: NodeId, msg: Message, cause: int | None) -> None:
+        seq = self._log_step(host, "deliver", {"src": src, "msg": msg}, cause)
+        self._run_step(host, src, msg, seq)
+
+    # --- Steps in the order of time ---
+
+    def is_due(self, end_ms: float) -> bool:
+        """Whether `advance` may have something to do by this time."""
+        heap = self.queue.heap
+        return bool(heap) and heap[0][DUE_MS] <= end_ms
+
+    def advance_to(self, end_ms: float) -> None:
+        """Take all steps that are due by `end_ms`, and move the time to that point."""
+        if self.is_due(end_ms):
+            with no_garbage_collection():
+                self.advance(end_ms)
+        self.now_ms = max(self.now_ms, end_ms)
+
+    def advance_until(self, condition: Callable[[], bool], end_ms: float) -> None:
+        """Advance to `end_ms`, or stop earlier as soon as `condition()` is true."""
+        while self.is_due(end_ms):
+            self.advance(end_ms, steps_max=1)
+            if condition():
+                end_ms = self.now_ms  # finish the other events at this same instant
+        self.advance_to(end_ms)
+
+    def advance(self, end_ms: float, steps_max: int = UNLIMITED) -> None:
+        """Run the event loop: take the steps that are due by `end_ms`, the earliest first.
+
+        This is the hot path. So the queue's entry serves as the trace's record (see
+        `recording.py`), and a message on a link without faults skips `arrive`.
+        """
+        queue = self.queue
+        heap, removed = queue.heap, queue.removed
+        records = self.trace.records if self.is_recording else None
+        while steps_max and heap and heap[0][DUE_MS] <= end_ms:
+            if queue.count >= self._next_size_check:
+                self._check_size()
+            entry = heappop(heap)
+            due_ms, number, host, channel, m, cause, _ = entry
+            if removed and number in removed:
+                removed.discard(number)
+                continue
+            if channel is None and host.timers.get(m) != number:
+                continue  # the timer was canceled or reset, or the node crashed
+            steps_max -= 1
+            # An entry that has waited at a paused node is overdue. (max() is ten times slower.)
+            if due_ms > self.now_ms:  # noqa: PLR1730
+                self.now_ms = due_ms
+            if host.paused:
+                host.missed.append(entry)
+            elif channel is not None and (channel.delay_range is None or not host.alive):
+                self.arrive(host, channel, m, cause)
+            else:
+                seq = None
+                if records is not None:
+                    seq = len(records)
+                    # Compare by identity, because 5 and 5.0 are saved differently.
+                    records.append(entry if due_ms is self.now_ms else (self.now_ms, *entry[1:]))
+                if channel is None:
+                    del host.timers[m]
+                    self._run_step(host, None, m, seq)
+                else:
+                    self._run_step(host, channel.src, m, seq)
+        self.trace.update_events()
+
+    def _check_size(self) -> None:
+        """Enforce the limit on events. This happens between steps, so the run can continue."""
+        self.trace.update_events()
+        pending = len(self.queue.heap) + sum(len(host.missed) for host in self.hosts.values())
+        check_event_count(self.trace.count_kept(), pending, self.now_ms)
+        self._next_size_check = self.queue.count + CHECK_INTERVAL
+
+    # --- One step and its effects ---
+
+    def _run_step(
+        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+    ) -> None:
+        """Run a node's handler, and perform its effects, or only some if the node crashes.
+
+        `src` and `m` identify the event as in `handle_event`, and `cause` is its place in the
+        trace.
+        """
+        observers = self.observers
+        if observers:
+            for observer in observers:
+                observer.before_step(host, src, m)
+        try:
+            effects = handle_event(host.node, src, m, host.env, host.tracker)
+        except NodeError as error:
+            self._fail(host, error, cause)
+        crash_after = host.crash_after
+        if crash_after is not None:
+            effects = effects[:crash_after]
+        for effect in effects:
+            kind = effect[0]
+            if kind is Send:
+                _, dst, msg = effect
+                channel = host.channels.get(dst)
+                if channel is not None and channel.delay_range is not None:
+                    low_ms, spread_ms = channel.delay_range
+                    delay_ms = low_ms + self.random.random() * spread_ms
+                    self._schedule(channel.target, channel, msg, delay_ms)
+                elif dst == WORLD:
+                    self._send_to_world(host, msg, cause)
+                else:
+                    self._send(host, dst, msg, cause)
+            elif kind is SetTimer:
+                _, timer, delay = effect
+                after_ms = draw_ms(delay, self.random.random)
+                delay_ms = after_ms / host.clock.rate
+                host.timers[timer] = self._schedule(host, None, timer, delay_ms, after_ms)
+            else:
+                self._perform(host, effect, cause)
+        if crash_after is not None:
+            host.crash_after = None
+            self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), cause)
+            self._crash(host)
+        elif host.read_status is not None:
+            self._note_status(host, host.read_status, cause)
+        if observers:
+            for observer in observers:
+                observer.after_step(host, src, m, effects)
+
+    def _perform(self, host: Host, effect: RawEffect, cause: int | None) -> None:
+        """Perform one of the rarer effects: Save, Note or CancelTimer."""
+        kind = effect[0]
+        if kind is Save:
+            _, values = effect
+            host.save(values)
+            if self.is_recording:
+                self._log(host.id, "save", {"values": values}, cause)
+        elif kind is Note:
+            _, name, details = effect
+            data: NoteData = {"name": name, "data": details}
+            self.last_note_seq = self._log(host.id, "note", data, cause)
+        else:
+            _, timer = effect
+            if host.timers.pop(timer, None) is not None and self.is_recording:
+                self._log(host.id, "cancel_timer", {"timer": timer}, cause)
+
+    def _note_status(self, host: Host, read: Callable[[Node], Any], cause: int | None) -> None:
+        try:
+            status = read(host.node)
+            if status is host.last_status or status == host.last_status:
+                return
+            if not all_immutable(status.values()):
+                status = copy_value(dict(status))
+        except AttributeError, TypeError:
+            check_status(host.node)
+            raise
+        host.last_status = self.statuses[host.id] = status
+        self._log(host.id, "state", status, cause)
+
+    def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
+        """Record a node's error, crash the node, and raise the error."""
+        self._log(host.id, "error", {"error": str(error)}, cause)
+        self._crash(host)
+        raise error
+
+    # --- Sending ---
+
+    def _send(self, host: Host, dst: NodeId, msg: Message, cause: int | None) -> None:
+        """Send over a link that has faults or hasn't been used since the last fault."""
+        if dst not in self.hosts:
+            self._fail(host, unknown_receiver(host.node, msg, dst, self.hosts), cause)
+        channel = self.links.channel(host.id, dst)
+        channel.delay_range = self.links.switch.healthy_delays.get((host.id, dst))
+        if channel.delay_range is not None:
+            low_ms, spread_ms = channel.delay_range
+            self._schedule(channel.target, channel, msg, low_ms + self.random.random() * spread_ms)
+            return
+        copies = self.links.switch.transmit(host.id, dst, self.random.random)
+        if isinstance(copies, str):
+            data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
+            seq = self._log(host.id, "send", data, cause) if self.is_recording else None
+            self._log_drop(dst, host.id, msg, copies, seq)
+            return
+        kind: Literal["send", "duplicate"] = "send"
+        for copy in copies:
+            cause = self._transmit(channel, msg, copy, kind, cause)
+            kind = "duplicate"  # further copies have the send as their cause
+
+    def _transmit(
+        self,
+        channel: Channel,
+        msg: Message,
+        copy: MessageCopy,
+        kind: EventKind,
+        cause: int | None,
+    ) -> int | None:
+        """Schedule one copy of a message on a possibly faulty link, and return its event."""
+        if kind == "send" and not copy.reordered:
+            seq = len(self.trace) if self.is_recording else None
+            self._schedule(channel.target, channel, msg, copy.delay_ms)
+            return seq
+        due_ms = self.now_ms + copy.delay_ms
+        if not copy.reordered:
+            channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
+        data: SendData = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self.now_ms}
+        if copy.reordered:
+            data["reordered"] = True
+        is_recorded = self.is_recording or kind == "duplicate"
+        seq = self._log(channel.src, kind, data, cause) if is_recorded else None
+        self.queue.push(due_ms, channel.target, channel, msg, seq)
+        return seq
+
+    def _schedule(
+        self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0
+    ) -> int:
+        """Queue and record a message or timer that is due in `ms`. Return its entry's number."""
+        due_ms = self.now_ms + ms
+        if channel is not None:
+            # Links are FIFO, so a message never arrives before an earlier one.
+            if due_ms < channel.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
+                due_ms = channel.last_due_ms
+            channel.last_due_ms = due_ms
+        queue = self.queue
+        queue.count = number = queue.count + 1
+        entry: Entry
+        if self.is_recording:
+            records = self.trace.records
+            entry = (due_ms, number, host, channel, m, len(records), after_ms)
+            records.append(entry)
+        else:
+            entry = (due_ms, number, host, channel, m, None, after_ms)
+        heappush(queue.heap, entry)
+        if self.observers and channel is not None:
+            for observer in self.observers:
+                observer.after_send(entry)
+        return number
+
+    def _send_to_world(self, host: Host, msg: Message, cause: int | None) -> None:
+        """Record the start or result of an operation, and notify the operation's caller."""
+        if not isinstance(msg, (Invoked, Returned)):
+            self._log(host.id, "send", {"dst": WORLD, "msg": msg, "delay_ms": None}, cause)
+            return
+        kind: EventKind = "invoke" if isinstance(msg, Invoked) else "return"
+        self.last_note_seq = self._log(host.id, kind, msg, cause)
+        if host.calls:
+            complete_call(host.calls, msg)
+
+    # --- Faults ---
+
+    def apply(self, fault: Fault) -> bool:
+        """Inject a fault, and return whether it took effect."""
+        return faults.inject_with_parts(fault, self.apply_one)
+
+    def apply_one(self, fault: Fault) -> bool:
+        """Like `apply`, but leave the parts of a `CompoundFault` to the caller."""
+        if isinstance(fault, faults.MessageFault):
+            return apply_message_fault(fault, self.queue, self.trace, self.now_ms)
+        host = self.hosts.get(fault.affected_node or "")
+        if host is not None:
+            if not faults.has_effect(fault, self.health(host.id)):
+                return False
+            if isinstance(fault, faults.DiskFault) and not fault.change_disk(host):
+                return False
+            if isinstance(fault, faults.Kill) and fault.effects is not None:
+                host.crash_after = fault.effects  # recorded when the node crashes
+                return True
+        seq = self.trace.append(self.now_ms, fault.affected_node, fault.kind, fault.data())
+        self.links.apply(fault)
+        if host is not None:
+            self._apply_to_host(host, fault, seq)
+        elif isinstance(fault, faults.Heal):
+            for held in list(self.queue.held):
+                self.queue.release(held, self.now_ms)
+        for observer in self.observers:
+            observer.after_fault(fault)
+        return True
+
+    def cancel_pending_kills(self) -> None:
+        """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""
+        for host in self.hosts.values():
+            host.crash_after = None
+
+    def _apply_to_host(self, host: Host, fault: Fault, seq: int) -> None:
+        match fault:
+            case faults.Kill():
+                self._crash(host)
+            case faults.Restart(disk=disk):
+                host.restart(keep_disk=disk == "keep")
+                self.start(host, seq)
+                host.corrupted = ()  # kept until now, since monitors may read them at the start
+            case faults.Pause():
+                host.paused = True
+            case faults.Resume():
+                host.paused = False
+                self.queue.put_back(host.missed)
+                host.missed.clear()
+            case faults.Skew():
+                self.queue.rescale_timers(host, host.clock.rate / fault.rate, self.now_ms)
+                host.set_clock(fault.clock(self.now_ms))
+
+    def _crash(self, host: Host) -> None:
+        host.crash(self.queue.count_submitted(host) if host.calls else 0)
+        for _, _, _, channel, msg, cause, _ in host.missed:
+            if channel is not None and channel.src != WORLD:  # it had waited at the paused node
+                self._log_drop(host.id, channel.src, msg, "dead", cause)
+        host.missed.clear()
+        for observer in self.observers:
+            observer.after_crash(host)
+
+    # --- The trace ---
+
+    def _log(self, node: NodeId, kind: EventKind, data: RecordData, cause: int | None) -> int:
+        """Record an event, and return its sequence number."""
+        return self.trace.append(self.now_ms, node, kind, data, cause)
+
+    def _log_step(
+        self, host: Host, kind: EventKind, data: dict[str, Any], cause: int | None
+    ) -> int:
+        if self.scripted_clock_ms is not None:
+            data["now_ms"] = self.scripted_clock_ms
+        return self._log(host.id, kind, cast("RecordData", data), cause)
+
+    def _log_drop(
+        self, dst: NodeId, src: NodeId, msg: Message, reason: str, cause: int | None
+    ) -> None:
+        self._log(dst, "drop", {"src": src, "msg": msg, "why": reason}, cause)
