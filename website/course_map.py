@@ -1,9 +1,10 @@
 """The site's course map: the picture, followed by the tables of `labs/README.md`."""
 
-import json
 import re
 
+from clusterlab.core.display.markup import html
 from clusterlab.notebook.course_map import map_html
+from clusterlab.views.page import embedded_json
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
 from clusterlab.workspace.lab_tasks import asked_in, optional_in, tasks_in
 from clusterlab.workspace.old_progress import NEW_QUESTION_NAMES
@@ -17,7 +18,8 @@ def course_map() -> str:
     """Return the Markdown of the map and the tables. `course_map.js` adds the progress."""
     urls = {lab.number: lab_pages.run_url(lab.path) for lab in listed_labs()}
     picture = map_html(lab_groups(), urls)
-    data = f'<script type="application/json" id="lab-steps">{json.dumps(lab_steps())}</script>'
+    steps = embedded_json(lab_steps())
+    data = html(t'<script type="application/json" id="lab-steps">{steps}</script>')
     hint = (
         "Click a lab on the map to run it in your browser. To read a lab and replay its recorded "
         "runs instead, click its title in the tables below."
@@ -34,7 +36,7 @@ def _tables() -> str:
     for lab in listed_labs():
         label = "Exercise only" if lab.path.stem.startswith(lab_pages.NEEDS_PROCESSES) else "Run"
         url, name = lab_pages.run_url(lab.path), f"{label}: lab {lab.number}"
-        link = f'<a href="{url}" aria-label="{name}">{label}</a>'
+        link = html(t'<a href="{url}" aria-label="{name}">{label}</a>')
         text = re.sub(rf"(?m)^\| \[{lab.number} .*$", rf"\g<0> {link} |", text)
     return relink(text)
 

@@ -3,13 +3,13 @@
 The tour's replay and numbers come from running the code that it shows.
 """
 
-from html import escape
 from pathlib import Path
 from string import Template
 from typing import Any
 
 from clusterlab._entrances import LEARN, PLAY, PREPARE, TEACH
 from clusterlab.check.search.report import Report
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.game.page import STYLES
 from clusterlab.game.site_page import project_url, site_page
 from clusterlab.views.finding import ViolationDisplay
@@ -33,7 +33,9 @@ report = explore(
     properties="ElectionSafety",
     timers=2, crashes=1,
 )"""
-EMBEDDED = "<style>body { max-width: none; margin: 0; padding: 0 } h1 { display: none }</style>"
+EMBEDDED = Markup(
+    "<style>body { max-width: none; margin: 0; padding: 0 } h1 { display: none }</style>"
+)
 """Makes a replay's page fill its frame."""
 
 
@@ -49,17 +51,20 @@ def write_front_page(site: Path, settings: dict[str, Any]) -> None:
     labs, source = lab_pages.labs([]), project_url("Source")
     values = {
         "counterexample": REPLAY,
-        "topics": "".join(f'<a href="{name}.html">{t.title}</a>' for name, t in TOPICS.items()),
+        "topics": join_html(
+            html(t'<a href="{name}.html">{t.title}</a>') for name, t in TOPICS.items()
+        ),
         "learn": LEARN.page,
         "prepare": PREPARE.page,
         "teach": TEACH.page,
         "labs": len(labs),
-        "bug_code": escape(BUG_CODE),
+        "bug_code": html(t"{BUG_CODE}"),
         "states": f"{report.states:,}",
-        "source": f'<a href="{escape(source)}">Source code</a>' if source else "",
+        "source": html(t'<a href="{source}">Source code</a>') if source else Markup(),
     }
     first_level = settings["catalog"]["chapters"][0]["levels"][0]["id"]
-    script = f'<script data-first-level="{first_level}">{{\n{_read("front.js")}}}</script>'
+    code = Markup(_read("front.js"))
+    script = html(t'<script data-first-level="{first_level}">{{\n{code}}}</script>')
     text = site_page(
         title=TITLE,
         description=DESCRIPTION,
@@ -67,9 +72,9 @@ def write_front_page(site: Path, settings: dict[str, Any]) -> None:
         entry="play",
         styles=STYLES,
         settings=settings,
-        head=f"<style>{_read('front.css')}</style>\n{script}",
-        before=Template(_read("intro.html")).substitute(values),
-        after=Template(_read("tour.html")).substitute(values),
+        head=html(t"<style>{Markup(_read('front.css'))}</style>\n{script}"),
+        before=Markup(Template(_read("intro.html")).substitute(values)),
+        after=Markup(Template(_read("tour.html")).substitute(values)),
     )
     (site / "index.html").write_text(text, encoding="utf-8")
 

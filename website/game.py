@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab._entrances import PLAY
+from clusterlab.core.display.markup import Markup
 from clusterlab.course.game_levels import GAME
 from clusterlab.game.level import ORIGINAL
 from clusterlab.game.page import DESCRIPTION, STYLES, TITLE
@@ -104,7 +105,9 @@ def _write_embedded_page(site: Path, settings: dict[str, Any]) -> None:
         entry="play",
         styles=STYLES,
         settings={**settings, **own},
-        after=f"<style>{(HERE / 'front' / 'embedded.css').read_text(encoding='utf-8')}</style>",
+        after=Markup(
+            f"<style>{(HERE / 'front' / 'embedded.css').read_text(encoding='utf-8')}</style>"
+        ),
     )
     (site / EMBEDDED).write_text(html, encoding="utf-8")
 

@@ -5,7 +5,6 @@ and exercises are shown without answers or feedback, so that the page gives noth
 """
 
 from collections.abc import Callable
-from html import escape
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -13,6 +12,7 @@ from unittest.mock import patch
 from IPython.display import HTML, display
 
 import clusterlab
+from clusterlab.core.display.markup import html, join_html
 from clusterlab.exercises.check import check
 from clusterlab.notebook.questions import find_question
 from clusterlab.sim.player import Player
@@ -59,8 +59,10 @@ def _show_placeholder(view: ClusterView) -> None:
 
 def _show_puzzle(view: GameView) -> None:
     """Show a puzzle's starting position, because a recording would have no moves to play."""
-    goal = escape(view._game.description or "")
-    display(HTML(f"<p><b>A puzzle, which you can play in the lab.</b> {goal}</p>{view.svg()}"))
+    goal = view._game.description or ""
+    display(
+        HTML(html(t"<p><b>A puzzle, which you can play in the lab.</b> {goal}</p>{view.svg()}"))
+    )
 
 
 def _show_exercise(name: str, answer: Any = None) -> Any:
@@ -70,6 +72,6 @@ def _show_exercise(name: str, answer: Any = None) -> Any:
 
 def _show_question(name: str, *_: object, **__: object) -> Any:
     question = find_question(name)
-    options = "".join(f"<li>{escape(option)}</li>" for option in question.options)
-    heading = f"<b>Make a prediction: {escape(question.question)}</b>"
-    return HTML(f"<div class='prediction'>{heading}<ul>{options}</ul></div>")
+    options = join_html(html(t"<li>{option}</li>") for option in question.options)
+    heading = html(t"<b>Make a prediction: {question.question}</b>")
+    return HTML(html(t"<div class='prediction'>{heading}<ul>{options}</ul></div>"))

@@ -6,11 +6,11 @@ import shutil
 import subprocess
 import sys
 import sysconfig
-from html import escape
 from pathlib import Path
 from string import Template
 
 from clusterlab._entrances import PREPARE
+from clusterlab.core.display.markup import html
 from clusterlab.course.game_levels import GAME
 from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.workspace.lab_tasks import DESIGN_CHALLENGES
@@ -80,8 +80,8 @@ def sources(recordings: Path) -> dict[str, bytes]:
         course_map=course_map(),
         challenges_url=PREPARE.page,
         toctree=sidebar.toctree(names),
-        levels=escape(json.dumps([*GAME.levels])),
-        challenges=escape(json.dumps([*DESIGN_CHALLENGES.values()])),
+        levels=html(t"{json.dumps([*GAME.levels])}"),
+        challenges=html(t"{json.dumps([*DESIGN_CHALLENGES.values()])}"),
     )
     return files | {name: text.encode() for name, text in texts.items()}
 

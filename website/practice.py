@@ -17,6 +17,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from clusterlab._entrances import PREPARE
+from clusterlab.core.display.markup import Markup
 from clusterlab.game.site_page import site_page
 from clusterlab.interviews.challenges.challenge import design_challenges
 from clusterlab.interviews.design_round.sketching import OWN
@@ -133,7 +134,7 @@ def build_page(site: Path) -> None:
     (site / PREPARE.page).write_text(page_html(standing), encoding="utf-8")
 
 
-def page_html(standing: Mapping[str, Standing]) -> str:
+def page_html(standing: Mapping[str, Standing]) -> Markup:
     """Return the page. `standing` is the progress of a new visitor."""
     pages = {
         page: {

@@ -3,10 +3,10 @@
 import re
 import shutil
 from functools import cache
-from html import escape
 from pathlib import Path
 from typing import TypedDict
 
+from clusterlab.core.display.markup import html
 from clusterlab.core.files.content import load
 from clusterlab.experiments import Outcome, known, run_experiment
 from clusterlab.interviews.questions import InterviewQuestion, in_topic, questions, topics
@@ -152,12 +152,11 @@ def record(recordings: Path, *, is_sample: bool = False) -> None:
 def _describe(name: str, outcome: Outcome) -> str:
     """Return the experiment's question, its answer and its measurements, as one line of HTML."""
     prediction = known()[name]().prediction
-    answer = f"<b>{escape(prediction.options[prediction.answer])}</b> {escape(prediction.because)}"
-    table = outcome.table._repr_mimebundle_()["text/html"]
-    html = (
-        '<details class="run"><summary>See it in an experiment</summary>'
-        f"<p>{escape(prediction.question)}</p><p>{answer}</p>"
-        f'<div class="table-wrapper">{table}</div>'
-        f"<p>These results are from <code>clusterlab run {name}</code>.</p></details>"
+    answer = html(t"<b>{prediction.options[prediction.answer]}</b> {prediction.because}")
+    details = html(
+        t'<details class="run"><summary>See it in an experiment</summary>'
+        t"<p>{prediction.question}</p><p>{answer}</p>"
+        t'<div class="table-wrapper">{outcome.table.as_html()}</div>'
+        t"<p>These results are from <code>clusterlab run {name}</code>.</p></details>"
     )
-    return html.replace("\n", " ")
+    return details.replace("\n", " ")

@@ -5,27 +5,12 @@ is forwarded by `sphinx/static/redirect.js`, which runs on every page and on eve
 """
 
 import json
-from html import escape
 from pathlib import Path
 
+from clusterlab.core.display.markup import Markup, html
 from website.paths import HERE
 
 SCRIPT = "redirect.js"
-STUB = """\
-<!DOCTYPE html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<meta name="robots" content="noindex">
-<title>This page has moved</title>
-<script src="{root}_static/{script}" data-moved="{moved}"></script>
-<noscript><meta http-equiv="refresh" content="0; url={url}"></noscript>
-</head>
-<body><p>This page has moved to <a href="{url}">{url}</a>.</p></body>
-</html>
-"""
 
 
 def read_table() -> dict[str, str]:
@@ -54,8 +39,7 @@ def write_stubs(site: Path) -> None:
     """Write a stub for each page that is gone. Sphinx doesn't index them for the search."""
     for page, anchors in moved_anchors().items():
         if "" in anchors:
-            moved, url = escape(json.dumps(anchors)), escape(anchors[""])
-            stub = STUB.format(root=_root(page), script=SCRIPT, moved=moved, url=url)
+            stub = _stub(_root(page), anchors[""], json.dumps(anchors))
             path = site / f"{page}.html"
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(stub, encoding="utf-8")
@@ -64,3 +48,21 @@ def write_stubs(site: Path) -> None:
 def _root(page: str) -> str:
     """Return the URL of the site's root, relative to a page."""
     return "../" * page.count("/")
+
+
+def _stub(root: str, url: str, moved: str) -> Markup:
+    return html(t"""\
+<!DOCTYPE html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<meta name="robots" content="noindex">
+<title>This page has moved</title>
+<script src="{root}_static/{SCRIPT}" data-moved="{moved}"></script>
+<noscript><meta http-equiv="refresh" content="0; url={url}"></noscript>
+</head>
+<body><p>This page has moved to <a href="{url}">{url}</a>.</p></body>
+</html>
+""")

@@ -4,9 +4,9 @@ A reader of the repository sees stills there. The site shows the explainer or th
 """
 
 import re
-from html import escape
 from typing import NamedTuple
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.course.game_levels import GAME
 from clusterlab.interviews.questions import InterviewQuestion, select_questions
 from website.paths import EMBEDDED, QUESTIONS, ROOT
@@ -37,16 +37,16 @@ def page(name: str, markdown: str) -> str:
     return LIST.sub(lambda block: f"{question_links(select_questions(block[1]))}\n\n{more}", text)
 
 
-def game_frame(name: str, root: str = "") -> str:
+def game_frame(name: str, root: str = "") -> Markup:
     """Return a frame with the explainer or level that `clusterlab play NAME` opens."""
     if name in GAME.explainers:
         kind, title, address = "game", GAME.explainers[name].title, f"#/opening/{name}"
     else:
         level = next(level for level, number in GAME.numbers.items() if number == name)
         kind, title, address = "game level", f"Level {name}", f"?level={level}#/level/{level}"
-    return (
-        f'<iframe class="{kind}" src="{root}{EMBEDDED}{address}" loading="lazy" '
-        f'title="{escape(title)}"></iframe>'
+    return html(
+        t'<iframe class="{kind}" src="{root}{EMBEDDED}{address}" loading="lazy" '
+        t'title="{title}"></iframe>'
     )
 
 
@@ -57,18 +57,18 @@ def embedded_levels() -> list[str]:
     return [level for level, number in GAME.numbers.items() if number in numbers]
 
 
-def question_links(questions: list[InterviewQuestion]) -> str:
+def question_links(questions: list[InterviewQuestion]) -> Markup:
     """Return an HTML list of links to answers, for a page in the site's root."""
     items = (
-        f'<li><a href="{QUESTIONS}/{one.topic}.html#{one.name}">{escape(one.text)}</a></li>'
+        html(t'<li><a href="{QUESTIONS}/{one.topic}.html#{one.name}">{one.text}</a></li>')
         for one in questions
     )
-    return f"<ul>{''.join(items)}</ul>"
+    return html(t"<ul>{join_html(items)}</ul>")
 
 
-def link_from(lab: str) -> str:
+def link_from(lab: str) -> Markup:
     """Return the link from a lab's page to its topic, or "" if it has none."""
     for name, topic in TOPICS.items():
         if lab in topic.labs:
-            return f'<a href="{name}.html">{topic.title} in ten minutes</a>'
-    return ""
+            return html(t'<a href="{name}.html">{topic.title} in ten minutes</a>')
+    return Markup()

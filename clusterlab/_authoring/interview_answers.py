@@ -1,8 +1,8 @@
 """Write out the interview questions that a lab names, so that each answer exists only once."""
 
 import re
-from html import escape
 
+from clusterlab.core.display.markup import xml
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews.questions import questions
 
@@ -31,7 +31,7 @@ def _folded(number: int, name: str) -> str:
     answer = "\n".join(f"- {_as_markdown(point)}" for point in question.points[:-1])
     if question.experiment:
         answer += f"\n\nRelated experiment: `clusterlab run {question.experiment}`"
-    summary = f"<summary>{number}. {escape(question.text, quote=False)}</summary>"
+    summary = xml(t"<summary>{number}. {question.text}</summary>")
     return f"<details>{summary}\n\n{answer}\n\n</details>"
 
 

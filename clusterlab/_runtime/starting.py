@@ -7,32 +7,34 @@ animated, because the browser would compete with the starting processes for the 
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from html import escape
 from typing import Any
 
 from clusterlab._runtime.waiting import kernel_shell
+from clusterlab.core.display.markup import Markup, html, join_html
 
 NODES_MAX = 12
-STYLE = """<style>
+STYLE = Markup("""<style>
 .cl-starting { display: flex; flex-wrap: wrap; gap: 6px 18px; align-items: center; padding: 8px 0; }
 .cl-starting svg { width: 76px; height: 84px; overflow: visible; text-anchor: middle; }
 .cl-starting text { fill: currentColor; font-size: 13px; }
 .cl-starting circle { fill: none; stroke: var(--jp-brand-color1, #0072b2); stroke-width: 3; }
-</style>"""
+</style>""")
 
 
-def drawing(names: Sequence[str]) -> str:
+def drawing(names: Sequence[str]) -> Markup:
     """Return HTML that shows these nodes, each marked as starting."""
-    nodes = "".join(
-        f'<svg viewBox="-38 -32 76 84" role="img" aria-label="{escape(name)}: starting" '
-        f'data-node="{escape(name)}" data-health="starting">'
-        '<circle r="27" pathLength="100" stroke-dasharray="17 8"/>'
-        f'<text y="5" font-weight="600">{escape(name if len(name) <= 7 else name[:6] + "…")}</text>'
-        '<text y="46">starting</text></svg>'
+    nodes = join_html(
+        html(
+            t'<svg viewBox="-38 -32 76 84" role="img" aria-label="{name}: starting" '
+            t'data-node="{name}" data-health="starting">'
+            t'<circle r="27" pathLength="100" stroke-dasharray="17 8"/>'
+            t'<text y="5" font-weight="600">{name if len(name) <= 7 else name[:6] + "…"}</text>'
+            t'<text y="46">starting</text></svg>'
+        )
         for name in names[:NODES_MAX]
     )
     more = f"and {len(names) - NODES_MAX} more" if len(names) > NODES_MAX else ""
-    return f'<div class="cl-starting">{STYLE}{nodes}{more}</div>'
+    return html(t'<div class="cl-starting">{STYLE}{nodes}{more}</div>')
 
 
 @contextmanager

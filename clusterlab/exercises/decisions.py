@@ -7,11 +7,11 @@ outcome is measured at the end of its run. Every run meets the same faults.
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from html import escape
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from clusterlab.core.display.draw import Evidence, Log
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
@@ -205,14 +205,14 @@ def generate(
     return Decision(name, step.node, before, state, message, tuple(options), close_up)
 
 
-def _close_up(step: RecordedStep, state: Sequence[str], message: str, before: Replay) -> str:
+def _close_up(step: RecordedStep, state: Sequence[str], message: str, before: Replay) -> Markup:
     """Return a node's situation as HTML. A log is drawn, and the message then shows its fields."""
     node: Any = step.before
     logs = [to_json(f) for f in node.drawing() or () if isinstance(f, Log) and f.entries]
     lines = [line for line in state if not (logs and line.startswith(LOG_IS))]
-    text = f"<p>{'<br>'.join(map(escape, lines))}</p>"
+    text = html(t"<p>{join_html(lines, html(t'<br>'))}</p>")
     if len(lines) == len(state):
-        return f'{text}<p class="cl-message">{escape(message)}</p>'
+        return html(t'{text}<p class="cl-message">{message}</p>')
     epoch = epoch_word(State.of(before.trace))
     entries = sorted(entries_of(logs[0], epoch, Hidden.of(before.hide)).items())
     for start in range(0, len(entries), COLUMNS):  # any entry may matter, so a long log wraps

@@ -5,10 +5,10 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from html import escape
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.message import NodeId
 from clusterlab.core.result import Result, Violation
@@ -40,21 +40,23 @@ class Help(NamedTuple):
     attempts_left: int = 0
     """How many more different answers must fail before the solution is offered."""
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return collapsed sections. Opening a hint reveals the heading of the next one."""
-        html = ""
+        markup = Markup()
         if self.attempts_left:
             attempts = pluralize(self.attempts_left, "more attempt")
-            html = (
-                f"<div><i>Still stuck? You can see the worked solution after {attempts} "
-                "with different code.</i></div>"
+            markup = html(
+                t"<div><i>Still stuck? You can see the worked solution after {attempts} "
+                t"with different code.</i></div>"
             )
         for number, hint in reversed([*enumerate(self.hints, 1)]):
-            body = f"<div style='margin:2px 0 4px 1.1em'>{prose_html(hint)}</div>{html}"
-            html = f"<details>{_summary(f'Hint {number} of {len(self.hints)}')}{body}</details>"
+            body = html(t"<div style='margin:2px 0 4px 1.1em'>{prose_html(hint)}</div>{markup}")
+            markup = html(
+                t"<details>{_summary(f'Hint {number} of {len(self.hints)}')}{body}</details>"
+            )
         if self.solution:
-            html += _folded("Show the worked solution", self.solution.splitlines())
-        return html
+            markup += _folded("Show the worked solution", self.solution.splitlines())
+        return markup
 
 
 class PackedRun(NamedTuple):
@@ -227,7 +229,7 @@ class Feedback(Result):
             lines += ["Your code printed:", *(f"  {line}" for line in self.printed)]
         return "\n".join(lines)
 
-    def as_html(self, *, is_final: bool = False) -> str:
+    def as_html(self, *, is_final: bool = False) -> Markup:
         """Return the feedback as HTML. A final verdict doesn't suggest another attempt.
 
         :meta private:
@@ -235,16 +237,16 @@ class Feedback(Result):
         color = _GREEN if self.ok else _ORANGE
         mark = "✓" if self.ok else "✗"
         headline = f"{self.exercise}: not passed." if is_final and not self.ok else self.headline
-        parts = [f"<b style='color:{color}'>{mark}</b> <b>{escape(headline)}</b>"]
+        parts = [html(t"<b style='color:{color}'>{mark}</b> <b>{headline}</b>")]
         texts = filter(None, (self.mistake, *self.sentence.split("\n")))
-        parts += (f"<div style='margin:4px 0'>{prose_html(text)}</div>" for text in texts)
+        parts += (html(t"<div style='margin:4px 0'>{prose_html(text)}</div>") for text in texts)
         if self.warning:
-            parts.append(f"<div><b>Warning.</b> {prose_html(self.warning)}</div>")
+            parts.append(html(t"<div><b>Warning.</b> {prose_html(self.warning)}</div>"))
         parts.append(self.help.html())
         if self.coverage:
-            items = "".join(f"<li>{prose_html(what)}</li>" for what in self.coverage)
-            checked = f"<ul style='margin:2px 0'>{items}</ul>"
-            parts.append(f"<details>{_summary('What was checked')}{checked}</details>")
+            items = join_html(html(t"<li>{prose_html(what)}</li>") for what in self.coverage)
+            checked = html(t"<ul style='margin:2px 0'>{items}</ul>")
+            parts.append(html(t"<details>{_summary('What was checked')}{checked}</details>"))
         if self.counterexample_story is not None:
             parts.append(_folded("Counterexample, step by step", self.counterexample_story.lines()))
         if self.printed:
@@ -253,7 +255,7 @@ class Feedback(Result):
                     "Your code's output", self.printed, opened=self.counterexample_story is None
                 )
             )
-        return f"<div style='{_BOX.format(color=color)}'>{''.join(parts)}</div>"
+        return html(t"<div style='{_BOX.format(color=color)}'>{join_html(parts)}</div>")
 
     def _ipython_display_(self) -> None:
         self.display(None)
@@ -263,8 +265,8 @@ class Feedback(Result):
 
         :meta private:
         """
-        html = Feedback(self.exercise, self.ok, text).as_html()
-        return _publish({"text/plain": str(self), "text/html": html}, handle, display_id=True)
+        markup = Feedback(self.exercise, self.ok, text).as_html()
+        return _publish({"text/plain": str(self), "text/html": markup}, handle, display_id=True)
 
     def display_diagnosis(self) -> None:
         """Display what `display_headline` leaves out, folded.
@@ -273,31 +275,37 @@ class Feedback(Result):
         """
         caveat = "This comes from the first check that failed, which may have found another bug."
         texts = filter(None, (self.mistake, self.sentence, caveat))
-        body = "".join(f"<div style='margin:4px 0'>{prose_html(text)}</div>" for text in texts)
+        body = join_html(
+            html(t"<div style='margin:4px 0'>{prose_html(text)}</div>") for text in texts
+        )
         if self.counterexample_story is not None:
             body += _folded("The check's counterexample", self.counterexample_story.lines())
-        html = f"<details>{_summary('Skip the puzzle, and see the diagnosis')}{body}</details>"
-        html += self.help.html()
-        html += _folded("Your code's output", self.printed) if self.printed else ""
-        _publish({"text/html": f"<div style='{_BOX.format(color=_ORANGE)}'>{html}</div>"})
+        markup = html(
+            t"<details>{_summary('Skip the puzzle, and see the diagnosis')}{body}</details>"
+        )
+        markup += self.help.html()
+        markup += _folded("Your code's output", self.printed) if self.printed else Markup()
+        _publish({"text/html": html(t"<div style='{_BOX.format(color=_ORANGE)}'>{markup}</div>")})
 
     def display(self, handle: Any) -> None:
         """Display the feedback, followed by its trace if it has one.
 
         :meta private:
         """
-        above, below = self.as_html(), ""
+        above, below = self.as_html(), Markup()
         if self.trace is not None and self._is_in_caption():
             verdict = Feedback(self.exercise, self.ok, "", mistake=self.mistake)
             above, below = verdict.as_html(), self.help.html()
-            below += _folded("Your code's output", self.printed) if self.printed else ""
+            below += _folded("Your code's output", self.printed) if self.printed else Markup()
         _publish({"text/plain": str(self), "text/html": above}, handle)
         if self.trace is not None:
             from clusterlab.views import show  # noqa: PLC0415 - widgets are slow to load
 
             _publish(show(self))
         if below:
-            _publish({"text/html": f"<div style='{_BOX.format(color=_ORANGE)}'>{below}</div>"})
+            _publish(
+                {"text/html": html(t"<div style='{_BOX.format(color=_ORANGE)}'>{below}</div>")}
+            )
 
     def _is_in_caption(self) -> bool:
         """Whether `sentence` only repeats the last caption of the counterexample's view."""
@@ -328,14 +336,16 @@ def ended(text: str) -> str:
     return text if not text or text.rstrip("”\"')`")[-1:] in (*".?!…",) else f"{text}."
 
 
-def _summary(title: str) -> str:
-    return f"<summary style='cursor:pointer'>{escape(title)}</summary>"
+def _summary(title: str) -> Markup:
+    return html(t"<summary style='cursor:pointer'>{title}</summary>")
 
 
-def _folded(title: str, lines: Sequence[str], *, opened: bool = False) -> str:
-    text = escape("\n".join(lines))
+def _folded(title: str, lines: Sequence[str], *, opened: bool = False) -> Markup:
+    text = "\n".join(lines)
     head = _summary(title)
-    return f"<details{' open' if opened else ''}>{head}<pre style='{_CODE}'>{text}</pre></details>"
+    return html(
+        t"<details{' open' if opened else ''}>{head}<pre style='{_CODE}'>{text}</pre></details>"
+    )
 
 
 class Line:

@@ -1,13 +1,13 @@
 """What the game's page shares with the site's other pages: the mark, the head and the top bar."""
 
 from collections.abc import Sequence
-from html import escape
 from importlib.metadata import metadata
 from typing import Any
 from urllib.parse import quote
 
 from clusterlab._entrances import ENTRANCES, PLAY, Entrance
 from clusterlab.core.display.document import html_document
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.views.page import HERE, embedded_json, script, style
 
 MARK = HERE / "mark.svg"
@@ -28,24 +28,26 @@ def site_page(
     styles: Sequence[str],
     settings: dict[str, Any],
     is_on_site: bool = True,
-    head: str = "",
-    before: str = "",
-    after: str = "",
-) -> str:
+    head: Markup = Markup(),
+    before: Markup = Markup(),
+    after: Markup = Markup(),
+) -> Markup:
     """Return one HTML file, whose script `views/js/<entry>.js` fills the element `#clusterlab`.
 
     The script finds `settings` in the element `#clusterlab-data`. `head`, `before` and `after` are
     HTML for the page's head, and for above and below the script's element.
     """
-    body = f"""<div class="clusterlab-view pl-game">
+    body = html(t"""<div class="clusterlab-view pl-game">
 <header>{site_bar(entrance) if is_on_site else _local_bar()}</header>{before}
 <div id="clusterlab"><noscript><p class="pl-notice">This page needs JavaScript.</p></noscript></div>
 {after}</div>
 <script type="application/json" id="clusterlab-data">{embedded_json(settings)}</script>
 <script type="module">
 {script(entry)}
-</script>"""
-    head = f'\n{preview_tags(title, description)}\n<link rel="icon" href="{_mark_url()}">{head}'
+</script>""")
+    head = html(
+        t'\n{preview_tags(title, description)}\n<link rel="icon" href="{_mark_url()}">{head}'
+    )
     return html_document(title, body, style(*styles, "site_bar"), head=head, policy=POLICY)
 
 
@@ -55,7 +57,7 @@ def project_url(kind: str = "Homepage") -> str | None:
     return urls.get(kind)
 
 
-def preview_tags(title: str, description: str, root: str = "") -> str:
+def preview_tags(title: str, description: str, root: str = "") -> Markup:
     """Return the tags that describe a page to search engines and chat apps.
 
     `root` is the URL of the site's root, relative to the page. Most apps show the picture only if
@@ -68,46 +70,51 @@ def preview_tags(title: str, description: str, root: str = "") -> str:
         "og:image": f"{project_url() or root}{PREVIEW}",
     }
     names = {"description": description, "twitter:card": "summary_large_image"}
-    return "\n".join(
-        f'<meta {attribute}="{key}" content="{escape(value)}">'
-        for attribute, tags in (("name", names), ("property", properties))
-        for key, value in tags.items()
+    return join_html(
+        (
+            html(t'<meta {attribute}="{key}" content="{value}">')
+            for attribute, tags in (("name", names), ("property", properties))
+            for key, value in tags.items()
+        ),
+        "\n",
     )
 
 
-def site_bar(current: Entrance | None, root: str = "") -> str:
+def site_bar(current: Entrance | None, root: str = "") -> Markup:
     """Return the bar with the mark and the entrances. Its style sheet is `site_bar.css`."""
     links = [
         _link(entrance, f"{root}{entrance.page}", is_current=entrance == current)
         for entrance in ENTRANCES
     ]
-    search = f'<a class="site-search" href="{root}search.html" aria-label="Search"></a>'
+    search = html(t'<a class="site-search" href="{root}search.html" aria-label="Search"></a>')
     return _bar(f"{root}index.html", links, search)
 
 
-def _local_bar() -> str:
+def _local_bar() -> Markup:
     """`clusterlab play` has no site to link to, so its bar shows the other entrances' commands."""
     commands = [
-        f'<span class="site-command">{entrance.name}: <code>{entrance.command}</code></span>'
+        html(t'<span class="site-command">{entrance.name}: <code>{entrance.command}</code></span>')
         for entrance in ENTRANCES
         if entrance != PLAY
     ]
     return _bar("#/levels", [_link(PLAY, "#/levels", is_current=True), *commands])
 
 
-def _bar(home: str, items: Sequence[str], search: str = "") -> str:
-    brand = f'<a class="site-brand" href="{home}"><img src="{_mark_url()}" alt="">clusterlab</a>'
-    entrances = f'<nav aria-label="Ways to start">{"".join(items)}</nav>'
-    return f'<div class="site-bar">{brand}{entrances}{search}</div>'
+def _bar(home: str, items: Sequence[Markup], search: Markup = Markup()) -> Markup:
+    brand = html(
+        t'<a class="site-brand" href="{home}"><img src="{_mark_url()}" alt="">clusterlab</a>'
+    )
+    entrances = html(t'<nav aria-label="Ways to start">{join_html(items)}</nav>')
+    return html(t'<div class="site-bar">{brand}{entrances}{search}</div>')
 
 
-def _link(entrance: Entrance, url: str, *, is_current: bool) -> str:
+def _link(entrance: Entrance, url: str, *, is_current: bool) -> Markup:
     text = entrance.name
     if entrance.short_name:
-        short = f'<span class="site-short">{entrance.short_name}</span>'
-        text = f'<span class="site-long">{text}</span>{short}'
-    current = ' aria-current="page"' if is_current else ""
-    return f'<a href="{url}"{current}>{text}</a>'
+        short = html(t'<span class="site-short">{entrance.short_name}</span>')
+        text = html(t'<span class="site-long">{text}</span>{short}')
+    current = html(t' aria-current="page"') if is_current else Markup()
+    return html(t'<a href="{url}"{current}>{text}</a>')
 
 
 def _mark_url() -> str:

@@ -7,11 +7,11 @@ the topic's interview questions, so they always match the mock interview.
 import os
 from collections.abc import Iterable, Sequence
 from functools import cache
-from html import escape
 from pathlib import Path
 from typing import Any, NotRequired, TypedDict
 
 from clusterlab.core.display.document import html_document
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import load
 from clusterlab.core.naming.lookup import check_name
@@ -77,8 +77,8 @@ class CheatSheets:
         return f"Cheat sheets: {', '.join(self.names)}"
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
-        html = f"<style>{STYLE}</style>{''.join(map(_sheet, self.names))}"
-        return {"text/html": html, "text/plain": repr(self)}
+        markup = html(t"<style>{Markup(STYLE)}</style>{join_html(map(_sheet, self.names))}")
+        return {"text/html": markup, "text/plain": repr(self)}
 
     def save(self, path: str | os.PathLike[str] = "cheat-sheets.html") -> Path:
         """Write a self-contained HTML file that prints as one page per topic.
@@ -92,7 +92,7 @@ class CheatSheets:
                 f"Cheat sheets are saved as HTML, so the name {str(target)!r} must end in .html. "
                 "To get a PDF, print that file from your browser."
             )
-        body = f"<main>{''.join(map(_sheet, self.names))}</main>"
+        body = html(t"<main>{join_html(map(_sheet, self.names))}</main>")
         page = html_document("clusterlab cheat sheets", body, STYLE + PAGE_STYLE)
         try:
             target.write_text(page, encoding="utf-8")
@@ -108,30 +108,29 @@ def _entries() -> dict[str, SheetEntry]:
     return load(FILE, dict[str, SheetEntry])
 
 
-def _sheet(name: str) -> str:
+def _sheet(name: str) -> Markup:
     entry = _entries()[name]
     topic = entry.get("topic", name)
     asked = [questions()[key] for key in entry.get("questions", ())] or in_topic(topic)
-    definitions = "".join(
-        f"<p><b>{escape(term)}:</b> {escape(meaning)}</p>"
-        for term, meaning in entry["definitions"].items()
+    definitions = join_html(
+        html(t"<p><b>{term}:</b> {meaning}</p>") for term, meaning in entry["definitions"].items()
     )
     probes = ((question.text, question.probe, question.points[-1]) for question in asked)
-    follow_ups = "".join(
-        f"<p><i>After “{escape(ask)}”</i><br><b>{escape(probe)}</b> {escape(answer)}</p>"
+    follow_ups = join_html(
+        html(t"<p><i>After “{ask}”</i><br><b>{probe}</b> {answer}</p>")
         for ask, probe, answer in _within(FOLLOW_UP_CHARACTERS, probes)
     )
-    numbers = "".join(f"<li>{escape(number)}</li>" for number in entry["numbers"])
-    return (
-        f"<section class='cheat-sheet' id='{name}'>"
-        f"<h1>{escape(entry.get('title', topics()[topic]))}</h1>"
-        f"<p>{escape(entry['summary'])}</p>"
-        f"{read_diagram(entry['diagram'], FILE, f'{name}.diagram').svg()}"
-        f"<p>{escape(entry['caption'])}</p>"
-        f"<h2>Key terms</h2><div class='columns'>{definitions}</div>"
-        f"<h2>Numbers to remember</h2><ul>{numbers}</ul>"
-        f"<h2>Common follow-up questions</h2><div class='columns'>{follow_ups}</div>"
-        f"<p>To practice, run <code>clusterlab interview {escape(topic)}</code>.</p></section>"
+    numbers = join_html(html(t"<li>{number}</li>") for number in entry["numbers"])
+    return html(
+        t"<section class='cheat-sheet' id='{name}'>"
+        t"<h1>{entry.get('title', topics()[topic])}</h1>"
+        t"<p>{entry['summary']}</p>"
+        t"{read_diagram(entry['diagram'], FILE, f'{name}.diagram').svg()}"
+        t"<p>{entry['caption']}</p>"
+        t"<h2>Key terms</h2><div class='columns'>{definitions}</div>"
+        t"<h2>Numbers to remember</h2><ul>{numbers}</ul>"
+        t"<h2>Common follow-up questions</h2><div class='columns'>{follow_ups}</div>"
+        t"<p>To practice, run <code>clusterlab interview {topic}</code>.</p></section>"
     )
 
 

@@ -10,10 +10,10 @@ import tempfile
 import time
 import zipfile
 from collections.abc import Callable
-from html import escape
 from pathlib import Path
 
 from clusterlab._runtime.installing import install_command
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import run_experiment
 from clusterlab.interviews.questions import InterviewQuestion, select_questions, topics
@@ -75,7 +75,7 @@ def write_deck(
             if question.walkthrough:
                 image = question.walkthrough.diagram.svg()
             elif not question.experiment:
-                image = ""
+                image = Markup()
             else:
                 if question.experiment not in files:
                     files[question.experiment] = (
@@ -84,7 +84,7 @@ def write_deck(
                     files[question.experiment].write_text(
                         _snapshot(question.experiment), encoding="utf-8"
                     )
-                image = f'<img src="{files[question.experiment].name}">'
+                image = html(t'<img src="{files[question.experiment].name}">')
             for guid, fields in _notes(question, image).items():
                 deck.add_note(genanki.Note(model, fields, guid=guid, tags=[question.topic]))
         draft = Path(folder) / "deck.apkg"
@@ -102,32 +102,32 @@ def _backdated_now() -> float:
     return EPOCH_S + (time.time() - EPOCH_S) / 100
 
 
-def _notes(question: InterviewQuestion, image: str) -> dict[str, list[str]]:
+def _notes(question: InterviewQuestion, image: Markup) -> dict[str, list[Markup]]:
     """The fields of a question's note and of its follow-ups' notes, by GUID."""
-    guid, topic = f"clusterlab-{question.name}", escape(topics()[question.topic])
-    back = (
-        f"{bullets(question.points[:-1])}{_details(question, 0)}"
-        f"<p><b>Common mistake:</b> {escape(question.mistake)}</p>"
+    guid, topic = f"clusterlab-{question.name}", html(t"{topics()[question.topic]}")
+    back = html(
+        t"{bullets(question.points[:-1])}{_details(question, 0)}"
+        t"<p><b>Common mistake:</b> {question.mistake}</p>"
     )
     if question.experiment:
-        back += f"<p>clusterlab run {escape(question.experiment)}</p>"
-    notes = {guid: [escape(question.text), topic, back, image]}
+        back += html(t"<p>clusterlab run {question.experiment}</p>")
+    notes = {guid: [html(t"{question.text}"), topic, back, image]}
     follow_ups = ((question.probe, question.points[-1]), *question.follow_ups)
     for turn, (ask, answer) in enumerate(follow_ups, 1):
-        front = f"<p><small>Follow-up to: {escape(question.text)}</small></p>{escape(ask)}"
-        back = f"<p>{escape(answer)}</p>{_details(question, turn)}"
-        notes[f"{guid}/{turn}"] = [front, topic, back, ""]
+        front = html(t"<p><small>Follow-up to: {question.text}</small></p>{ask}")
+        back = html(t"<p>{answer}</p>{_details(question, turn)}")
+        notes[f"{guid}/{turn}"] = [front, topic, back, Markup()]
     return notes
 
 
-def _details(question: InterviewQuestion, turn: int) -> str:
+def _details(question: InterviewQuestion, turn: int) -> Markup:
     """The calculations and key terms that belong on one card."""
-    terms = escape(", ".join(question.terms_for(turn)))
+    terms = ", ".join(question.terms_for(turn))
     calculations = bullets(question.calculations_for(turn))
-    return f"{calculations}<p><b>Key terms:</b> {terms}</p>" if terms else calculations
+    return html(t"{calculations}<p><b>Key terms:</b> {terms}</p>") if terms else calculations
 
 
-def _snapshot(run: str) -> str:
+def _snapshot(run: str) -> Markup:
     """Draw an experiment as SVG, at the first state change after its last fault."""
     trace = run_experiment(run, engine="sim", quiet=True).trace
     faults = [index for index, event in enumerate(trace.events) if event.kind in FAULTS]

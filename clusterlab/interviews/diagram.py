@@ -7,10 +7,10 @@ and dark themes and in print.
 
 import math
 import re
-from html import escape
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.files.content import content_error, require_one_of
 
 EMPTY = "."
@@ -74,7 +74,7 @@ class Diagram(NamedTuple):
                     lines.append(line.rstrip())
         return "\n".join(lines)
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """The diagram as an inline SVG element, with the text form for screen readers."""
         width = max(box.center[0] for box in self.boxes) + WIDTH / 2 + MARGIN + GAP_X / 4
         height = max(box.center[1] for box in self.boxes) + HEIGHT / 2 + MARGIN
@@ -82,12 +82,12 @@ class Diagram(NamedTuple):
         if any(link.arrow == "~>" for link in self.links):
             height += 20
             shapes.append(_text(MARGIN, height - 4, "Dashed arrows are asynchronous.", "start"))
-        description = escape(" ".join(self.text().split()))
-        return (
-            f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:g} {height:g}" '
-            f'width="{width:g}" style="max-width: 100%; height: auto" fill="currentColor" '
-            f'font-family="sans-serif" font-size="12" role="img" aria-label="{description}">'
-            f"{''.join(shapes)}</svg>"
+        description = " ".join(self.text().split())
+        return html(
+            t'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:g} {height:g}" '
+            t'width="{width:g}" style="max-width: 100%; height: auto" fill="currentColor" '
+            t'font-family="sans-serif" font-size="12" role="img" aria-label="{description}">'
+            t"{join_html(shapes)}</svg>"
         )
 
 
@@ -129,35 +129,37 @@ def read_diagram(entry: DiagramEntry, path: Path, where: str) -> Diagram:
     return Diagram(tuple(boxes.values()), tuple(links))
 
 
-def _text(x: float, y: float, text: str, anchor: str = "middle", style: str = "") -> str:
-    return f'<text x="{x:g}" y="{y:g}" text-anchor="{anchor}" {style}>{escape(text)}</text>'
+def _text(
+    x: float, y: float, text: str, anchor: str = "middle", style: Markup = Markup()
+) -> Markup:
+    return html(t'<text x="{x:g}" y="{y:g}" text-anchor="{anchor}" {style}>{text}</text>')
 
 
-def _box(box: Box) -> str:
+def _box(box: Box) -> Markup:
     x, y = box.center
-    frame = (
-        f'<rect x="{x - WIDTH / 2:g}" y="{y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" '
-        'rx="6" fill-opacity="0.07" stroke="currentColor"></rect>'
+    frame = html(
+        t'<rect x="{x - WIDTH / 2:g}" y="{y - HEIGHT / 2:g}" width="{WIDTH}" height="{HEIGHT}" '
+        t'rx="6" fill-opacity="0.07" stroke="currentColor"></rect>'
     )
-    name = _text(x, y + (-3 if box.note else 4), box.name, style='font-weight="bold"')
-    return frame + name + (_text(x, y + 13, box.note) if box.note else "")
+    name = _text(x, y + (-3 if box.note else 4), box.name, style=html(t'font-weight="bold"'))
+    return frame + name + (_text(x, y + 13, box.note) if box.note else Markup())
 
 
-def _link(link: Link) -> str:
+def _link(link: Link) -> Markup:
     across, down = link.target.column - link.source.column, link.target.row - link.source.row
     (x1, y1), (x2, y2) = link.source.center, link.target.center
     x1, x2 = x1 + across * WIDTH / 2, x2 - across * WIDTH / 2
     y1, y2 = y1 + down * HEIGHT / 2, y2 - down * HEIGHT / 2
     x, y = (x1 + x2) / 2, (y1 + y2) / 2
-    dashes = ' stroke-dasharray="5 4"' if link.arrow == "~>" else ""
-    line = f'<path d="M{x1:g} {y1:g}L{x2:g} {y2:g}" stroke="currentColor"{dashes}></path>'
+    dashes = html(t' stroke-dasharray="5 4"') if link.arrow == "~>" else Markup()
+    line = html(t'<path d="M{x1:g} {y1:g}L{x2:g} {y2:g}" stroke="currentColor"{dashes}></path>')
     if link.arrow == "-x":
         cross = f"M{x - 6:g} {y - 6:g}l12 12m0 -12l-12 12"
-        mark = f'<path d="{cross}" stroke="currentColor" stroke-width="2.5"></path>'
+        mark = html(t'<path d="{cross}" stroke="currentColor" stroke-width="2.5"></path>')
     else:
         angle = math.degrees(math.atan2(y2 - y1, x2 - x1))
         transform = f"translate({x2:g} {y2:g}) rotate({angle:.0f})"
-        mark = f'<path d="M0 0L-9 -4V4Z" transform="{transform}"></path>'
+        mark = html(t'<path d="M0 0L-9 -4V4Z" transform="{transform}"></path>')
     if not link.label:
         return line + mark
     label = _text(x + 9, y + 4, link.label, "start") if down else _text(x, y - 9, link.label)

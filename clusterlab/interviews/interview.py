@@ -1,15 +1,12 @@
-"""The functions that lab 22 calls, such as `interview.studio()` and `interview.incident(name)`.
-
-All text is escaped before it is displayed as HTML.
-"""
+"""The functions that lab 22 calls, such as `interview.studio()` and `interview.incident(name)`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from html import escape
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.tables import Table
 from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.interviews.mock import STRONG_PREFIX
@@ -199,26 +196,26 @@ class QuestionList:
     def __repr__(self) -> str:
         return "\n".join(map(_question_line, self.questions))
 
-    def _html(self) -> str:
+    def _html(self) -> Markup:
         """Render a single question with its answer, or several as collapsible topics."""
         if len(self.questions) == 1:
             (question,) = self.questions
             answer = _answer_html(question)
             if question.walkthrough:  # a design takes minutes to answer, so don't give it away
                 answer = _details("Answer aloud, and then open the model answer", answer)
-            return f"<p><b>{escape(question.text)}</b></p>{answer}"
+            return html(t"<p><b>{question.text}</b></p>{answer}")
         parts = []
         for topic, group in groupby(self.questions, key=lambda question: question.topic):
             folded = [_collapsed_question(question) for question in group]
-            title = f"<b>{escape(topics()[topic])}</b> ({len(folded)} questions)"
+            title = html(t"<b>{topics()[topic]}</b> ({len(folded)} questions)")
             parts.append(
-                _details(title, f"<div style='margin-left: 1.5em'>{''.join(folded)}</div>")
+                _details(title, html(t"<div style='margin-left: 1.5em'>{join_html(folded)}</div>"))
             )
-        return "".join(parts)
+        return join_html(parts)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
-        html = f"<div style='max-width: 50em; line-height: 1.4'>{self._html()}</div>"
-        return {"text/html": html, "text/plain": repr(self)}
+        markup = html(t"<div style='max-width: 50em; line-height: 1.4'>{self._html()}</div>")
+        return {"text/html": markup, "text/plain": repr(self)}
 
 
 def questions(about: str | None = None) -> QuestionList:
@@ -235,38 +232,42 @@ def _question_line(question: InterviewQuestion) -> str:
     return f"{question.text} ({question.level}; {command}lab {question.lab})"
 
 
-def _details(summary: str, content: str) -> str:
-    return f"<details style='margin: 0.4em 0'><summary>{summary}</summary>{content}</details>"
+def _details(summary: str, content: Markup) -> Markup:
+    return html(t"<details style='margin: 0.4em 0'><summary>{summary}</summary>{content}</details>")
 
 
-def _collapsed_question(question: InterviewQuestion) -> str:
-    return _details(
-        f"{escape(question.text)} <i>{escape(question.level)}</i>", _answer_html(question)
-    )
+def _collapsed_question(question: InterviewQuestion) -> Markup:
+    return _details(html(t"{question.text} <i>{question.level}</i>"), _answer_html(question))
 
 
-def _answer_html(question: InterviewQuestion) -> str:
-    *points, strong = [escape(point) for point in question.points]
+def _answer_html(question: InterviewQuestion) -> Markup:
+    *points, strong = question.points
     # The last point answers the probe.
-    strong = f"<b>{STRONG_PREFIX}</b><i>{escape(question.probe)}</i> {strong}"
-    listed = "".join(f"<li>{point}</li>" for point in (*points, strong))
-    follow_ups = "".join(
-        _details(escape(ask), f"<p>{escape(answer)}</p>") for ask, answer in question.follow_ups
+    strong = html(t"<b>{STRONG_PREFIX}</b><i>{question.probe}</i> {strong}")
+    listed = join_html(html(t"<li>{point}</li>") for point in (*points, strong))
+    follow_ups = join_html(
+        _details(ask, html(t"<p>{answer}</p>")) for ask, answer in question.follow_ups
     )
-    sums = "".join(f"<li>{escape(line)}</li>" for line in question.calculation_lines)
+    sums = join_html(html(t"<li>{line}</li>") for line in question.calculation_lines)
     if question.walkthrough:  # it includes the calculations
         from clusterlab.interviews.challenges.challenge import offer_html  # noqa: PLC0415 - slow
 
-        sums = _details("<b>Full walkthrough</b>", question.walkthrough.html())
+        sums = _details(html(t"<b>Full walkthrough</b>"), question.walkthrough.html())
         sums += offer_html(question.name)
     elif sums:
-        sums = f"<p><b>Calculations:</b></p><ul>{sums}</ul>"
+        sums = html(t"<p><b>Calculations:</b></p><ul>{sums}</ul>")
     terms = (
-        f"<p><b>Key terms:</b> {escape(', '.join(question.terms))}</p>" if question.terms else ""
+        html(t"<p><b>Key terms:</b> {', '.join(question.terms)}</p>")
+        if question.terms
+        else Markup()
     )
-    command = question.experiment and f", <code>clusterlab run {escape(question.experiment)}</code>"
-    return (
-        f"<ul>{listed}</ul>{terms}{sums}<p><b>Common mistake:</b> {escape(question.mistake)}</p>"
-        f"<p><b>Follow-ups:</b></p>{follow_ups}"
-        f"<p>Lab {escape(question.lab)}{command}.</p>"
+    command = (
+        html(t", <code>clusterlab run {question.experiment}</code>")
+        if question.experiment
+        else Markup()
+    )
+    return html(
+        t"<ul>{listed}</ul>{terms}{sums}<p><b>Common mistake:</b> {question.mistake}</p>"
+        t"<p><b>Follow-ups:</b></p>{follow_ups}"
+        t"<p>Lab {question.lab}{command}.</p>"
     )

@@ -1,9 +1,9 @@
 """The mock interview on the site's practice page."""
 
 from collections.abc import Mapping
-from html import escape
 from random import Random
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.words import format_clock, pluralize
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews.mock import Interview, ScoredAnswer, Turn, due_count
@@ -71,18 +71,18 @@ class MockInterviewPage(Activity):
         form += ui.actions(ui.button("done", "Show the model answer", "pl-primary"))
         return Frame("Mock interview", f"ask {turn.text}", head, text, form)
 
-    def _marking(self, turn: Turn, head: str, answer: str) -> Frame:
+    def _marking(self, turn: Turn, head: Markup, answer: str) -> Frame:
         took = format_clock(self._left_when_asked_s - self._interview.left_s)
         form = ui.options(f"You took {took}. Check the points you covered.", "points", turn.points)
         form += ui.paragraphs(turn.key_terms, style="aside")
         form += ui.actions(ui.button("next", "Continue", "pl-primary"))
         text = ui.paragraphs(answer, style="pr-said")
-        result = self._debrief(turn.question) if turn.is_last else ""
+        result = self._debrief(turn.question) if turn.is_last else Markup()
         return Frame("Mock interview", f"mark {turn.text}", head, text + result, form)
 
-    def _debrief(self, question: InterviewQuestion) -> str:
+    def _debrief(self, question: InterviewQuestion) -> Markup:
         label = "Common mistake on this topic"  # it comes last, as it may give a follow-up away
-        mistake = f"<p class='pr-note'><b>{label}:</b> {escape(question.mistake)}</p>"
+        mistake = html(t"<p class='pr-note'><b>{label}:</b> {question.mistake}</p>")
         if question.walkthrough:
             return mistake + ui.folded("The full walkthrough", question.walkthrough.html())
         lines = ui.bullets(question.calculation_lines)
@@ -91,33 +91,33 @@ class MockInterviewPage(Activity):
 
     def _results(self) -> Frame:
         interview = self._interview
-        title, text = "You didn't answer any questions.", ""
+        title, text = "You didn't answer any questions.", Markup()
         if answers := interview.answers:
             covered = [point for answer in answers for point in answer.covered]
             title = f"You covered {sum(covered)} of {pluralize(len(covered), 'point')}."
             text = _results_table(interview)
         if failed := interview.failed_answers():
-            text += f"<h2>Work on these first</h2>{''.join(map(_review_item, failed))}"
+            text += html(t"<h2>Work on these first</h2>{join_html(map(_review_item, failed))}")
         for question in (answer.question for answer in answers):
             if question.walkthrough:
                 text += ui.folded(f"Walkthrough: {question.text}", question.walkthrough.html())
             if name := self._challenges.get(question.name):
-                text += (
-                    f'<p><a href="#/design/{name}">Now build it</a>, and test your design under '
-                    "load and faults.</p>"
+                text += html(
+                    t'<p><a href="#/design/{name}">Now build it</a>, and test your design under '
+                    t"load and faults.</p>"
                 )
         text += ui.paragraphs(f"Due for review tomorrow: {pluralize(due_count(1), 'question')}.")
         head, form = ui.head("Your results", title), ui.ending("Another interview")
         return Frame("Mock interview", "results", head, text, form, is_over=True)
 
 
-def _results_table(interview: Interview) -> str:
+def _results_table(interview: Interview) -> Markup:
     table = interview.table()
     rows = ([topic, *map(str, row.values())] for topic, row in table.rows.items())
     return ui.table(["topic", *table.columns], rows)
 
 
-def _review_item(answer: ScoredAnswer) -> str:
+def _review_item(answer: ScoredAnswer) -> Markup:
     missed = ui.bullets(answer.missed_points)
     lab = ui.paragraphs(f"Lab {answer.question.lab} teaches the ideas behind this answer.")
-    return ui.folded(answer.question.text, f"<p>You missed these points:</p>{missed}{lab}")
+    return ui.folded(answer.question.text, html(t"<p>You missed these points:</p>{missed}{lab}"))

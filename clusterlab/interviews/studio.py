@@ -5,13 +5,13 @@ immediately and keyboard focus is never lost.
 """
 
 from collections.abc import Callable
-from html import escape
 from pathlib import Path
 from typing import Any
 
 import ipywidgets as widgets
 import traitlets
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.tables import Table
 from clusterlab.core.display.words import format_clock, pluralize
 from clusterlab.experiments import known, run_experiment
@@ -158,7 +158,7 @@ class Studio:
         where = f"{turn.number} · {topics()[turn.question.topic]} · {turn.question.level}"
         if turn.follow_up:
             where = f"{where} · follow-up"
-        self.asked.value = f"{escape(where)}<br><b>{escape(turn.text)}</b>"
+        self.asked.value = html(t"{where}<br><b>{turn.text}</b>")
         self.notes.value = ""
         with self.clock.hold_sync():
             self.clock.turn += 1
@@ -172,18 +172,20 @@ class Studio:
         self.interview.stop_clock()
         turn = self.interview.turn
         took = format_clock(self.clock.left_s - self.interview.left_s)
-        self.took.value = f"<b>You took {took}. Check the points you covered:</b>"
-        self.written.value = f"<p class='written'>{escape(self.notes.value.strip())}</p>"
+        self.took.value = html(t"<b>You took {took}. Check the points you covered:</b>")
+        self.written.value = html(t"<p class='written'>{self.notes.value.strip()}</p>")
         show_if(self.written, bool(self.notes.value.strip()))
         fill_checkboxes(self.points, turn.points)
-        self.terms.value = escape(turn.key_terms)
-        sums = "".join(f"<li>{escape(line)}</li>" for line in turn.question.calculation_lines)
+        self.terms.value = html(t"{turn.key_terms}")
+        sums = join_html(html(t"<li>{line}</li>") for line in turn.question.calculation_lines)
         details = (
-            turn.question.walkthrough.html() if turn.question.walkthrough else f"<ul>{sums}</ul>"
+            turn.question.walkthrough.html()
+            if turn.question.walkthrough
+            else html(t"<ul>{sums}</ul>")
         )
-        debrief = f"{details}<p><b>Common mistake:</b> {escape(turn.question.mistake)}</p>"
+        debrief = html(t"{details}<p><b>Common mistake:</b> {turn.question.mistake}</p>")
         debrief += offer_html(turn.question.name)
-        self.mistake.value = debrief if turn.is_last else ""
+        self.mistake.value = debrief if turn.is_last else Markup()
         self._offer_crash_test(CRASH_TESTS.get(turn.question.name) if turn.is_last else None)
         show_if(self.see, bool(turn.question.experiment))
         self.see.disabled = not turn.question.experiment
@@ -194,7 +196,7 @@ class Studio:
     def _offer_crash_test(self, test: CrashTest | None) -> None:
         show_if(self.crash_test, test is not None)
         if test is not None:
-            self.crash_model.value = f"<p><b>Test the estimate.</b> {escape(test.model)}</p>"
+            self.crash_model.value = html(t"<p><b>Test the estimate.</b> {test.model}</p>")
             self.crash_count.description = f"Number of {test.unit}"
             self.crash_count.value, self.crash_count.max = 1, test.max_count
             self.crash_result.value = ""
@@ -222,25 +224,27 @@ class Studio:
 
     def _show_results(self) -> None:
         assert self.interview is not None
-        self.asked.value = "<b>Your results</b>"
+        self.asked.value = html(t"<b>Your results</b>")
         report = [_as_html(self.interview.table())]
         if not self.interview.answers:
-            report = ["You didn't answer any questions."]
+            report = [html(t"You didn't answer any questions.")]
         first = self.interview.failed_answers()
         if first:
-            report.append("<p><b>Work on these first</b></p>")
+            report.append(html(t"<p><b>Work on these first</b></p>"))
         report += [_review_item(answer) for answer in first]
         report += [
-            f"<details><summary>Walkthrough: {escape(answer.question.text)}</summary>"
-            f"{full.html()}</details>"
+            html(
+                t"<details><summary>Walkthrough: {answer.question.text}</summary>"
+                t"{full.html()}</details>"
+            )
             for answer in self.interview.answers
             if (full := answer.question.walkthrough)
         ]
         report += [offer_html(answer.question.name) for answer in self.interview.answers]
-        report.append(f"<p>Due tomorrow: {pluralize(due_count(1), 'question')}.</p>")
+        report.append(html(t"<p>Due tomorrow: {pluralize(due_count(1), 'question')}.</p>"))
         if warning := save_pending():
-            report.append(f"<p><b>{escape(warning)}</b></p>")
-        self.result.value = "".join(report)
+            report.append(html(t"<p><b>{warning}</b></p>"))
+        self.result.value = join_html(report)
         self._show_step("result")
         self.restart_button.focus()
 
@@ -256,20 +260,20 @@ class Studio:
 
 def _show_run(name: str, container: widgets.VBox) -> None:
     expected = known()[name].prediction
-    heading = f"<b>{escape(expected.question)}</b>"
+    heading = html(t"<b>{expected.question}</b>")
     report = widgets.HTML(heading, layout=wide())
     container.children = (report,)
     lines: list[str] = []
 
     def on_progress(line: str) -> None:
         lines.append(line.strip())
-        report.value = f"{heading}<br>{escape(line)}"
+        report.value = html(t"{heading}<br>{line}")
 
     outcome = run_experiment(name, engine="sim", on_progress=on_progress)
-    steps = "".join(f"<li>{escape(line)}</li>" for line in (*lines, *outcome.findings.splitlines()))
-    report.value = (
-        f"{heading}<p>{escape(expected.options[expected.answer])} {escape(expected.because)}</p>"
-        f"<details><summary>What happened, step by step</summary><ul>{steps}</ul></details>"
+    steps = join_html(html(t"<li>{line}</li>") for line in (*lines, *outcome.findings.splitlines()))
+    report.value = html(
+        t"{heading}<p>{expected.options[expected.answer]} {expected.because}</p>"
+        t"<details><summary>What happened, step by step</summary><ul>{steps}</ul></details>"
     )
     if outcome.figures:
         container.children += (widgets.HTML(_as_html(outcome.table), layout=wide()),)
@@ -277,22 +281,28 @@ def _show_run(name: str, container: widgets.VBox) -> None:
         container.children += (show(outcome.trace),)
 
 
-def _review_item(answer: ScoredAnswer) -> str:
+def _review_item(answer: ScoredAnswer) -> Markup:
     question, left_out = (
         answer.question,
-        "".join(f"<li>{escape(point)}</li>" for point in answer.missed_points),
+        join_html(html(t"<li>{point}</li>") for point in answer.missed_points),
     )
-    command = question.experiment and f", <code>clusterlab run {escape(question.experiment)}</code>"
-    return (
-        f"<p>{escape(question.text)}<br>Lab {escape(question.lab)}{command}</p>"
-        f"<details><summary>Points you missed</summary><ul>{left_out}</ul></details>"
+    command = (
+        html(t", <code>clusterlab run {question.experiment}</code>")
+        if question.experiment
+        else Markup()
+    )
+    return html(
+        t"<p>{question.text}<br>Lab {question.lab}{command}</p>"
+        t"<details><summary>Points you missed</summary><ul>{left_out}</ul></details>"
     )
 
 
-def _as_html(table: Table) -> str:
+def _as_html(table: Table) -> Markup:
     """Render a table in a region that can be scrolled with the mouse or keyboard."""
-    html = table._repr_mimebundle_()["text/html"]
-    return f"<div class='figures' tabindex='0' role='region' aria-label='figures'>{html}</div>"
+    markup = table.as_html()
+    return html(
+        t"<div class='figures' tabindex='0' role='region' aria-label='figures'>{markup}</div>"
+    )
 
 
 def fill_checkboxes(boxes: list[widgets.Checkbox], labels: tuple[str, ...]) -> None:

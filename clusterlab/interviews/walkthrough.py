@@ -1,11 +1,11 @@
 """The full answer to a design question, in the order in which a candidate would present it."""
 
 from collections.abc import Sequence
-from html import escape
 from pathlib import Path
 from textwrap import indent
 from typing import NamedTuple, NotRequired, TypeAlias, TypedDict
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.files.content import Code
 from clusterlab.interviews.diagram import Diagram, DiagramEntry, read_diagram
 
@@ -60,10 +60,10 @@ class Walkthrough(NamedTuple):
             for heading, blocks in self.sections
         )
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """The walkthrough as HTML."""
-        return "".join(
-            f"<p><b>{heading}</b></p>{''.join(map(block_html, blocks))}"
+        return join_html(
+            html(t"<p><b>{heading}</b></p>{join_html(map(block_html, blocks))}")
             for heading, blocks in self.sections
         )
 
@@ -101,12 +101,13 @@ def block_text(block: Block) -> str:
     return "\n".join(f"- {item}" for item in block)
 
 
-def block_html(block: Block) -> str:
+def block_html(block: Block) -> Markup:
     """Format a block as HTML."""
     if isinstance(block, str):
-        return f"<p>{escape(block)}</p>"
+        return html(t"<p>{block}</p>")
     if isinstance(block, Listing):
-        return f"<pre style='white-space: pre-wrap; line-height: 1.4'>{escape(block.code)}</pre>"
+        return html(t"<pre style='white-space: pre-wrap; line-height: 1.4'>{block.code}</pre>")
     if isinstance(block, Diagram):
         return block.svg()
-    return f"<ul>{''.join(f'<li>{escape(item)}</li>' for item in block)}</ul>"
+    items = join_html(html(t"<li>{item}</li>") for item in block)
+    return html(t"<ul>{items}</ul>")

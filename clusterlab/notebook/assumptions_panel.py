@@ -1,9 +1,8 @@
 """The widgets that show the result of `check_assumptions`."""
 
-from html import escape
-
 import ipywidgets as widgets
 
+from clusterlab.core.display.markup import html
 from clusterlab.fuzz.assumptions import HEADINGS, Answer, AssumptionsReport, FailingRun
 from clusterlab.views import show
 from clusterlab.views.fallback import StaticFallback
@@ -49,9 +48,9 @@ class AssumptionsPanel:
 
     def _open(self, run: FailingRun, caption: str) -> None:
         error = self._slot.open(lambda: show(run))
-        self._caption.value = f"<b>{escape(error or caption)}</b>"
+        self._caption.value = html(t"<b>{error or caption}</b>")
 
 
 def _text(text: str, tag: str = "span") -> widgets.HTML:
     style = "white-space: pre-wrap; line-height: 1.4; margin: 4px 0"
-    return widgets.HTML(f'<div style="{style}"><{tag}>{escape(text)}</{tag}></div>')
+    return widgets.HTML(html(t'<div style="{style}"><{tag}>{text}</{tag}></div>'))

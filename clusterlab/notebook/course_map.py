@@ -5,9 +5,9 @@ script, so the same markup serves the notebooks, the site and the image in `labs
 """
 
 from collections.abc import Mapping, Sequence
-from html import escape
 from typing import NamedTuple
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.workspace.lab_list import LabGroup, ListedLab, State, next_step
 
 
@@ -25,7 +25,7 @@ def map_html(
     statuses: Mapping[str, LabStatus] | None = None,
     latest: str = "",
     opened: str = "",
-) -> str:
+) -> Markup:
     """Return the course map with its style sheet, as HTML that is also well-formed XML.
 
     Args:
@@ -43,7 +43,7 @@ def map_html(
     if upcoming and upcoming.number == opened:
         upcoming = next_step(groups, {**states, opened: "done"}, opened) or upcoming
 
-    def stops(group: LabGroup) -> str:
+    def stops(group: LabGroup) -> Markup:
         items = (
             _stop(
                 lab,
@@ -54,39 +54,43 @@ def map_html(
             )
             for step, lab in enumerate(group.labs, 1)
         )
-        return f'<ol aria-label="{escape(group.title)}">{"".join(items)}</ol>'
+        return html(t'<ol aria-label="{group.title}">{join_html(items)}</ol>')
 
     parts = [_next_step_line(upcoming, urls, known)]
     for core in groups[:1]:
-        parts.append(f'<div class="cl-map-heading"><b>{escape(core.title)}</b> in this order</div>')
-        parts.append(f'<div class="cl-map-core">{stops(core)}</div>')
+        parts.append(html(t'<div class="cl-map-heading"><b>{core.title}</b> in this order</div>'))
+        parts.append(html(t'<div class="cl-map-core">{stops(core)}</div>'))
     if electives := groups[1:]:
-        parts.append('<div class="cl-map-heading cl-map-fork"><b>Electives</b> by subject</div>')
+        parts.append(
+            html(t'<div class="cl-map-heading cl-map-fork"><b>Electives</b> by subject</div>')
+        )
         parts += (
-            f'<div class="cl-map-branch"><b>{escape(group.title)}</b>{stops(group)}</div>'
+            html(t'<div class="cl-map-branch"><b>{group.title}</b>{stops(group)}</div>')
             for group in electives
         )
     # Without the last attribute, JupyterLab would take Enter on a link to mean "edit this cell".
-    return (
-        f"<style>{style('course_map')}</style>"
-        '<div class="cl-map" role="navigation" aria-label="Course map" '
-        f'data-lm-suppress-shortcuts="true">{"".join(parts)}</div>'
+    return html(
+        t"<style>{style('course_map')}</style>"
+        t'<div class="cl-map" role="navigation" aria-label="Course map" '
+        t'data-lm-suppress-shortcuts="true">{join_html(parts)}</div>'
     )
 
 
 def _next_step_line(
     lab: ListedLab | None, urls: Mapping[str, str], statuses: Mapping[str, LabStatus]
-) -> str:
+) -> Markup:
     if lab is None:
-        return '<div class="cl-map-next"><b>You have finished every lab.</b></div>'
+        return html(t'<div class="cl-map-next"><b>You have finished every lab.</b></div>')
     verb = "Continue" if statuses.get(lab.number, LabStatus()).state else "Start"
-    return (
-        f'<div class="cl-map-next"><a{_href(urls.get(lab.number, ""))}>'
-        f"{verb} lab {lab.number}: {escape(lab.title)}</a> <span>{_description(lab)}</span></div>"
+    return html(
+        t'<div class="cl-map-next"><a{_href(urls.get(lab.number, ""))}>'
+        t"{verb} lab {lab.number}: {lab.title}</a> <span>{_description(lab)}</span></div>"
     )
 
 
-def _stop(lab: ListedLab, url: str, status: LabStatus, *, is_next: bool, step: int | None) -> str:
+def _stop(
+    lab: ListedLab, url: str, status: LabStatus, *, is_next: bool, step: int | None
+) -> Markup:
     """One lab on the map. Its note shows the progress, or the length if there is no progress.
 
     A lab of the core course has a `step`, which its circle shows instead of the lab's number.
@@ -97,20 +101,22 @@ def _stop(lab: ListedLab, url: str, status: LabStatus, *, is_next: bool, step: i
     if status.state:
         note = "✓ done" if status.state == "done" else f"{status.done} of {status.total} done"
     percent = 100 * status.done // (status.total or 1)
-    number = "" if step is None else f'<span class="cl-map-lab">lab {lab.number}</span> '
-    current = ' aria-current="step"' if is_next else ""
-    return (
-        f'<li data-lab="{lab.number}" data-state="{status.state}" style="--done:{percent}%">'
-        f'<a{_href(url)}{current} title="{_description(lab)}">'
-        f'<span class="cl-map-number">{step or lab.number}</span> '
-        f'<span class="cl-map-title">{escape(lab.title)}</span> {number}'
-        f'<span class="cl-map-note">{escape(note)}</span></a></li>'
+    number = (
+        Markup() if step is None else html(t'<span class="cl-map-lab">lab {lab.number}</span> ')
+    )
+    current = html(t' aria-current="step"') if is_next else Markup()
+    return html(
+        t'<li data-lab="{lab.number}" data-state="{status.state}" style="--done:{percent}%">'
+        t'<a{_href(url)}{current} title="{_description(lab)}">'
+        t'<span class="cl-map-number">{step or lab.number}</span> '
+        t'<span class="cl-map-title">{lab.title}</span> {number}'
+        t'<span class="cl-map-note">{note}</span></a></li>'
     )
 
 
 def _description(lab: ListedLab) -> str:
-    return escape(f"You will learn to {lab.goals}. Prerequisites: {lab.prerequisites}.")
+    return f"You will learn to {lab.goals}. Prerequisites: {lab.prerequisites}."
 
 
-def _href(url: str) -> str:
-    return f' href="{escape(url)}"' if url else ""
+def _href(url: str) -> Markup:
+    return html(t' href="{url}"') if url else Markup()

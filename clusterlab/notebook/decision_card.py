@@ -1,11 +1,11 @@
 """A round of "be the node" for one learner: a question card above a guided replay."""
 
 from collections.abc import Callable, Sequence
-from html import escape
 
 import ipywidgets as widgets
 
 from clusterlab._runtime.locks import RLock
+from clusterlab.core.display.markup import html, join_html
 from clusterlab.exercises.decisions import Decision, Replay
 from clusterlab.experiments.question import Question
 from clusterlab.notebook.questions import QuestionWidget, paragraph
@@ -35,7 +35,7 @@ class _DecisionQuestion(QuestionWidget):
         self._round.update({self.name: self.options[index]})
         option = self._decision.options[index]
         verdict = "✓ Correct." if option.is_correct else f"✗ {option.outcome}"
-        self.said = paragraph(f"<b>{escape(verdict)}</b> {escape(option.explanation)}")
+        self.said = paragraph(html(t"<b>{verdict}</b> {option.explanation}"))
         self._show_run(option.run)
 
 
@@ -66,9 +66,9 @@ class DecisionRound:
 
     def _ask(self) -> None:
         decision = self._decision
-        lines = "<br>".join(map(escape, (*decision.state, decision.message)))
+        lines = join_html((*decision.state, decision.message), html(t"<br>"))
         style = "font-size: var(--jp-content-font-size1); line-height: 1.5; margin: 6px 0"
-        self._situation.value = f'<div style="{style}">{lines}</div>'
+        self._situation.value = html(t'<div style="{style}">{lines}</div>')
         self._replace(self._card, _DecisionQuestion(decision, self._show_run, self._input))
 
     def _start_over(self, _: widgets.Button) -> None:

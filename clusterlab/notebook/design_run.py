@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Fault, Heal, Isolate, Link
 from clusterlab.core.naming.lookup import check_name
@@ -252,7 +253,7 @@ class DesignRun(ControlledRun):
             scores.append({**score, "is_bad": bool(is_bad)})
         return scores
 
-    def _still(self) -> str:
+    def _still(self) -> Markup:
         return architecture_html(self._boxes, self._board, self._tracker.health)
 
     def _copy(self) -> "DesignRun":

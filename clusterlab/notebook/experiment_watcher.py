@@ -9,6 +9,7 @@ from ipywidgets import interactive
 from clusterlab._runtime.background import BackgroundTask
 from clusterlab._runtime.waiting import kernel_shell
 from clusterlab.core.cluster import BaseCluster, control_of
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.experiments.question import NoResult, Question
 from clusterlab.notebook.playing.games import Game
 from clusterlab.notebook.questions import examine, reason_html
@@ -47,18 +48,20 @@ class ExperimentWatcher:
         self.is_rewound = False
 
     @property
-    def instruction(self) -> str:
+    def instruction(self) -> Markup:
         """What the learner still has to do, as HTML."""
         if self._awaits_slider():
             to = "" if self._target is None else f" to {self._target:,}"
-            return f"Move the slider{to}, and the result will appear here."
+            return html(t"Move the slider{to}, and the result will appear here.")
         if isinstance(self.output, Game):
-            return "Play the puzzle, and the result will appear here."
+            return html(t"Play the puzzle, and the result will appear here.")
         if self._reason is not None:
             return reason_html(self._reason, can_change=self._can_change())
         if self._can_change():
-            return "Do the experiment, and the result will appear here."
-        return "This run doesn't show the answer. Follow the steps above, and run the cell again."
+            return html(t"Do the experiment, and the result will appear here.")
+        return html(
+            t"This run doesn't show the answer. Follow the steps above, and run the cell again."
+        )
 
     def look(self) -> None:
         """Set `result` if the experiment has been done."""

@@ -1,11 +1,11 @@
 """A card that shows a quiz's histories one at a time, and answers each label at once."""
 
 from collections.abc import Callable, Mapping
-from html import escape
 from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.exercises.labeling import SAVED_ANSWER, LabelingQuiz
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.cluster_view import ResponsiveWidget
@@ -137,10 +137,10 @@ class LabelingCard(ResponsiveWidget):
     def _ipython_display_(self) -> None:
         self._fallback.show()
 
-    def _static_html(self) -> str:
+    def _static_html(self) -> Markup:
         """Return the histories, and the answers in the form that `clusterlab grade` reads."""
-        figures = "".join(IntervalChart(shown).svg() for shown in self._quiz.histories.values())
+        figures = join_html(IntervalChart(shown).svg() for shown in self._quiz.histories.values())
         if not self.answers:
-            return f"<p>Run this cell to answer.</p>{figures}"
-        code = escape(f"check_exercise({self._quiz.name!r}, {self.answers!r})")
-        return f"<p>Your answers: {SAVED_ANSWER.format(code)}</p>{figures}"
+            return html(t"<p>Run this cell to answer.</p>{figures}")
+        code = html(t"check_exercise({self._quiz.name!r}, {self.answers!r})")
+        return html(t"<p>Your answers: {Markup(SAVED_ANSWER.format(code))}</p>{figures}")

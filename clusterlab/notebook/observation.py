@@ -4,11 +4,11 @@ About one in five students misreports what a demonstration showed (Miller, Lasry
 2013), so a teacher may want to check. A wrong answer gets a hint and a second try.
 """
 
-from html import escape
 from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.markup import html
 from clusterlab.experiments.question import NoResult, Waiting
 from clusterlab.notebook.questions import (
     QuestionWidget,
@@ -22,8 +22,8 @@ from clusterlab.notebook.questions import (
 )
 from clusterlab.workspace import progress
 
-NO_ANSWER_YET = (
-    "This run doesn't show the answer yet. Follow the steps above, then run this cell again."
+NO_ANSWER_YET = html(
+    t"This run doesn't show the answer yet. Follow the steps above, then run this cell again."
 )
 HINT = "Not quite. Look at the result of your run and try again."
 
@@ -62,9 +62,7 @@ class ObservationWidget(QuestionWidget):
             # An option's hint assumes the usual result, so it would mislead after an unusual run.
             is_usual = self.shown == self.question.answer
             hint = self.question.hint_for(self.question.options[index]) if is_usual else ""
-            self.said = paragraph(
-                escape(f"Not quite. {hint}" if hint else self.question.hint or HINT)
-            )
+            self.said = paragraph(f"Not quite. {hint}" if hint else self.question.hint or HINT)
             self.hinted = True
 
     def _save_first_answer(self, index: int) -> None:

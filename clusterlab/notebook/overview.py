@@ -3,12 +3,12 @@
 import os
 import sys
 from contextlib import suppress
-from html import escape
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from clusterlab._runtime.background import IN_BROWSER
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.course_map import LabStatus, map_html
@@ -151,15 +151,17 @@ class _CourseMap(Table):
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         return {"text/html": self.as_html(), "text/plain": repr(self)}
 
-    def as_html(self) -> str:
+    def as_html(self) -> Markup:
         urls = {lab.number: _url_of(lab.path) for lab in self._labs}
         statuses = {lab.number: done.status for lab, done in self._labs.items()}
         opened = next(
             (lab.number for lab in self._labs if lab.path.parent.name == _current_folder()), ""
         )
-        notes = []
+        notes: list[str] = []
         if not all(urls.values()):
-            notes.append("To open a lab, run <code>clusterlab lab NUMBER</code> in a terminal.")
+            notes.append(
+                html(t"To open a lab, run <code>clusterlab lab NUMBER</code> in a terminal.")
+            )
         if self._next and (done := self._labs[self._next]).status.state:
             counts = {"experiments": done.finished, "exercises": done.passed}
             parts = " and ".join(f"{count} {name}" for name, count in counts.items() if count.total)
@@ -168,13 +170,12 @@ class _CourseMap(Table):
             if optional_in(self._next.number):
                 notes.append("You can finish the lab without its optional sections.")
         studio = _link("lab 22", urls.get("22", ""))
-        notes.append(f"Design challenges in {studio}: {_challenges_solved()} solved.")
+        notes.append(html(t"Design challenges in {studio}: {_challenges_solved()} solved."))
         if (labs_folder() / PROJECT).exists() and (url := _url_of(Path(PROJECT))):
-            notes.append(f"After the labs, try {_link('the term project', url)}.")
-        return (
-            map_html(self._groups, urls, statuses, self._latest, opened)
-            + f'<p style="margin-top:10px" data-lm-suppress-shortcuts="true">{" ".join(notes)}</p>'
-        )
+            notes.append(html(t"After the labs, try {_link('the term project', url)}."))
+        text = join_html(notes, " ")
+        footer = html(t'<p style="margin-top:10px" data-lm-suppress-shortcuts="true">{text}</p>')
+        return map_html(self._groups, urls, statuses, self._latest, opened) + footer
 
 
 def _current_folder() -> str:
@@ -183,8 +184,8 @@ def _current_folder() -> str:
     return ""
 
 
-def _link(text: str, url: str) -> str:
-    return f'<a href="{escape(url)}">{escape(text)}</a>' if url else escape(text)
+def _link(text: str, url: str) -> Markup:
+    return html(t'<a href="{url}">{text}</a>') if url else html(t"{text}")
 
 
 def _url_of(path: Path) -> str:

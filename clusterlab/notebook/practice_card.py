@@ -1,11 +1,11 @@
 """Practice problems in a notebook."""
 
 from collections.abc import Iterable
-from html import escape
 from typing import Any
 
 import ipywidgets as widgets
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.board import analyze, board_panel
 from clusterlab.problems.practice import Session
@@ -15,22 +15,22 @@ from clusterlab.views.cluster_view import KeyGuard
 from clusterlab.views.panel import SavedPanel
 from clusterlab.workspace import progress
 
-_STYLE = """<style>
+_STYLE = Markup("""<style>
 .clusterlab-practice { max-width: 50em; padding: 4px 12px 10px; border-radius: 6px;
   border: 1px solid var(--jp-border-color1, #8886); }
 .clusterlab-practice .widget-html-content { line-height: 1.45; }
 .clusterlab-practice p { margin: 6px 0; }
 .clusterlab-practice .widget-radio-box label { height: auto; margin: 2px 0; line-height: 1.4; }
-</style>"""
+</style>""")
 
 
-def _html(paragraphs: Iterable[str]) -> str:
-    return "".join(f"<p>{escape(paragraph)}</p>" for paragraph in paragraphs)
+def _html(paragraphs: Iterable[str]) -> Markup:
+    return join_html(html(t"<p>{paragraph}</p>") for paragraph in paragraphs)
 
 
-def _statement(heading: str, problem: Problem) -> str:
-    figure = f"<p>{problem.figure.svg()}</p>" if problem.figure else ""
-    return f"<p><b>{escape(heading)}</b></p>{_html([problem.text])}{figure}"
+def _statement(heading: str, problem: Problem) -> Markup:
+    figure = html(t"<p>{problem.figure.svg()}</p>") if problem.figure else Markup()
+    return html(t"<p><b>{heading}</b></p>{_html([problem.text])}{figure}")
 
 
 class _Input:
@@ -55,7 +55,7 @@ class _Input:
                     description="Answer", placeholder=hint, style={"description_width": "auto"}
                 )
             ]
-        prompt = widgets.HTML(f"<p><b>{label}{escape(part.prompt)}</b></p>")
+        prompt = widgets.HTML(html(t"<p><b>{label}{part.prompt}</b></p>"))
         self.box = widgets.VBox([prompt, widgets.Box(self.controls, layout={"flex_flow": "wrap"})])
 
     def read(self) -> Answer:
@@ -100,7 +100,7 @@ class PracticeCard:
         labels = [f"({letter}) " for letter in "abc"] if len(parts) > 1 else [""]
         self.inputs = [_Input(part, label) for part, label in zip(parts, labels, strict=False)]
         self._form.children = [entry.box for entry in self.inputs]
-        self._statement.value = _statement(*self._turn) if self._turn else ""
+        self._statement.value = _statement(*self._turn) if self._turn else Markup()
         self._say([] if self._turn else self.session.summary())
         has_solutions = self._turn is not None and self._turn.problem.figure is not None
         self._button.description = "Check" if has_solutions else "Next"
@@ -144,7 +144,7 @@ class PracticeCard:
     def _say(self, paragraphs: list[str]) -> None:
         warning = progress.save_pending()
         text = _html([*paragraphs, *([warning] if warning else [])])
-        self._feedback.value = f'<div role="status">{text}</div>'
+        self._feedback.value = html(t'<div role="status">{text}</div>')
 
     def _ipython_display_(self) -> None:
         self.box._ipython_display_()

@@ -6,11 +6,11 @@ nothing until there is both a prediction and a result.
 """
 
 from collections.abc import Callable
-from html import escape
 from typing import Any
 
 from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.waiting import ipython_shell
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import for_traffic
 from clusterlab.experiments.question import NO_EXPERIMENT, Question, observation_of
@@ -26,7 +26,7 @@ from clusterlab.notebook.traffic_run import ControlledRun
 from clusterlab.workspace import progress
 
 SAVED = "Your prediction is saved."
-OUT_OF_DATE = "<b>Out of date:</b> the cluster has gone back in time since this result."
+OUT_OF_DATE = html(t"<b>Out of date:</b> the cluster has gone back in time since this result.")
 OWN_EXPERIMENT: Any = object()
 """Stands for a run of the experiment that has the same name as the question."""
 
@@ -48,7 +48,7 @@ class PredictionWidget(QuestionWidget):
         """The result of an earlier run of the experiment, which a changed cell can't replace."""
         self._has_experiment = True
         self._is_continued = False
-        self._warning = ""
+        self._warning = Markup()
         saved = progress.chosen_options("guessed").get(name)
         super().__init__(name, find_question(name).index_of(saved))
         self.arrows_choose = False  # once there is a result, the first choice is final
@@ -104,12 +104,12 @@ class PredictionWidget(QuestionWidget):
                 self._step = "run" if has_guessed else "predict"
                 self.said = self._warning or self._instruction()
 
-    def _instruction(self) -> str:
+    def _instruction(self) -> Markup:
         if self.chosen < 0:
             is_ready = self._result is not None
-            return paragraph("Choose an answer to see the explanation.") if is_ready else ""
+            return paragraph("Choose an answer to see the explanation.") if is_ready else Markup()
         if self._watcher is not None:
-            return paragraph(f"{SAVED} {self._watcher.instruction}")
+            return paragraph(html(t"{SAVED} {self._watcher.instruction}"))
         next_step = "The card continues below." if self._is_continued else "Follow the steps below."
         return paragraph(f"{SAVED} {next_step}")
 
@@ -132,7 +132,7 @@ class PredictionWidget(QuestionWidget):
         else:
             text = comparison_html(question, result, guess, "An earlier run showed")
             text += paragraph(_about_later_run(question, latest))
-            text = (paragraph(OUT_OF_DATE) if watcher.is_rewound else "") + text
+            text = (paragraph(OUT_OF_DATE) if watcher.is_rewound else Markup()) + text
         self.said = text + self._warning
 
     def _explain_usual_result(self) -> None:
@@ -156,7 +156,7 @@ def _about_later_run(question: Question, result: int | None) -> str:
     kept = "The card keeps its first result."
     if result is None:
         return kept
-    return f"{kept} <b>The latest run was different:</b> {escape(observation_of(question, result))}"
+    return html(t"{kept} <b>The latest run was different:</b> {observation_of(question, result)}")
 
 
 def predict(name: str, run: Any = None) -> PredictionWidget:

@@ -5,12 +5,12 @@ answers away.
 """
 
 import re
-from html import escape
 from random import Random
 from typing import Any, Literal
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup, html, join_html, xml
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.cell_input import CHOICES_START
 from clusterlab.core.files.content import ContentError
@@ -34,9 +34,9 @@ from clusterlab.workspace import progress
 from clusterlab.workspace.my_labs import update_advice
 from clusterlab.workspace.old_progress import retired_options
 
-UNUSUAL = (
-    "That isn't the expected result. If you changed the code or the experiment, this wasn't the "
-    "run that the question describes."
+UNUSUAL = html(
+    t"That isn't the expected result. If you changed the code or the experiment, this wasn't the "
+    t"run that the question describes."
 )
 
 
@@ -134,15 +134,15 @@ class QuestionWidget(ResponsiveWidget):
         self._fallback.show()
         self.observe(lambda _: self._fallback.refresh(), names=["said", "chosen"])
 
-    def static_html(self) -> str:
+    def static_html(self) -> Markup:
         """The question with its answer, in HTML."""
-        options = [escape(option) for option in self.options]
+        options = [html(t"{option}") for option in self.options]
         if self.chosen >= 0:
-            options[self.chosen] += " <i>(your choice)</i>"
-        listed = "".join(f"<li>{option}</li>" for option in options)
-        listed = f"<ul>{listed}</ul>" if self._shows_options else ""
-        feedback = self.said if self.chosen >= 0 else paragraph("Run this cell to answer.")
-        return f"<p><b>{escape(self.asked)}</b></p>{listed}{feedback}"
+            options[self.chosen] += html(t" <i>(your choice)</i>")
+        listed = join_html(html(t"<li>{option}</li>") for option in options)
+        listed = html(t"<ul>{listed}</ul>") if self._shows_options else Markup()
+        feedback = Markup(self.said) if self.chosen >= 0 else paragraph("Run this cell to answer.")
+        return html(t"<p><b>{self.asked}</b></p>{listed}{feedback}")
 
     def __repr__(self) -> str:
         return self.asked
@@ -159,7 +159,7 @@ class QuestionWidget(ResponsiveWidget):
         """Keep a choice in the notebook, where the class summary finds it."""
         self._input.update({kind: self.question.option_names[index]})
 
-    def _save(self, kind: Literal["guessed", "saw"], index: int) -> str:
+    def _save(self, kind: Literal["guessed", "saw"], index: int) -> Markup:
         """Record an option's name in the progress file, unless it repeats the latest choice.
 
         If the record can't be saved, return a warning as HTML, because standard error isn't visible
@@ -169,7 +169,7 @@ class QuestionWidget(ResponsiveWidget):
         if progress.chosen_options(kind).get(self.name) != option:
             progress.add_record(kind, self.name, option)
         warning = progress.save_pending()
-        return paragraph(escape(warning)) if warning else ""
+        return paragraph(warning) if warning else Markup()
 
 
 def observed_option(question: Question, run: Any) -> int | None:
@@ -192,47 +192,48 @@ def examine(question: Question, run: Any) -> int | NoResult | None:
         return None
 
 
-def reason_html(reason: NoResult, *, can_change: bool) -> str:
+def reason_html(reason: NoResult, *, can_change: bool) -> Markup:
     """Say why a run has no result, and what the learner can do about it."""
     text = str(reason)
     if isinstance(reason, Waiting) and can_change:
         text = f"The card is waiting for {reason}."
     elif isinstance(reason, Waiting):
         text = f"The run ended while the card was waiting for {reason}. {START_OVER}"
-    return re.sub("`(.+?)`", r"<code>\1</code>", escape(text, quote=False))
+    return Markup(re.sub("`(.+?)`", r"<code>\1</code>", xml(t"{text}")))
 
 
 def comparison_html(
     question: Question, shown: int, guess: str | None, title: str, *, has_run: bool = True
-) -> str:
+) -> Markup:
     """Return the result of a run under a title, the prediction and the explanation, as HTML."""
     is_usual = shown == question.answer
     result = observation_of(question, shown) if has_run else question.options[shown]
-    lines = [f"<b>{title}:</b> {escape(result)}"]
+    lines: list[str] = [html(t"<b>{title}:</b> {result}")]
     if guess == question.options[shown]:
         lines.append("That matches your prediction.")
     elif guess is not None:
         hint = question.hint_for(guess) if is_usual else ""
         period = "" if guess.endswith(".") else "."
-        lines.append(f"You predicted: <i>{escape(guess)}</i>{period} {escape(hint)}".rstrip())
+        ending = f"{period} {hint}".rstrip()
+        lines.append(html(t"You predicted: <i>{guess}</i>{ending}"))
     else:
         lines.append(
-            "You didn't make a prediction. Try it next time, because it helps you remember."
+            html(t"You didn't make a prediction. Try it next time, because it helps you remember.")
         )
     if not is_usual:
-        usual = escape(question.options[question.answer])
-        lines.append(f"{UNUSUAL} <b>The expected answer:</b> {usual}")
-    return "".join(map(paragraph, (*lines, escape(question.because))))
+        usual = question.options[question.answer]
+        lines.append(html(t"{UNUSUAL} <b>The expected answer:</b> {usual}"))
+    return join_html(map(paragraph, (*lines, question.because)))
 
 
-def measurements_html(run: Any) -> str:
+def measurements_html(run: Any) -> Markup:
     """Return the measurements of an experiment's outcome as HTML, or "" for any other run."""
     findings = run.findings if isinstance(run, Outcome) else ""
-    lines = "".join(f"<li>{escape(line)}</li>" for line in findings.splitlines())
-    title = "<summary>Measured in this run</summary>"
-    return f"<details>{title}<ul>{lines}</ul></details>" if lines else ""
+    lines = join_html(html(t"<li>{line}</li>") for line in findings.splitlines())
+    title = html(t"<summary>Measured in this run</summary>")
+    return html(t"<details>{title}<ul>{lines}</ul></details>") if lines else Markup()
 
 
-def paragraph(html: str) -> str:
-    """Wrap HTML in a paragraph."""
-    return f"<p>{html}</p>"
+def paragraph(content: str) -> Markup:
+    """Wrap plain text or `Markup` in a paragraph."""
+    return html(t"<p>{content}</p>")

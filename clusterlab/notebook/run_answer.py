@@ -2,13 +2,13 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from html import escape
 from itertools import chain
 from typing import Any
 
 from clusterlab.check.model.model import Model
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.markup import html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
@@ -48,8 +48,8 @@ class AnswerRun:
 
         if _stop_previous_run not in before_display:
             before_display.append(_stop_previous_run)
-        html = f"<p style='max-width:56em;line-height:1.45'>{escape(self.message)}</p>"
-        data: dict[str, Any] = {"text/plain": self.message, "text/html": html}
+        markup = html(t"<p style='max-width:56em;line-height:1.45'>{self.message}</p>")
+        data: dict[str, Any] = {"text/plain": self.message, "text/html": markup}
         display(data, raw=True)  # type: ignore[no-untyped-call]
         if self.cluster is not None:
             display(watch(self.cluster, hide=self._hide))  # type: ignore[no-untyped-call]

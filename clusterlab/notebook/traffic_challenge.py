@@ -1,9 +1,9 @@
 """Runs a challenge, and judges it from the requests that succeed."""
 
 from collections.abc import Mapping
-from html import escape
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.exercises.challenge import Challenge
 from clusterlab.notebook.traffic_run import TrafficRun
 from clusterlab.views.traffic.samples import Sample
@@ -30,9 +30,9 @@ class ChallengeRun(TrafficRun):
         task = {name: getattr(challenge, name) for name in ("title", "goal", "share", "hint")}
         return {**super().scene(), "challenge": {**task, "end_ms": self._end_ms}}
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return a static picture, below the task."""
-        task = f"<p><b>{escape(self.challenge.title)}</b> {escape(self.challenge.goal)}</p>"
+        task = html(t"<p><b>{self.challenge.title}</b> {self.challenge.goal}</p>")
         return task + super().html()
 
     @property

@@ -4,12 +4,12 @@ import math
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
-from html import escape
 from itertools import islice
 from typing import Any
 
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.display.draw import Queue
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import ActiveFaults, Fault, Kill, Pause
 from clusterlab.core.network import Network
@@ -74,7 +74,7 @@ class ControlledRun(ABC):
         self._service, self._speed, self._outage, self._seed = service, speed, outage, seed
         self._controls = controls_for(service, controls)
         self._positions = {name: control.start for name, control in self._controls.items()}
-        self._preview = ""
+        self._preview = Markup()
         self.lock = RLock()  # clicks and cells run on different threads
         self.redraw: Callable[[], None] = lambda: None
         """Tells the view that the run has changed in a way that the view didn't ask for."""
@@ -197,7 +197,7 @@ class ControlledRun(ABC):
             **self._status(),
         }
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return a static picture. If the run has barely begun, show how a copy of it goes on."""
         with self.lock:
             if self._samples or self.ending:
@@ -208,7 +208,7 @@ class ControlledRun(ABC):
                 if self._outage is not None:
                     copy.begin_outage()
                     copy.run(min(self._outage[1], PREVIEW_MS) + PREVIEW_MS)
-                self._preview = f"<p><b>{escape(self._settings())}</b></p>{copy._picture()}"
+                self._preview = html(t"<p><b>{self._settings()}</b></p>{copy._picture()}")
             return self._preview
 
     # --- running ---
@@ -229,7 +229,7 @@ class ControlledRun(ABC):
         self._points: deque[dict[str, Any]] = deque(maxlen=SAMPLES_MAX)
         self._marks: deque[list[Any]] = deque(maxlen=50)
         self._scheduled = []
-        self._preview = ""
+        self._preview = Markup()
         self.now_ms = 0.0
         self.ending = unfinished_code(nodes)
 
@@ -282,16 +282,16 @@ class ControlledRun(ABC):
         texts = {name: self._controls[name].texts[at] for name, at in self._positions.items()}
         return " ".join(f"{label_of(name)}: {text}." for name, text in texts.items())
 
-    def _picture(self) -> str:
+    def _picture(self) -> Markup:
         note = "This is a static image. Run the cell for the animation and its controls."
-        heading = f"<p><b>{escape(f'{self._settings()} {self.ending}')}</b></p>"
+        heading = html(t"<p><b>{self._settings()} {self.ending}</b></p>")
         if not self._points:
             return heading
         actions = [f"At {at_ms / 1000:.0f} s: {text}." for at_ms, _, text, _ in self._marks]
         summary = " ".join([*actions[-4:], self._points[-1]["summary"], note])
         first = (len(self._points) - 1) % 2  # so that every second point includes the newest
         return (
-            (heading if self._controls or self.ending else "")
+            (heading if self._controls or self.ending else Markup())
             + self._still()
             + charts_html([*self._points][first::2], summary)
         )
@@ -331,7 +331,7 @@ class ControlledRun(ABC):
         """Return the numbers that this kind of run adds to each point."""
 
     @abstractmethod
-    def _still(self) -> str:
+    def _still(self) -> Markup:
         """Draw the service as static HTML."""
 
     @abstractmethod
@@ -423,7 +423,7 @@ class TrafficRun(ControlledRun):
             "calls": {node: n for node, n in self.calls_per_request().items() if n >= 2},
         }
 
-    def _still(self) -> str:
+    def _still(self) -> Markup:
         return queues_svg(self._tiers, self._tracker, self.now_ms)
 
     def _copy(self) -> "TrafficRun":

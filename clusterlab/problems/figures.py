@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from itertools import combinations, pairwise, product
 from typing import ClassVar, NamedTuple, TypeAlias
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.views.svg import FONT, element, stroke, text_at
 
 INK = "currentColor"
@@ -34,15 +35,15 @@ class Figure(ABC):
         """Return the width and the height in pixels."""
 
     @abstractmethod
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         """Yield the SVG elements."""
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return the figure as an SVG element."""
         width, height = self.size()
         return element(
             "svg",
-            "".join(self.shapes()),
+            join_html(self.shapes()),
             xmlns="http://www.w3.org/2000/svg",
             viewBox=f"0 0 {width:.0f} {height:.0f}",
             width=round(width),
@@ -53,21 +54,21 @@ class Figure(ABC):
         )
 
 
-def _label(x: float, y: float, text: str, anchor: str = "middle", weight: int = 400) -> str:
+def _label(x: float, y: float, text: str, anchor: str = "middle", weight: int = 400) -> Markup:
     """Return a text that is vertically centered on `y`."""
     return text_at(x, y + 5, text, SIZE, INK, anchor, weight)
 
 
-def _box(x: float, y: float, width: float, height: float, dash: str | None = None) -> str:
+def _box(x: float, y: float, width: float, height: float, dash: str | None = None) -> Markup:
     return stroke(f"M{x:.1f} {y:.1f}h{width:.1f}v{height:.1f}h{-width:.1f}z", INK, 1.2, dash)
 
 
-def dot(x: float, y: float, *, is_filled: bool = True) -> str:
+def dot(x: float, y: float, *, is_filled: bool = True) -> Markup:
     """Return the mark for an event."""
     return element("circle", cx=x, cy=y, r=4.5, fill=INK if is_filled else "none", stroke=INK)
 
 
-def arrow(x: float, y: float, to_x: float, to_y: float, gap: float = 0) -> str:
+def arrow(x: float, y: float, to_x: float, to_y: float, gap: float = 0) -> Markup:
     """Return an arrow that keeps a distance of `gap` from both of its ends."""
     angle = math.atan2(to_y - y, to_x - x)
 
@@ -124,7 +125,7 @@ class Table(Figure):
     def size(self) -> tuple[float, float]:
         return sum(self._widths()) + 2, self._row_height() * (len(self.rows) + 1) + 4
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         widths, height = self._widths(), self._row_height()
         for row, line in enumerate((self.header, *self.rows)):
             y = (row + 0.5) * height + (2 if row else 0)
@@ -162,10 +163,10 @@ class Stack(Figure):
         widths, heights = zip(*(table.size() for table in self.tables), strict=True)
         return max(widths), sum(heights) + 8 * (len(heights) - 1)
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         top = 0.0
         for table in self.tables:
-            yield element("g", "".join(table.shapes()), transform=f"translate(0 {top:.0f})")
+            yield element("g", join_html(table.shapes()), transform=f"translate(0 {top:.0f})")
             top += table.size()[1] + 8
 
 
@@ -216,7 +217,7 @@ class SpaceTime(Figure):
     def _y(self, process: str) -> float:
         return 30 + 66.0 * self.processes.index(process)
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         end = self._x(len(self.events))
         for process in self.processes:
             y = self._y(process)
@@ -294,7 +295,7 @@ class Timeline(Figure):
     def size(self) -> tuple[float, float]:
         return self._x(2 * len(self.operations)) + 56, 44.0 * len(self._clients()) + 28
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         clients, (width, height) = self._clients(), self.size()
         for time in range(1, 2 * len(self.operations) + 1):
             dashes = "".join(f"M{self._x(time)} {44 * row + 26}v24" for row in range(len(clients)))
@@ -331,7 +332,7 @@ class Ring(Figure):
         angle = 2 * math.pi * position / 100
         return 190 + radius_x * math.sin(angle), 135 - radius_y * math.cos(angle)
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         yield element("circle", cx=190, cy=135, r=106, fill="none", stroke=INK)
         yield stroke("M190 23v12", INK) + text_at(190, 47, "0", 11, INK, "middle")
         yield stroke("M172 135a18 18 0 0 1 36 -2", INK, 1.3) + arrow(207, 130, 209, 144)
@@ -368,7 +369,7 @@ class Architecture(Figure):
     def size(self) -> tuple[float, float]:
         return 160.0 * len(self.tiers) - 30, 30.0 * max(t.machines for t in self.tiers) + 56
 
-    def shapes(self) -> Iterator[str]:
+    def shapes(self) -> Iterator[Markup]:
         height = self.size()[1]
         for column, tier in enumerate(self.tiers):
             x = 160.0 * column + 2

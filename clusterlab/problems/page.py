@@ -1,8 +1,8 @@
 """Practice problems and the self-test on the site's practice page."""
 
-from html import escape
 from random import Random
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.board.rows import link_to
 from clusterlab.problems.figures import Figure, Stack, Table
@@ -61,22 +61,24 @@ class ProblemPage(Activity):
         results = self._session.results
         score = f" · {sum(results)} of {len(results)} solved" if results and not is_test else ""
         head = ui.head(title + score, heading, ui.button("end", "End", "pl-quiet"))
-        text = ui.paragraphs(problem.text) + (_figure(problem.figure) if problem.figure else "")
+        text = ui.paragraphs(problem.text) + (
+            _figure(problem.figure) if problem.figure else Markup()
+        )
         parts = _labeled(problem.parts)
         if not self._feedback:
-            form = "".join(_field(*pair, f"part{at}") for at, pair in enumerate(parts))
+            form = join_html(_field(*pair, f"part{at}") for at, pair in enumerate(parts))
             form += ui.actions(
                 ui.button("check", "Next" if is_test else "Check", "pl-primary"),
-                "" if is_test else ui.button("give-up", "Show the solution"),
+                Markup() if is_test else ui.button("give-up", "Show the solution"),
             )
             return Frame(title, f"ask {heading} {problem.text}", head, text, form)
         verdicts, solution = self._feedback[: len(parts)], self._feedback[len(parts) :]
-        result = "".join(
+        result = join_html(
             _verdict(label + part.prompt, verdict.removeprefix(label))
             for (label, part), verdict in zip(parts, verdicts, strict=True)
         )
         result += ui.paragraphs(*solution)
-        board = ui.link(link_to(*problem.board), "Open on the board") if problem.board else ""
+        board = ui.link(link_to(*problem.board), "Open on the board") if problem.board else Markup()
         result += ui.actions(ui.button("next", "Next problem", "pl-primary"), board)
         return Frame(title, f"solution {heading} {problem.text}", head, text, result=result)
 
@@ -86,25 +88,25 @@ def _labeled(parts: tuple[Part, ...]) -> list[tuple[str, Part]]:
     return [*zip(labels, parts, strict=False)]
 
 
-def _figure(figure: Figure) -> str:
+def _figure(figure: Figure) -> Markup:
     """Draw a figure. A plain table becomes HTML, so that its text can wrap on a phone."""
     if isinstance(figure, Stack):
-        return "".join(map(_figure, figure.tables))
+        return join_html(map(_figure, figure.tables))
     if not isinstance(figure, Table) or figure.has_boxes:
         style = f"min-width: {SCALE_MIN * figure.size()[0]:.0f}px"
-        return ui.scrollable("Figure", f'<div style="{style}">{figure.svg()}</div>')
+        return ui.scrollable("Figure", html(t'<div style="{style}">{figure.svg()}</div>'))
     return ui.table(figure.header, figure.rows)
 
 
-def _field(label: str, part: Part, name: str) -> str:
+def _field(label: str, part: Part, name: str) -> Markup:
     if part.form in ("choice", "selection"):
         kind = "radio" if part.form == "choice" else "checkbox"
         style = "pr-chips" if max(map(len, part.options)) <= SHORT_OPTION else ""
         return ui.options(label + part.prompt, name, part.options, kind=kind, style=style)
-    return (
-        f'<label class="pr-field"><b>{escape(label + part.prompt)}</b>'
-        f'<input name="{name}" autocomplete="off" autocapitalize="off" spellcheck="false">'
-        f"<small>{escape(part.instruction)}</small></label>"
+    return html(
+        t'<label class="pr-field"><b>{label + part.prompt}</b>'
+        t'<input name="{name}" autocomplete="off" autocapitalize="off" spellcheck="false">'
+        t"<small>{part.instruction}</small></label>"
     )
 
 
@@ -120,9 +122,8 @@ def _read(part: Part, label: str, name: str, values: Values) -> Answer:
         raise ScenarioError(f"{label}{error}") from error
 
 
-def _verdict(prompt: str, verdict: str) -> str:
+def _verdict(prompt: str, verdict: str) -> Markup:
     tone = {"✓": "good", "✗": "bad"}.get(verdict[0], "")
-    return (
-        f'<div class="pr-verdict" data-tone="{tone}"><p>{escape(prompt)}</p>'
-        f"<p><b>{escape(verdict)}</b></p></div>"
+    return html(
+        t'<div class="pr-verdict" data-tone="{tone}"><p>{prompt}</p><p><b>{verdict}</b></p></div>'
     )

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
 from clusterlab.core.cluster import BaseCluster, control_of
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace, as_trace
@@ -248,7 +249,7 @@ def explorable(function: Callable[..., Plot], /, **sliders: Iterable[Any]) -> Ex
     return Explorable(function, sliders)
 
 
-def svg_of(what: object) -> str | None:
+def svg_of(what: object) -> Markup | None:
     """Return an SVG drawing of a value, or None if it can't be drawn."""
     if isinstance(what, IsolationVerdict) or (
         isinstance(what, Verdict) and what.history is not None

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.views.cluster_view import ClusterView, ResponsiveWidget
 from clusterlab.views.feeds.lab_game_feed import Game
 from clusterlab.views.lab_game_view import GameView
@@ -42,7 +43,7 @@ class BoardWidget(ResponsiveWidget):
     """The text typed for each protocol, even with a mistake, and the `protocol` edited last."""
     _saved = traitlets.Unicode()
 
-    def static_html(self) -> str:
+    def static_html(self) -> Markup:
         """Return the position and its answers, or a text that can't be read and its mistake."""
         return preformatted(self._saved)
 

@@ -6,11 +6,11 @@ Unlike the cluster view, this is text that wraps, so it fits a projector and a p
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from html import escape
 from itertools import groupby
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.trace import Trace
 from clusterlab.replay.divergence import known_cells
 from clusterlab.replay.drawings import Drawings
@@ -28,12 +28,12 @@ class Row(NamedTuple):
     """What is shown of a node, apart from its name."""
 
     facts: str
-    log: Mapping[int, str]
+    log: Mapping[int, Markup]
     """The HTML of each entry, by index."""
     side: int = 0
 
 
-def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False) -> str:
+def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False) -> Markup:
     """Return the nodes' states at the end of a trace, or "" if only a diagram can show them."""
     state, drawn, epochs = State.of(trace), Drawings(trace).latest(), epoch_names(trace)
     word = epoch_word(state)
@@ -45,7 +45,7 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
         figures, epoch = hidden.figures(drawn.get(name, [])), epochs.get(name, "epoch")
         logs = [figure for figure in figures if figure["kind"] == "log"]
         if state.links or logs[1:] or {f["kind"] for f in figures} - {"log", "value", "quorum"}:
-            return ""
+            return Markup()
         if node.client and name not in sides:
             continue
         role = node_headline(node, "" if hidden.hides(epoch) else epoch)
@@ -59,7 +59,7 @@ def cluster_close_up(trace: Trace, hidden: Hidden, *, has_messages: bool = False
     alike = groupby(sorted(rows, key=lambda pair: pair[1].side), key=lambda pair: pair[1])
     table = log_table([(", ".join(sorted(dict(group))), row) for row, group in alike])
     flights = [*state.flights.values()][-MESSAGES_MAX:] if has_messages else []
-    return table + "".join(
+    return table + join_html(
         message_card(f"{e.node} → {e.data['dst']}", e.data["msg"], word) for e in flights
     )
 
@@ -91,22 +91,22 @@ def _fact(figure: FigureJson) -> str:
     return ""
 
 
-def entries_of(log: FigureJson, epoch: str, hidden: Hidden) -> dict[int, str]:
+def entries_of(log: FigureJson, epoch: str, hidden: Hidden) -> dict[int, Markup]:
     """Return the HTML of a log's entries, by index. `epoch` is the protocol's word for an epoch."""
     entries = {}
     for index, cell in known_cells(log).items():
         number, label = cell[:2] if cell else (None, "hole")
         is_open = log["committed"] is not None and index > log["committed"]
         look = "cl-entry cl-open" if is_open and not hidden.hides("committed") else "cl-entry"
-        tab = "" if number is None else f"<b><i>{escape(epoch)} </i>{number}</b> "
+        tab = Markup() if number is None else html(t"<b><i>{epoch} </i>{number}</b> ")
         refused = " refused" if index in log.get("refused", ()) else ""
-        text = f"<span>{escape(label)}</span>{refused}"
+        text = html(t"<span>{label}</span>{refused}")
         color, _ = cell_style((number or 1) - 1)
-        entries[index] = f'<div class="{look}" style="--cl-shade: {color}">{tab}{text}</div>'
+        entries[index] = html(t'<div class="{look}" style="--cl-shade: {color}">{tab}{text}</div>')
     return entries
 
 
-def log_table(rows: Sequence[tuple[str, Row]]) -> str:
+def log_table(rows: Sequence[tuple[str, Row]]) -> Markup:
     """Return a table of named rows. Long logs are cut to their end and their first difference."""
     logs = [
         {i: e.replace(" cl-open", "") for i, e in row.log.items()} for _, row in rows if row.log
@@ -118,35 +118,39 @@ def log_table(rows: Sequence[tuple[str, Row]]) -> str:
     if fork is not None and fork < indexes[0]:
         indexes[:2] = fork, 0  # no entry has the index 0
     width = len(indexes) + 1
-    titles = "".join(f"<th>{f'entry {index}' if index else '…'}</th>" for index in indexes)
-    lines, side = [f"<tr><th></th>{titles}</tr>" if indexes else ""], None
+    titles = join_html(html(t"<th>{f'entry {index}' if index else '…'}</th>") for index in indexes)
+    lines, side = [html(t"<tr><th></th>{titles}</tr>") if indexes else Markup()], None
     for name, row in rows:
         if side not in (None, row.side):
-            lines.append(f'<tr><td class="cl-wall" colspan="{width}">partition</td></tr>')
-        cells = "".join(f"<td>{row.log.get(index, '')}</td>" for index in indexes if row.log)
-        facts = re.sub(r" (?=\d)", "&nbsp;", f"<b>{escape(name)}</b> {escape(row.facts)}")
-        lines.append(f'<tr><td colspan="{1 if row.log else width}">{facts}</td>{cells}</tr>')
+            lines.append(html(t'<tr><td class="cl-wall" colspan="{width}">partition</td></tr>'))
+        cells = join_html(
+            html(t"<td>{row.log.get(index, '')}</td>") for index in indexes if row.log
+        )
+        facts = Markup(re.sub(r" (?=\d)", "&nbsp;", html(t"<b>{name}</b> {row.facts}")))
+        lines.append(html(t'<tr><td colspan="{1 if row.log else width}">{facts}</td>{cells}</tr>'))
         side = row.side
-    table = f"<table>{''.join(lines)}</table>"
-    key = ""
+    table = html(t"<table>{join_html(lines)}</table>")
+    key = Markup()
     if epoch := re.search("<b><i>(.*?) </i>", table):  # a crowded screen names it only in the key
-        key += f'<span class="cl-bold">Bold: {epoch[1]}. </span>'
+        key += html(t'<span class="cl-bold">Bold: {Markup(epoch[1])}. </span>')
     if 'class="cl-entry cl-open"' in table:
-        key += '<span class="cl-open-key">Dashed: not known to be committed</span>'
-    return table + (key and f'<p class="cl-dashes">{key}</p>')
+        key += html(t'<span class="cl-open-key">Dashed: not known to be committed</span>')
+    return table + (key and html(t'<p class="cl-dashes">{key}</p>'))
 
 
-def message_card(title: str, message: Any, epoch: str) -> str:
+def message_card(title: str, message: Any, epoch: str) -> Markup:
     """Return a message with its fields, in which log entries are drawn."""
-    head = f"<p><b>{escape(title)}: {escape(type(message).__name__)}</b></p>"
-    return f'<div class="cl-message">{head}<dl>{"".join(_fields(message, epoch))}</dl></div>'
+    head = html(t"<p><b>{title}: {type(message).__name__}</b></p>")
+    return html(
+        t'<div class="cl-message">{head}<dl>{join_html(_fields(message, epoch))}</dl></div>'
+    )
 
 
-def _fields(message: Any, epoch: str) -> Iterator[str]:
+def _fields(message: Any, epoch: str) -> Iterator[Markup]:
     for name in getattr(message, "__dataclass_fields__", ()):
         value = getattr(message, name)
-        shown = escape(one_line(value))
+        shown = one_line(value)
         if type(value) is tuple and value and None not in map(term_of, value):
             drawn = entries_of(to_json(draw.Log(value)), epoch, Hidden())
-            shown = "".join(drawn.values())
-        yield f"<div><dt>{escape(name)}</dt><dd>{shown}</dd></div>"
+            shown = join_html(drawn.values())
+        yield html(t"<div><dt>{name}</dt><dd>{shown}</dd></div>")

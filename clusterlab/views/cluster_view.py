@@ -6,7 +6,6 @@ import os
 import time
 from base64 import b64encode
 from collections.abc import Callable, Collection, Iterable, Sequence
-from html import escape
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -17,6 +16,7 @@ import traitlets
 
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.cluster import BaseCluster, control_of
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.reconstruct import Script
@@ -188,7 +188,7 @@ class ClusterView(ResponsiveWidget):
         with self._lock:
             return describe_state(self._state_after(self.shown_trace))
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return a drawing of the cluster's current state as SVG."""
         with self._lock:
             trace = self.shown_trace
@@ -372,22 +372,22 @@ class ClusterView(ResponsiveWidget):
         with self._lock:
             return describe_state(self._state_after(self._given))
 
-    def _static_html(self) -> str:
+    def _static_html(self) -> Markup:
         """Return the static fallback as HTML."""
         with self._lock:
             state = self._state_after(self._given)
             damage = (f"{headline}." for headline, _ in describe_damage(self._given))
             verdict = [self.finding.story.end] if self.finding else []
-            summary = escape(" ".join([*verdict, describe_state(state), *damage]))
+            summary = " ".join([*verdict, describe_state(state), *damage])
             is_loading = self.feed is None and len(self._given) > FIRST_EVENTS and is_attended()
             budget_s = 0.0 if is_loading else 1.0  # nobody should wait for an image that is hidden
             still = cluster_svg(
                 state, self.node_layout, self._given, self._drawings, budget_s, hidden=self.hidden
             )
             svg = b64encode(still.encode()).decode()
-        captions = "".join(f"<li>{escape(chapter.text)}</li>" for chapter in self.chapters or ())
-        return (
-            f'<img alt="{summary}" src="data:image/svg+xml;base64,{svg}" style="max-width: 100%">'
-            f"<p>{Source.of(self._given).recorded}. {summary} "
-            "This is a static image. Run the cell again for the interactive view.</p>"
-        ) + (f"<ol>{captions}</ol>" if captions else "")
+        captions = join_html(html(t"<li>{chapter.text}</li>") for chapter in self.chapters or ())
+        return html(
+            t'<img alt="{summary}" src="data:image/svg+xml;base64,{svg}" style="max-width: 100%">'
+            t"<p>{Source.of(self._given).recorded}. {summary} "
+            t"This is a static image. Run the cell again for the interactive view.</p>"
+        ) + (html(t"<ol>{captions}</ol>") if captions else Markup())

@@ -2,10 +2,10 @@
 
 import os
 from collections.abc import Iterator, Mapping
-from html import escape
 from pathlib import Path
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import save_text
 from clusterlab.core.node import NodeId
@@ -113,28 +113,33 @@ def _look_up(value: Any, path: tuple[Any, ...]) -> str:
     return abbreviate(value, most=VALUE_MAX)
 
 
-def _line_html(line: str) -> str:
+def _line_html(line: str) -> Markup:
     """Highlight a marked line of code, and dim the values beside it."""
     code, separator, remark = line.partition("  # ")
     tag = "mark" if line.startswith("  > ") else "span" if line.startswith(" ") else "b"
-    remark = f"<small>{escape(separator + remark)}</small>" if remark else ""
-    return f"<{tag}>{escape(code)}{remark}</{tag}>"
+    remark = html(t"<small>{separator + remark}</small>") if remark else Markup()
+    return html(t"<{tag}>{code}{remark}</{tag}>")
 
 
-def _report_html(diagnosis: Diagnosis, chapters: list[Chapter]) -> str:
+def _report_html(diagnosis: Diagnosis, chapters: list[Chapter]) -> Markup:
     indexes = {chapter.seq: index for index, chapter in enumerate(chapters)}
-    buttons = " ".join(
-        f'<button type="button" data-chapter="{indexes[clue.step.event.seq]}">'
-        f"Show step {number}</button>"
-        for number, clue in diagnosis.clues.items()
-        if number
+    buttons = join_html(
+        (
+            html(
+                t'<button type="button" data-chapter="{indexes[clue.step.event.seq]}">'
+                t"Show step {number}</button>"
+            )
+            for number, clue in diagnosis.clues.items()
+            if number
+        ),
+        " ",
     )
     report, whole = (
-        "".join(_line_html(line or " ") for line in text.splitlines())
+        join_html(_line_html(line or " ") for line in text.splitlines())
         for text in (diagnosis.body, diagnosis.counterexample)
     )
-    return (
-        f'<style>{style("suspects")}</style><section class="cl-suspects">'
-        f"<details open><summary>The report</summary>{buttons}<pre>{report}</pre></details>"
-        f"<details><summary>The whole run</summary><pre>{whole}</pre></details></section>"
+    return html(
+        t'<style>{style("suspects")}</style><section class="cl-suspects">'
+        t"<details open><summary>The report</summary>{buttons}<pre>{report}</pre></details>"
+        t"<details><summary>The whole run</summary><pre>{whole}</pre></details></section>"
     )

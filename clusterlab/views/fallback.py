@@ -14,6 +14,7 @@ from weakref import WeakSet
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.locks import RLock
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.views.saved_input import SavedInput
 
 Bundle: TypeAlias = tuple[dict[str, Any], dict[str, Any]]
@@ -21,7 +22,8 @@ Bundle: TypeAlias = tuple[dict[str, Any], dict[str, Any]]
 
 # The fallback must be the output directly after its widget.
 # The first selector names the element around each output in VS Code and nbclassic.
-TOGGLE_CSS = """<style>
+TOGGLE_CSS = Markup(
+    """<style>
 :is(.output_container, .output_area):has(WIDGETS) + * .cl-still,
 .jp-OutputArea-child:has(WIDGETS)
 + .jp-OutputArea-child:has(.cl-still),
@@ -32,8 +34,9 @@ TOGGLE_CSS = """<style>
 .jp-OutputArea-output.jupyter-widgets:not(:has(*))::after
 { content: "Run this cell again to use its controls."; font-size: var(--jp-content-font-size1); }
 </style>""".replace(
-    "WIDGETS",
-    ".clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable, .cl-saved",
+        "WIDGETS",
+        ".clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable, .cl-saved",
+    )
 )
 """CSS that shows either the widget or its fallback, and replaces an empty widget with a hint."""
 _ID_KEY = "clusterlab_display"
@@ -59,7 +62,7 @@ class StaticFallback:
     def __init__(
         self,
         bundle: Callable[[], Bundle | None],
-        render: Callable[[], str],
+        render: Callable[[], Markup],
         *,
         is_question: bool = False,
         text: Callable[[], str] | None = None,
@@ -118,10 +121,10 @@ class StaticFallback:
                 handle.update(still, metadata={**entered, _ID_KEY: handle.display_id}, raw=True)
 
     def _still(self) -> Bundle:
-        html = f'<div class="cl-still">{TOGGLE_CSS}{self._render()}</div>'
+        still = html(t'<div class="cl-still">{TOGGLE_CSS}{self._render()}</div>')
         text = self._current_text() if self._current_text else self._text
         entered = self._saved_input.metadata() if self._saved_input else {}
-        return {"text/plain": text, "text/html": html}, entered
+        return {"text/plain": text, "text/html": still}, entered
 
 
 def is_attended() -> bool:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from html import escape
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.fallback import when_run_again
 from clusterlab.views.feeds.lab_game_feed import Game, make_move, position_message
@@ -39,6 +39,6 @@ class GameView(ClusterView):
             with self._game.lock:
                 super()._receive(widget, content, buffers)
 
-    def _static_html(self) -> str:
+    def _static_html(self) -> Markup:
         goal = self._game.description
-        return (f"<p><b>Goal:</b> {escape(goal)}</p>" if goal else "") + super()._static_html()
+        return (html(t"<p><b>Goal:</b> {goal}</p>") if goal else Markup()) + super()._static_html()

@@ -7,7 +7,6 @@ import json
 import os
 from collections.abc import Sequence
 from functools import cache
-from html import escape
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -15,6 +14,7 @@ from weakref import WeakKeyDictionary
 
 from clusterlab.core.display.document import html_document
 from clusterlab.core.display.draw import Evidence
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import save_text
 from clusterlab.core.trace import Trace, as_trace, no_garbage_collection
@@ -59,18 +59,20 @@ RECORDED_LIMIT = 200_000
 
 
 @cache
-def script(entry: str = "cluster_view") -> str:
+def script(entry: str = "cluster_view") -> Markup:
     """Return the module `js/<entry>.js` with all of its imports, as `make bundle` built it."""
     palette = json.dumps(for_browser(), separators=(",", ":"))
     bundle = (HERE / "bundles" / f"{entry}.js").read_text(encoding="utf-8")
-    return f"const PALETTE = {palette};\n{bundle}"
+    return Markup(f"const PALETTE = {palette};\n{bundle}")
 
 
 @cache
-def style(*names: str) -> str:
+def style(*names: str) -> Markup:
     """Return the named style sheets. By default, return the cluster view's style sheets."""
-    return "\n".join(
-        (HERE / "css" / f"{name}.css").read_text(encoding="utf-8") for name in names or STYLES
+    return Markup(
+        "\n".join(
+            (HERE / "css" / f"{name}.css").read_text(encoding="utf-8") for name in names or STYLES
+        )
     )
 
 
@@ -207,24 +209,26 @@ def captions_data(
     return {"chapters": shown, "finding": {**found, "sentences": sentences, "evidence": evidence}}
 
 
-def embedded_json(data: object) -> str:
+def embedded_json(data: object) -> Markup:
     """Return JSON for a script element. Escaping "<" keeps it from closing that element."""
-    return json.dumps(data, ensure_ascii=False, check_circular=False).replace("<", "\\u003c")
+    return Markup(
+        json.dumps(data, ensure_ascii=False, check_circular=False).replace("<", "\\u003c")
+    )
 
 
 def page(
     data: dict[str, Any],
     title: str,
-    fallback: str,
+    fallback: Markup,
     paragraphs: Sequence[str] = (),
-    appendix: str = "",
-) -> str:
+    appendix: Markup = Markup(),
+) -> Markup:
     """Return an HTML page that replays `data`, or shows `fallback` if scripts are disabled.
 
     The `paragraphs` are plain text, and appear below the title. The `appendix` is HTML, and
     appears below the replay.
     """
-    introduction = "".join(f"<p>{escape(text)}</p>" for text in paragraphs)
+    introduction = join_html(html(t"<p>{text}</p>") for text in paragraphs)
     css = f"""
 body {{ max-width: 960px; margin: 32px auto; padding: 0 16px; background: Canvas;
   color: CanvasText; font: 15px/1.5 {FONT}; }}
@@ -236,15 +240,15 @@ main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
   body {{ max-width: 1650px; }} }}
 {style()}
 """
-    body = f"""<main>
-<h1>{escape(title)}</h1>{introduction}
+    body = html(t"""<main>
+<h1>{title}</h1>{introduction}
 <div id="clusterlab"></div>
 <noscript>{fallback}</noscript>{appendix}
 </main>
 <script type="application/json" id="clusterlab-data">{embedded_json(data)}</script>
 <script type="module">
 {script("page")}
-</script>"""
+</script>""")
     return html_document(title, body, css)
 
 
@@ -257,10 +261,10 @@ def replay_page(
     *,
     chapters: Sequence[Chapter] | None = None,
     paragraphs: Sequence[str] = (),
-    appendix: str = "",
+    appendix: Markup = Markup(),
     hidden: Hidden = NOTHING_HIDDEN,
     source: bool | None = None,
-) -> str:
+) -> Markup:
     """Return an HTML page that replays a trace, below a title and some paragraphs of text.
 
     Unless `source` is None, the page answers "Why?" about its chapters and its damage.

@@ -8,10 +8,10 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
-from html import escape
 from typing import Any, Literal, NamedTuple, TypeAlias
 from zlib import crc32
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.workspace.lab_list import listed_labs
 
 Values: TypeAlias = Mapping[str, Sequence[str]]
@@ -26,10 +26,10 @@ class Frame:
     title: str
     identity: str
     """Tells this frame from the others that could be shown at this step."""
-    head: str
-    text: str = ""
-    form: str = ""
-    result: str = ""
+    head: Markup
+    text: Markup = Markup()
+    form: Markup = Markup()
+    result: Markup = Markup()
     layout: Literal["card", "bench"] = "card"
     """A bench has an editor beside the text."""
     announcement: str = ""
@@ -97,105 +97,106 @@ def value_of(values: Values, name: str) -> str:
 # --- HTML. Arguments are plain text, unless they are called `content`. ---
 
 
-def head(kicker: str, title: str, *content: str) -> str:
+def head(kicker: str, title: str, *content: Markup) -> Markup:
     """Return a frame's title, below a row with a way back, a label and some tools."""
-    back = '<a class="pl-button pl-quiet pr-back" href="#/"><span>Overview</span></a>'
-    return (
-        f'<div class="pr-bar">{back}<p class="pr-kicker">{escape(kicker)}</p>'
-        f'<div class="pr-tools">{"".join(content)}</div></div>'
-        f'<h1 tabindex="-1"{" data-long" if len(title) > LONG_TITLE else ""}>{escape(title)}</h1>'
+    back = html(t'<a class="pl-button pl-quiet pr-back" href="#/"><span>Overview</span></a>')
+    return html(
+        t'<div class="pr-bar">{back}<p class="pr-kicker">{kicker}</p>'
+        t'<div class="pr-tools">{join_html(content)}</div></div>'
+        t'<h1 tabindex="-1"{" data-long" if len(title) > LONG_TITLE else ""}>{title}</h1>'
     )
 
 
-def clock(left_s: float | None, *, is_running: bool = True) -> str:
+def clock(left_s: float | None, *, is_running: bool = True) -> Markup:
     """Return the remaining time, which the page fills in and counts down."""
     if left_s is None:
-        return ""
-    return (
-        f'<span class="pr-clock" role="timer" data-left-s="{left_s:.1f}" data-late="Time is up"'
-        f"{' data-running' if is_running else ''}></span>"
+        return Markup()
+    return html(
+        t'<span class="pr-clock" role="timer" data-left-s="{left_s:.1f}" data-late="Time is up"'
+        t"{' data-running' if is_running else ''}></span>"
     )
 
 
-def button(action: str, text: str, style: str = "") -> str:
+def button(action: str, text: str, style: str = "") -> Markup:
     """Return a button. The Enter key presses the one with the style `pl-primary`."""
     kind = "submit" if style == "pl-primary" else "button"
-    return (
-        f'<button type="{kind}" class="pl-button {style}" data-action="{action}">'
-        f"{escape(text)}</button>"
+    return html(
+        t'<button type="{kind}" class="pl-button {style}" data-action="{action}">{text}</button>'
     )
 
 
-def link(url: str, text: str, style: str = "") -> str:
+def link(url: str, text: str, style: str = "") -> Markup:
     """Return a link that looks like a button."""
-    return f'<a class="pl-button {style}" href="{escape(url)}">{escape(text)}</a>'
+    return html(t'<a class="pl-button {style}" href="{url}">{text}</a>')
 
 
-def ending(again: str) -> str:
+def ending(again: str) -> Markup:
     """Return the buttons below a summary. The page handles `again` by starting over."""
     return actions(button("again", again, "pl-primary"), link("#/", "Back to the overview"))
 
 
-def actions(*content: str) -> str:
+def actions(*content: Markup) -> Markup:
     """Return a row of buttons."""
-    return f'<div class="pl-actions">{"".join(content)}</div>'
+    return html(t'<div class="pl-actions">{join_html(content)}</div>')
 
 
-def paragraphs(*texts: str, style: str = "") -> str:
+def paragraphs(*texts: str, style: str = "") -> Markup:
     """Return a paragraph for each text that isn't empty."""
-    return "".join(f'<p class="{style}">{escape(text)}</p>' for text in texts if text)
+    return join_html(html(t'<p class="{style}">{text}</p>') for text in texts if text)
 
 
-def bullets(texts: Iterable[str]) -> str:
+def bullets(texts: Iterable[str]) -> Markup:
     """Return a list, or "" if it would be empty."""
-    items = "".join(f"<li>{escape(text)}</li>" for text in texts)
-    return items and f"<ul>{items}</ul>"
+    items = join_html(html(t"<li>{text}</li>") for text in texts)
+    return items and html(t"<ul>{items}</ul>")
 
 
-def folded(title: str, content: str, *, is_open: bool = False) -> str:
+def folded(title: str, content: Markup, *, is_open: bool = False) -> Markup:
     """Return a section that a click opens."""
     state = " open" if is_open else ""
-    return f"<details{state}><summary>{escape(title)}</summary>{content}</details>"
+    return html(t"<details{state}><summary>{title}</summary>{content}</details>")
 
 
-def scrollable(label: str, content: str) -> str:
+def scrollable(label: str, content: Markup) -> Markup:
     """Wrap a figure or a table that may be wider than a phone."""
-    return f'<div class="pr-figure" tabindex="0" role="group" aria-label="{label}">{content}</div>'
+    return html(
+        t'<div class="pr-figure" tabindex="0" role="group" aria-label="{label}">{content}</div>'
+    )
 
 
-def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> Markup:
     """Return a table whose first column names the rows."""
 
-    def heading(scope: str, text: str) -> str:
-        return f'<th scope="{scope}">{escape(text)}</th>' if text else "<td></td>"
+    def heading(scope: str, text: str) -> Markup:
+        return html(t'<th scope="{scope}">{text}</th>') if text else html(t"<td></td>")
 
-    titles = "".join(heading("col", title) for title in header)
-    body = "".join(
-        f"<tr>{heading('row', name)}{''.join(f'<td>{escape(cell)}</td>' for cell in cells)}</tr>"
-        for name, *cells in rows
-    )
-    return scrollable("Table", f"<table><thead><tr>{titles}</tr></thead>{body}</table>")
+    def row(name: str, *texts: str) -> Markup:
+        cells = join_html(html(t"<td>{text}</td>") for text in texts)
+        return html(t"<tr>{heading('row', name)}{cells}</tr>")
+
+    titles = join_html(heading("col", title) for title in header)
+    body = join_html(row(*texts) for texts in rows)
+    return scrollable("Table", html(t"<table><thead><tr>{titles}</tr></thead>{body}</table>"))
 
 
-def notes(label: str, placeholder: str = "") -> str:
+def notes(label: str, placeholder: str = "") -> Markup:
     """Return the field `text`, for several lines."""
-    return (
-        f'<label class="pr-field"><b>{escape(label)}</b><textarea name="text" rows="5" '
-        f'placeholder="{escape(placeholder)}" data-focus></textarea></label>'
+    return html(
+        t'<label class="pr-field"><b>{label}</b><textarea name="text" rows="5" '
+        t'placeholder="{placeholder}" data-focus></textarea></label>'
     )
 
 
 def options(
     legend: str, name: str, labels: Iterable[str], *, kind: str = "checkbox", style: str = ""
-) -> str:
+) -> Markup:
     """Return checkboxes or radio buttons, whose values are their positions."""
-    boxes = "".join(
-        f'<label><input type="{kind}" name="{name}" value="{at}"><span>{escape(label)}</span>'
-        "</label>"
+    boxes = join_html(
+        html(t'<label><input type="{kind}" name="{name}" value="{at}"><span>{label}</span></label>')
         for at, label in enumerate(labels)
     )
     return boxes and (
-        f'<fieldset class="pr-options {style}"><legend>{escape(legend)}</legend>{boxes}</fieldset>'
+        html(t'<fieldset class="pr-options {style}"><legend>{legend}</legend>{boxes}</fieldset>')
     )
 
 
@@ -214,6 +215,6 @@ def _link_labs(content: str) -> str:
 
     def linked(match: re.Match[str]) -> str:
         url = _lab_pages().get(match[1])
-        return f'<a href="{url}">{match[0]}</a>' if url else match[0]
+        return html(t'<a href="{url}">{match[0]}</a>') if url else match[0]
 
     return re.sub(r"(?s)<pre.*?</pre>|<[^>]*>|\b[Ll]ab (\d\d)\b", linked, content)

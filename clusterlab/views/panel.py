@@ -1,11 +1,11 @@
 """A panel of standard widgets that is saved with the notebook, as the text that it shows."""
 
 from collections.abc import Iterator, Sequence
-from html import escape
 from typing import Any
 
 import ipywidgets as widgets
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.saved_input import SavedInput
 
@@ -36,11 +36,11 @@ class SavedPanel(widgets.VBox):  # type: ignore[misc]
     def _ipython_display_(self) -> None:
         self._fallback.show()
 
-    def _static_html(self) -> str:
-        parts = "".join(f"<div>{html}</div>" for html in self._follow(self) if html)
-        return f"{parts}<p>Run this cell to use its controls.</p>"
+    def _static_html(self) -> Markup:
+        parts = join_html(html(t"<div>{markup}</div>") for markup in self._follow(self) if markup)
+        return html(t"{parts}<p>Run this cell to use its controls.</p>")
 
-    def _follow(self, widget: Any) -> Iterator[str]:
+    def _follow(self, widget: Any) -> Iterator[Markup]:
         """Yield the HTML of a widget's visible parts, and watch them for changes."""
         widget.layout.observe(self._changed, "display")
         if widget.layout.display == "none":
@@ -60,18 +60,18 @@ class SavedPanel(widgets.VBox):  # type: ignore[misc]
         self._fallback.refresh()
 
 
-def preformatted(text: str) -> str:
+def preformatted(text: str) -> Markup:
     """Return HTML that shows a text with its line breaks."""
-    return f'<pre style="white-space: pre-wrap">{escape(text)}</pre>'
+    return html(t'<pre style="white-space: pre-wrap">{text}</pre>')
 
 
-def _value_html(widget: Any) -> str:
+def _value_html(widget: Any) -> Markup:
     if isinstance(widget, widgets.HTML):
-        return "" if widget.value.startswith("<style>") else str(widget.value)
+        return Markup() if widget.value.startswith("<style>") else Markup(widget.value)
     if isinstance(widget, widgets.Checkbox):
-        return f"{'☑' if widget.value else '☐'} {escape(widget.description)}"
+        return html(t"{'☑' if widget.value else '☐'} {widget.description}")
     if isinstance(widget, widgets.RadioButtons):
         marked = (f"{'●' if one == widget.value else '○'} {one}" for one in widget.options)
-        return "<br>".join(map(escape, marked))
+        return join_html(marked, html(t"<br>"))
     value = str(getattr(widget, "label", widget.value))
-    return value and preformatted(": ".join(filter(None, (widget.description, value))))
+    return preformatted(": ".join(filter(None, (widget.description, value)))) if value else Markup()

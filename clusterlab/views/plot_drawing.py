@@ -6,9 +6,9 @@ follow the theme.
 """
 
 from collections.abc import Callable, Iterator
-from html import escape
 from typing import TypeAlias
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.plot import Plot
 from clusterlab.views.svg import element, stroke, text_at, ticks
 
@@ -30,7 +30,7 @@ RING = "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"
 Scale: TypeAlias = Callable[[float], float]
 
 
-def plot_html(plot: Plot) -> str:
+def plot_html(plot: Plot) -> Markup:
     """Return the plot and its legend as HTML. The caption isn't included."""
     points = plot.points or [(0.0, 0.0)]
     xs, ys = [x for x, _ in points], [y for _, y in points]
@@ -50,18 +50,18 @@ def plot_html(plot: Plot) -> str:
         parts.append(path)
         icon = element("svg", sample, width=24, height=10, aria_hidden="true")
         legend.append(
-            f'<span style="margin-right: 1.2em; white-space: nowrap">{icon} {name}</span>'
+            html(t'<span style="margin-right: 1.2em; white-space: nowrap">{icon} {name}</span>')
         )
     svg = element(
         "svg",
-        "".join(parts),
+        join_html(parts),
         viewBox=f"0 0 {WIDTH} {HEIGHT}",
         width="100%",
         style=f"display: block; max-width: {WIDTH}px",
         role="img",
         aria_label=f"Plot of {plot.y_label or 'y'} against {plot.x_label or 'x'}",
     )
-    return svg + (f"<div>{' '.join(legend)}</div>" if len(legend) > 1 else "")
+    return svg + (html(t"<div>{join_html(legend, ' ')}</div>") if len(legend) > 1 else Markup())
 
 
 def _axis(low: float, high: float, start_px: float, end_px: float) -> tuple[list[float], Scale]:
@@ -73,17 +73,17 @@ def _axis(low: float, high: float, start_px: float, end_px: float) -> tuple[list
     ), lambda at: start_px + (at - low) / (high - low) * (end_px - start_px)
 
 
-def _series(plot: Plot, x: Scale, y: Scale) -> Iterator[tuple[str, str, str]]:
-    """Yield each series' escaped name, its SVG path and a sample for the legend."""
+def _series(plot: Plot, x: Scale, y: Scale) -> Iterator[tuple[str, Markup, Markup]]:
+    """Yield each series' name, its SVG path and a sample for the legend."""
     for index, (name, points) in enumerate(plot.dots.items()):
         color = COLORS[index]
         marker = RING if index == 0 and len(list(points)) == 1 else MARKERS[index]
         path = "".join(f"M{x(a):.1f} {y(b):.1f}{marker}" for a, b in points)
-        yield escape(name), stroke(path, color, 1.8), stroke(f"M12 5{marker}", color, 1.8)
+        yield name, stroke(path, color, 1.8), stroke(f"M12 5{marker}", color, 1.8)
     for index, (name, points) in enumerate(plot.lines.items(), len(plot.dots)):
         color, dash = COLORS[index], DASHES[index - len(plot.dots)]
         pixels = [f"{x(a):.1f} {y(b):.1f}" for a, b in points]
         # Repeating the first point makes a line with only one point visible.
         path = "M" + "L".join([pixels[0], *pixels]) if pixels else ""
         line = stroke(path, color, 2, dash, stroke_linejoin="round", stroke_linecap="round")
-        yield escape(name), line, stroke("M0 5H24", color, 2, dash)
+        yield name, line, stroke("M0 5H24", color, 2, dash)

@@ -5,11 +5,11 @@ needs no threads or processes, so it also works in JupyterLite.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from html import escape
 from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.views.cluster_view import ResponsiveWidget
@@ -58,10 +58,10 @@ class Explorable(ResponsiveWidget):
         chosen = zip(self.choices.items(), self.positions, strict=True)
         return {name: values[position] for (name, values), position in chosen}
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return the current figure as static HTML, with the slider values as text."""
-        caption = escape(self.frame["caption"])
-        return f"<p><b>{escape(self._settings())}</b></p>{self.frame['html']}<p>{caption}</p>"
+        figure, caption = Markup(self.frame["html"]), self.frame["caption"]
+        return html(t"<p><b>{self._settings()}</b></p>{figure}<p>{caption}</p>")
 
     def __repr__(self) -> str:
         return f"{self._settings()}. {self.frame.get('caption', '')}".strip()

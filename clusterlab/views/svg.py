@@ -1,24 +1,25 @@
 """Helpers for generating SVG: elements, text, axis ticks, colors and fonts."""
 
 import math
-from xml.sax.saxutils import escape, quoteattr
+
+from clusterlab.core.display.markup import Markup, join_html, xml
 
 INK, MUTED, PALE, FAINT, BACKGROUND = "#1f2429", "#66707a", "#9aa2ab", "#d9dde2", "#ffffff"
 BAD, UNCERTAIN = "#d55e00", "#e69f00"
 FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
 
 
-def element(name: str, inside: str = "", /, **attributes: object) -> str:
-    """Return an SVG element. Attribute values are escaped, but `inside` must already be markup.
+def element(name: str, inside: str = "", /, **attributes: object) -> Markup:
+    """Return an SVG element. `inside` is escaped unless it is `Markup`.
 
     Attributes that are None are omitted, and `stroke_width` becomes `stroke-width`.
     """
     present = {k.rstrip("_").replace("_", "-"): v for k, v in attributes.items() if v is not None}
-    quoted = "".join(f" {k}={quoteattr(_number(v))}" for k, v in present.items())
-    return f"<{name}{quoted}>{inside}</{name}>" if inside else f"<{name}{quoted}/>"
+    quoted = join_html(xml(t' {key}="{_number(value)}"') for key, value in present.items())
+    return xml(t"<{name}{quoted}>{inside}</{name}>" if inside else t"<{name}{quoted}/>")
 
 
-def stroke(d: str, color: str, width: float = 1, dash: str | None = None, **more: object) -> str:
+def stroke(d: str, color: str, width: float = 1, dash: str | None = None, **more: object) -> Markup:
     """Return an unfilled SVG path."""
     style = {"fill": "none", "stroke": color, "stroke_width": width, "stroke_dasharray": dash}
     return element("path", d=d, **style, **more)
@@ -29,18 +30,12 @@ def _number(value: object) -> str:
 
 
 def text_at(
-    x: float,
-    y: float,
-    text: str,
-    size: float,
-    color: str,
-    anchor: str = "start",
-    weight: int = 400,
-) -> str:
+    x: float, y: float, text: str, size: float, color: str, anchor: str = "start", weight: int = 400
+) -> Markup:
     """Return an SVG text element with its baseline at `y`."""
     return element(
         "text",
-        escape(text),
+        text,
         x=float(x),
         y=float(y),
         font_size=size,

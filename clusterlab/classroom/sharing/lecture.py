@@ -8,7 +8,6 @@ import os
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from html import escape
 from queue import Empty, SimpleQueue
 from typing import Any, NoReturn
 
@@ -20,6 +19,7 @@ from clusterlab.classroom.sharing.slides import Attack
 from clusterlab.classroom.sharing.steps import DISCUSS, Kind, Route, Step
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.cluster import BaseCluster, control_of
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import AUTO
@@ -53,7 +53,7 @@ class Lecture:
         self._stage = stage_of(room)
         self._view: ClusterView | None = None
         self._cluster: BaseCluster | None = None
-        self._attacked_slide, self._damage = 0, ""
+        self._attacked_slide, self._damage = 0, Markup()
         self._before_repair: tuple[int, float] | None = None
         """After an attack's repair, the number of events and the time before it."""
         self._has_jumped, self._restarted_s = False, -math.inf
@@ -175,7 +175,7 @@ class Lecture:
                 self.stop()
                 self._stage.set_slide(**shown, caption="The cluster is starting …")
                 self._cluster, self._attacked_slide = _start(attack), self.route.place.slide
-                self._damage, self._before_repair = "", None
+                self._damage, self._before_repair = Markup(), None
                 self.room.let("vote")  # only a new cluster comes with new faults
             if shown["kind"] == "attack":
                 self._undo_repair(shown)
@@ -189,7 +189,7 @@ class Lecture:
                     self._cluster.recover()
                     self._cluster.run(SETTLE_MS)
                     report = str(attack.report(self._cluster)).splitlines()
-                    self._damage = "".join(f"<p>{escape(line)}</p>" for line in report)
+                    self._damage = join_html(html(t"<p>{line}</p>") for line in report)
                 self._stage.set_slide(heading="The damage", kind="damage", body=self._damage)
         except Exception as error:  # noqa: BLE001 - the lecture must go on, and keep its votes
             self._stage.set_slide(**shown, caption=f"This step failed, but you can go on. {error}")
@@ -202,7 +202,7 @@ class Lecture:
             self._stage.set_slide(**shown, caption="Undoing the repair …")
             with suppress(ScenarioError):  # neither can nodes that aren't deterministic
                 control_of(self._cluster).rewind_to_event(*self._before_repair)
-        self._damage, self._before_repair = "", None
+        self._damage, self._before_repair = Markup(), None
 
     def _notes(self) -> dict[str, Any]:
         """Return what only the lecturer sees."""

@@ -33,6 +33,7 @@ from clusterlab.classroom.sharing.slides import (
 )
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.created import recording_created
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text, save_text
@@ -67,7 +68,7 @@ class Slide:
     """The body as it is at each step before the whole of it is shown."""
     is_continued: bool = False
     """Whether this slide continues the previous one, under the same heading."""
-    close_ups: list[str] = field(default_factory=list)
+    close_ups: list[Markup] = field(default_factory=list)
     """For a demo, the HTML that replaces the diagram at each caption."""
 
 

@@ -6,6 +6,7 @@ from hashlib import sha256
 from importlib.resources import files
 
 from clusterlab.core.display.document import SELF_CONTAINED
+from clusterlab.core.display.markup import Markup
 from clusterlab.views.page import style
 
 
@@ -15,9 +16,9 @@ def room_style() -> str:
 
 
 @cache
-def plotly_script() -> str:
+def plotly_script() -> Markup:
     """Return the installed copy of Plotly's script."""
-    return (files("plotly") / "package_data" / "plotly.min.js").read_text(encoding="utf-8")
+    return Markup((files("plotly") / "package_data" / "plotly.min.js").read_text(encoding="utf-8"))
 
 
 @cache

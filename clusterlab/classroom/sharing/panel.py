@@ -1,6 +1,5 @@
 """The teacher's panel for a room in a notebook: the link, the question and the guests."""
 
-from html import escape
 from typing import Any
 from uuid import uuid4
 
@@ -10,6 +9,7 @@ from IPython.display import display
 from clusterlab.classroom.sharing.polls import Poll
 from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.screens import qr_svg
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.exercises.catalog import questions
 from clusterlab.views.cluster_view import KeyGuard
@@ -17,7 +17,7 @@ from clusterlab.views.cluster_view import KeyGuard
 NAMES_MAX = 30
 BAR = "height: 10px; background: #0072b2"
 COUNT = "padding: 0 10px; white-space: nowrap"
-QR_STYLE = """<style>
+QR_STYLE = Markup("""<style>
 .cl-qr {
   display: flex; flex-direction: column; align-items: center; justify-content: center;
   padding: 0; border: 0; background: none; color: inherit; font: inherit; cursor: zoom-in;
@@ -27,48 +27,48 @@ QR_STYLE = """<style>
 .cl-qr-large .cl-qr { width: 100%; height: 100%; font: 28px/1.2 sans-serif; cursor: zoom-out; }
 .cl-qr-large svg { width: min(100vw, 100vh - 70px); }
 .cl-qr-large small { font-size: 14px; }
-</style>"""
-LOCAL_ONLY = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
-OTHER_LINKS = "If phones can't connect, try these links, and pass the address as the host:"
+</style>""")
+LOCAL_ONLY = html(
+    t"""This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
+)
+OTHER_LINKS = html(t"If phones can't connect, try these links, and pass the address as the host:")
 
 
-def qr_code(link: str) -> str:
+def qr_code(link: str) -> Markup:
     """The link as a QR code, in HTML. A click enlarges the code until it fills the window."""
     svg = qr_svg(link)
     name = f"qr-{uuid4().hex}"
-    button = f"<button class='cl-qr' popovertarget='{name}'>{svg}"
-    return (
-        f"{QR_STYLE}{button}Click the code to enlarge it for a projector.</button>"
-        f"<div popover id='{name}' class='cl-qr-large'>{button}{escape(link)}"
-        "<small>Click or press Escape to go back.</small></button></div>"
+    button = html(t"<button class='cl-qr' popovertarget='{name}'>{svg}")
+    return html(
+        t"{QR_STYLE}{button}Click the code to enlarge it for a projector.</button>"
+        t"<div popover id='{name}' class='cl-qr-large'>{button}{link}"
+        t"<small>Click or press Escape to go back.</small></button></div>"
     )
 
 
-def vote_chart(vote: Poll, voted: int) -> str:
+def vote_chart(vote: Poll, voted: int) -> Markup:
     """The votes as an HTML bar chart.
 
     While the poll is open, only the total number of votes is shown. The panel may be on a
     projector, so the correct option isn't marked until it is revealed.
     """
-    question = f'<p style="white-space: pre-wrap"><b>{escape(vote.question)}</b></p>'
+    question = html(t'<p style="white-space: pre-wrap"><b>{vote.question}</b></p>')
     if vote.open:
-        options = "".join(f"<li>{escape(option)}</li>" for option in vote.options)
-        listed = f'<ol style="list-style: upper-alpha">{options}</ol>'
-        return f"{question}{listed}<p>{voted} have answered. A poll pauses the cluster.</p>"
+        options = join_html(html(t"<li>{option}</li>") for option in vote.options)
+        listed = html(t'<ol style="list-style: upper-alpha">{options}</ol>')
+        return html(t"{question}{listed}<p>{voted} have answered. A poll pauses the cluster.</p>")
     highest = max(1, *vote.counts)
-    rows = ""
+    rows = Markup()
     for position, (option, count) in enumerate(zip(vote.options, vote.counts, strict=True)):
-        text = (
-            f"<b>✓ Correct: {escape(option)}</b>" if position == vote.revealed else escape(option)
-        )
+        text = html(t"<b>✓ Correct: {option}</b>") if position == vote.revealed else option
         earlier = f"{vote.earlier_counts[position]} → " if vote.earlier_counts else ""
-        rows += (
-            f'<tr><td style="text-align: left">{text}</td><td style="{COUNT}">{earlier}{count}</td>'
-            f'<td><div style="width: {160 * count // highest}px; {BAR}"></div></td></tr>'
+        rows += html(
+            t'<tr><td style="text-align: left">{text}</td><td style="{COUNT}">{earlier}{count}</td>'
+            t'<td><div style="width: {160 * count // highest}px; {BAR}"></div></td></tr>'
         )
-    key = "<p>Votes: previous poll → this poll</p>" if vote.earlier_counts else ""
-    explanation = escape(f"{vote.caveat} {vote.for_guests()['explanation']}")
-    return f"{question}{key}<table>{rows}</table><p>{explanation}</p>"
+    key = html(t"<p>Votes: previous poll → this poll</p>") if vote.earlier_counts else Markup()
+    explanation = f"{vote.caveat} {vote.for_guests()['explanation']}"
+    return html(t"{question}{key}<table>{rows}</table><p>{explanation}</p>")
 
 
 def display_panel(room: Room) -> None:
@@ -104,13 +104,15 @@ class PlayerMenu:
 def panel(room: Room) -> widgets.Widget:
     """A widget with the room's link as a QR code, and buttons to control the room."""
     screens = stage_of(room).screens
-    link, own = escape(room.link), escape(screens.teacher_link)
-    others = "".join(f"<br>{escape(other)}" for other in screens.other_links)
+    link, own = room.link, screens.teacher_link
+    others = join_html(html(t"<br>{other}") for other in screens.other_links)
     code = widgets.HTML(
-        f'{qr_code(screens.qr_link)}<p><a href="{link}" target="_blank">{link}</a></p>'
-        f'<p>Open <a href="{own}?screen" target="_blank"><u>the projector page</u></a>, or '
-        f'<a href="{own}" target="_blank"><u>your private page</u></a> with the live votes.</p>'
-        f"<p>{LOCAL_ONLY if room.is_local_only else ''}{others and OTHER_LINKS + others}</p>"
+        html(
+            t'{qr_code(screens.qr_link)}<p><a href="{link}" target="_blank">{link}</a></p>'
+            t'<p>Open <a href="{own}?screen" target="_blank"><u>the projector page</u></a>, or '
+            t'<a href="{own}" target="_blank"><u>your private page</u></a> with the live votes.</p>'
+            t"<p>{LOCAL_ONLY if room.is_local_only else ''}{others and OTHER_LINKS}{others}</p>"
+        )
     )
     may = widgets.ToggleButtons(
         options=[("watch", "look"), ("vote", "vote"), ("inject faults", "act")],
@@ -130,18 +132,18 @@ def panel(room: Room) -> widgets.Widget:
     def draw() -> None:
         player.draw()
         here = room.present
-        names = ", ".join(escape(guest.name) for guest in here[:NAMES_MAX] if guest.name)
-        seen = f"<p>{len(here)} in the room{': ' if names else ''}{names}</p>"
+        names = ", ".join(guest.name for guest in here[:NAMES_MAX] if guest.name)
+        seen = html(t"<p>{len(here)} in the room{': ' if names else ''}{names}</p>")
         if not room.link:
-            seen = "<p>The room is closed. Run the cell again to open another.</p>"
+            seen = html(t"<p>The room is closed. Run the cell again to open another.</p>")
             for control in (may, choice, *buttons):
                 control.disabled = True
-        html = seen + (vote_chart(room.votes[-1], room.voted) if room.votes else "")
+        markup = seen + (vote_chart(room.votes[-1], room.voted) if room.votes else Markup())
         if room.link:
             show.disabled = not (room.votes and room.votes[-1].open)
             reveal.disabled = not room.votes or room.votes[-1].revealed is not None
-        if html != status.value:
-            status.value = html
+        if markup != status.value:
+            status.value = markup
         if may.value != room.may:
             may.value = room.may
 
@@ -157,7 +159,7 @@ def panel(room: Room) -> widgets.Widget:
                 room.close()
         except ClusterlabError as error:
             draw()
-            status.value += f'<p role="alert">{escape(str(error))}</p>'
+            status.value += html(t'<p role="alert">{error}</p>')
 
     for button in buttons:
         button.on_click(on_click)

@@ -12,6 +12,7 @@ from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.screens import Screen
 from clusterlab.classroom.sharing.steps import Place
 from clusterlab.core.display.document import html_document
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.views.page import embedded_json, script, style
 
 
@@ -62,16 +63,16 @@ class Recording:
         stage_of(self._room).screens.open.clear()
         return {message["type"]: message for message in map(json.loads, texts)}
 
-    def page(self, title: str, reader: str, content: str = "") -> str:
+    def page(self, title: str, reader: str, content: Markup = Markup()) -> Markup:
         """Record the frames, and return the page of a `moment`, or of a `handout` with its HTML."""
         is_paper = reader == "handout"
         data = embedded_json(self._record(has_values=not is_paper))
         charts = [plotly_script()] if "data-plotly=" in content + data else []
-        body = f"""<noscript>This page needs JavaScript to draw the runs.</noscript>
+        body = html(t"""<noscript>This page needs JavaScript to draw the runs.</noscript>
 <main id="clusterlab" data-reader="{reader}">{content}</main>
 <script type="application/json" id="clusterlab-data">{data}</script>
-{"".join(f"<script>{text}</script>" for text in charts)}
-<script type="module">{script("guest")}</script>"""
+{join_html(html(t"<script>{text}</script>") for text in charts)}
+<script type="module">{script("guest")}</script>""")
         css = room_style() + (style("handout") if is_paper else "")
         policy = policy_for(*charts, script("guest"))
         scheme = "light" if is_paper else "light dark"

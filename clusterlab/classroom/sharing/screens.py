@@ -6,14 +6,15 @@ from typing import Any
 
 from clusterlab.classroom.sharing.codes import Access
 from clusterlab.classroom.sharing.scene import Page, encode
+from clusterlab.core.display.markup import Markup
 
 
-def qr_svg(link: str) -> str:
+def qr_svg(link: str) -> Markup:
     """Return the link as a QR code."""
     import segno  # noqa: PLC0415 - JupyterLite imports this module, but lacks the library
 
     # The lowest level of error correction gives the largest squares, and a screen has no smudges.
-    return segno.make(link, error="l").svg_inline(border=4, light="white", omitsize=True)
+    return Markup(segno.make(link, error="l").svg_inline(border=4, light="white", omitsize=True))
 
 
 @dataclass

@@ -41,6 +41,7 @@ from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room, stage_of
 from clusterlab.classroom.sharing.scene import FRAME_S, encode
 from clusterlab.classroom.sharing.screens import Screen
 from clusterlab.core.display.document import html_document
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.views.page import script
 
@@ -179,7 +180,7 @@ class RoomHandler(RequestHandler):
             status = check.status(guest, code, keys, time.monotonic())
         if status != HTTPStatus.OK:
             title, advice = REFUSALS[status]
-            body = f"<main><h1>{title}</h1><p>{advice}</p></main>"
+            body = html(t"<main><h1>{title}</h1><p>{advice}</p></main>")
             self.set_status(status)
             self.finish(html_document(title, body, "main { font-family: system-ui, sans-serif; }"))
         elif check.key and not self.is_teacher:
@@ -231,12 +232,12 @@ class PlotlyHandler(RoomHandler):
 
 
 @cache
-def page(reader: str = "guest") -> str:
+def page(reader: str = "guest") -> Markup:
     """The HTML page for a `guest` or the `teacher`. With `?screen`, it draws the projector."""
-    body = f"""<main id="clusterlab" data-reader="{reader}">
+    body = html(t"""<main id="clusterlab" data-reader="{reader}">
 <h1 class="cl-spoken">Shared cluster</h1></main>
 <noscript>This page needs JavaScript to draw the running cluster.</noscript>
-<script type="module">{script("guest")}</script>"""
+<script type="module">{script("guest")}</script>""")
     css = room_style()
     return html_document("clusterlab: shared cluster", body, css, policy=None)
 

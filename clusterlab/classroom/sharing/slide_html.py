@@ -9,7 +9,6 @@ import re
 from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import suppress
-from html import escape
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
@@ -18,6 +17,7 @@ from urllib.parse import unquote, urlsplit
 import nh3
 from markdown_it import MarkdownIt
 
+from clusterlab.core.display.markup import html, join_html
 from clusterlab.problems.exams.formulas import hide, replace_formulas, reveal
 from clusterlab.problems.exams.markdown import markdown_parser
 from clusterlab.workspace import my_labs
@@ -109,11 +109,11 @@ class Typesetter:
             piece.formulas.append((typed, latex, is_block))
             return f"\ufdd0{len(piece.formulas) - 1}\ufdd1"
 
-        html = self._markdown.render(self._free_notes(replace_formulas(source, set_aside)))
-        if '<code class="language-mermaid">' in html:
+        markup = self._markdown.render(self._free_notes(replace_formulas(source, set_aside)))
+        if '<code class="language-mermaid">' in markup:
             piece.problems.append("A Mermaid diagram is shown as code. Use an image of it.")
-        html = re.sub(r"(<li>(?:\n<p>)?)\[ \] ", r"\1☐ ", html)
-        return piece.read(re.sub(r"(<li>(?:\n<p>)?)\[[xX]\] ", r"\1☑ ", html))
+        markup = re.sub(r"(<li>(?:\n<p>)?)\[ \] ", r"\1☐ ", markup)
+        return piece.read(re.sub(r"(<li>(?:\n<p>)?)\[[xX]\] ", r"\1☑ ", markup))
 
     def phrase(self, text: str, problems: list[str]) -> str:
         """Render the formulas, emphasis and code in a question.
@@ -135,16 +135,18 @@ class Typesetter:
             return f"\ufffe{len(formulas) - 1}\uffff"
 
         source = hide(replace_formulas(text.replace("\ufffe", ""), set_aside))
-        parser, html = MarkdownIt("zero").enable(["backticks", "emphasis"]), ""
+        parser, markup = MarkdownIt("zero").enable(["backticks", "emphasis"]), ""
         for token in parser.parseInline(source)[0].children or ():
-            content = escape(reveal(token.content))
+            content = reveal(token.content)
             if token.nesting:
-                html += f"<{token.tag}>" if token.nesting > 0 else f"</{token.tag}>"
+                markup += html(t"<{token.tag}>" if token.nesting > 0 else t"</{token.tag}>")
             else:
-                html += f"<code>{content}</code>" if token.type == "code_inline" else content
-        if "<" not in html and not formulas:
+                markup += html(
+                    t"<code>{content}</code>" if token.type == "code_inline" else t"{content}"
+                )
+        if "<" not in markup and not formulas:
             return ""
-        return re.sub("\ufffe([0-9]+)\uffff", lambda mark: formulas[int(mark[1])], html)
+        return re.sub("\ufffe([0-9]+)\uffff", lambda mark: formulas[int(mark[1])], markup)
 
     def _free_notes(self, source: str) -> str:
         """End a block of HTML where a note follows it, which CommonMark would show as text."""
@@ -163,8 +165,8 @@ class Typesetter:
             if _UNDRAWN.search(kinds):
                 piece.problems.append("A map or a WebGL chart is left out. Use an image of it.")
             else:
-                figure = escape(json.dumps(bundle[PLOTLY]))
-                piece.html["body"] = f'<p><img alt="A chart" data-plotly="{figure}"></p>'
+                figure = json.dumps(bundle[PLOTLY])
+                piece.html["body"] = html(t'<p><img alt="A chart" data-plotly="{figure}"></p>')
         elif WIDGET in bundle:
             piece.problems.append("A widget's controls are left out, because they need a kernel.")
         elif "text/html" in bundle:
@@ -174,10 +176,10 @@ class Typesetter:
         elif url := _bundled_image(bundle):
             sizes = (each for each in bundle.get("metadata", {}).values() if isinstance(each, dict))
             size = next(sizes, {})
-            given = "".join(f' {k}="{size[k]}"' for k in ("width", "height") if k in size)
-            piece.read(f'<p><img src="{url}" alt="{escape(text)}"{given}></p>')
+            given = join_html(html(t' {k}="{size[k]}"') for k in ("width", "height") if k in size)
+            piece.read(html(t'<p><img src="{url}" alt="{text}"{given}></p>'))
         elif text and shows_text:
-            piece.read(f"<pre>{escape(re.sub(chr(27) + r'.[0-9;]*m', '', text))}</pre>")
+            piece.read(html(t"<pre>{re.sub(chr(27) + r'.[0-9;]*m', '', text)}</pre>"))
         elif text:  # it is usually a by-product, which may give an answer away
             piece.problems.append(
                 f"The output {text[:40]!r} is left out. To show it, give the cell a slide type."
@@ -203,12 +205,12 @@ class Piece(HTMLParser):
         self._open: list[tuple[str, str, str]] = [("", "body", "")]
         """For each open element: its tag, the destination of its content, and what closes it."""
 
-    def read(self, html: str) -> "Piece":
+    def read(self, markup: str) -> "Piece":
         """Process the HTML, and return this piece."""
-        if unclosed := re.search(r"<!--(?!.*-->)", html, re.DOTALL):
+        if unclosed := re.search(r"<!--(?!.*-->)", markup, re.DOTALL):
             self.problems.append("Everything after <!-- is left out, because it lacks -->.")
-        self._closed = {tag.lower() for tag in re.findall(r"</([^\s>]+)", html)}
-        self.feed(html[: unclosed.start()] if unclosed else html)
+        self._closed = {tag.lower() for tag in re.findall(r"</([^\s>]+)", markup)}
+        self.feed(markup[: unclosed.start()] if unclosed else markup)
         self.close()
         self._close_to(1)
         if not self._is_visible:
@@ -217,8 +219,8 @@ class Piece(HTMLParser):
             self.html[target] = _FORMULA.sub(self._typeset, _CLEANER.clean(written))
         return self
 
-    def _write(self, html: str, *, is_visible: bool = False) -> None:
-        self.html[self._open[-1][1]] += html
+    def _write(self, markup: str, *, is_visible: bool = False) -> None:
+        self.html[self._open[-1][1]] += markup
         self._is_visible |= is_visible and self._open[-1][1] == "body"
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -242,9 +244,9 @@ class Piece(HTMLParser):
                 self.problems.append(f"The HTML element <{tag}> is left out.")
             target = "" if tag in _NOT_TEXT else target
         elif tag != "img" or self._embed_image(given):
-            kept = "".join(f' {name}="{escape(value)}"' for name, value in given.items())
+            kept = join_html(html(t' {name}="{value}"') for name, value in given.items())
             self._report(tag, [name for name in given if _is_dropped(tag, name, given[name])])
-            self._write(f"<{tag}{kept}>", is_visible=tag in ("img", "svg"))
+            self._write(html(t"<{tag}{kept}>"), is_visible=tag in ("img", "svg"))
             closing = f"</{tag}>"
         if tag not in _VOID:
             self._open.append((tag, target, closing))
@@ -285,7 +287,7 @@ class Piece(HTMLParser):
             self._write("@scope {" + typed.replace("<", r"\3c ") + "}")
             return
         is_literal = "code" in tags or "pre" in tags or not self._open[-1][1]
-        self._write(escape(typed if is_literal else data), is_visible=bool(data.strip()))
+        self._write(html(t"{typed if is_literal else data}"), is_visible=bool(data.strip()))
         if self._open[-1][1] == "heading":
             self.title = f"{self.title}{typed}"
 
@@ -298,7 +300,7 @@ class Piece(HTMLParser):
             return self._typesetter.mathml(latex, is_block=is_block)
         except (ValueError, IndexError) as error:
             self.problems.append(f"The formula {self._typed(mark)} is shown as typed. {error}")
-            return escape(self._typed(mark))
+            return html(t"{self._typed(mark)}")
 
     def _embed_image(self, given: dict[str, str]) -> bool:
         """Replace an image's link with its data. The figure of a lab is found from any folder."""
@@ -325,7 +327,8 @@ class Piece(HTMLParser):
 def _is_dropped(tag: str, name: str, value: str) -> bool:
     """Whether the cleaner removes an attribute. Asking it also covers URLs."""
     parent = "table" if tag in _TABLE_PARTS else "svg" if tag in _SHAPES else "div"
-    cleaned = _CLEANER.clean(f'<{parent}><{tag} {name}="{escape(value)}">')
+    attribute = html(t'{name}="{value}"')
+    cleaned = _CLEANER.clean(html(t"<{parent}><{tag} {attribute}>"))
     return f' {name}="' not in cleaned.lower()
 
 

@@ -3,13 +3,13 @@
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import dataclass, replace
-from html import escape
 from typing import Any
 
 from clusterlab.classroom.sharing.polls import LETTERS, Poll, make_poll
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.created import note_created
 from clusterlab.core.display.draw import Evidence
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.playing.games import Game
@@ -199,14 +199,14 @@ def view_of(demo: Demo, index: int = -1) -> ClusterView:
     return demo._views[index]
 
 
-def close_up_of(demo: Demo, index: int) -> str:
+def close_up_of(demo: Demo, index: int) -> Markup:
     """Return a caption and the state at that moment as HTML, or "" if it takes a diagram."""
     view = view_of(demo, index)
     states = cluster_close_up(view.shown_trace, view.hidden, has_messages=demo._is_close_up)
-    return states and f'<p class="cl-said">{escape(demo._chapters[index].text)}</p>{states}'
+    return states and html(t'<p class="cl-said">{demo._chapters[index].text}</p>{states}')
 
 
-def close_ups_of(demo: Demo) -> list[str]:
+def close_ups_of(demo: Demo) -> list[Markup]:
     """Return the close-up of each caption, if the lecturer has asked for them."""
     return [close_up_of(demo, i) for i in range(len(demo._views)) if demo._is_close_up]
 
@@ -247,9 +247,9 @@ def is_run_of(vote: Vote, shown: object) -> bool:
     return isinstance(vote._run, Demo) and shown in vote._run._views
 
 
-def figure_of(plot: Plot) -> str:
+def figure_of(plot: Plot) -> Markup:
     """Return a plot and its caption as HTML."""
-    return f"{plot_html(plot)}<p>{escape(plot.caption)}</p>"
+    return html(t"{plot_html(plot)}<p>{plot.caption}</p>")
 
 
 def contents_of(vote: Vote) -> tuple[Poll, Demo | Plot | None]:

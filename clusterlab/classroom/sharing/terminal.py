@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from html import escape
 from math import ceil
 
 import segno
@@ -14,6 +13,7 @@ from clusterlab.classroom.sharing.polls import LETTERS
 from clusterlab.classroom.sharing.room import Permission, Room, stage_of
 from clusterlab.cluster import on_engine
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments import known
@@ -182,13 +182,13 @@ class _Demo:
             self._cluster.stop()
 
 
-def _results_html(outcome: Outcome) -> str:
+def _results_html(outcome: Outcome) -> Markup:
     """List the checks that compare the runs. If there are none, list each run's own checks."""
     prefixes = tuple(f"{name}: " for name in outcome.traces)
     lines = outcome.findings.splitlines()
     comparing = [line for line in lines if not line.startswith(prefixes)]
-    items = "".join(f"<li>{escape(line)}</li>" for line in comparing or lines)
-    return f"<ul>{items}</ul>"
+    items = join_html(html(t"<li>{line}</li>") for line in comparing or lines)
+    return html(t"<ul>{items}</ul>")
 
 
 def _check_can_be_shared(experiment: Experiment) -> None:

@@ -4,8 +4,9 @@ A table has one row for each item being compared, and one column for each metric
 """
 
 from collections.abc import Callable, Mapping
-from html import escape
 from typing import Any, TypeAlias
+
+from clusterlab.core.display.markup import Markup, html, join_html
 
 Metric: TypeAlias = "float | int | str | bool | None"
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
@@ -77,23 +78,23 @@ class Table:
             format_cell(self.rows[row][item]) if item in self.rows[row] else "" for item in columns
         ]
 
-    def as_html(self) -> str:
+    def as_html(self) -> Markup:
         """Render the table as HTML. It sets no colors, so it works with any theme."""
-        head = "".join(
-            f"<th scope='col' style='{CELL_STYLE}'>{escape(item)}</th>"
+        head = join_html(
+            html(t"<th scope='col' style='{CELL_STYLE}'>{item}</th>")
             for item in ("", *self.columns)
         )
-        body = "".join(f"<tr>{self._row(name)}</tr>" for name in self.rows)
+        body = join_html(html(t"<tr>{self._row(name)}</tr>") for name in self.rows)
         # Allow scrolling, or a narrow notebook would cut off the last columns.
-        table = f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
-        return f"<div style='overflow-x:auto'>{table}</div>"
+        table = html(t"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>")
+        return html(t"<div style='overflow-x:auto'>{table}</div>")
 
-    def _row(self, name: str) -> str:
-        cells = [f"<th scope='row' style='{CELL_STYLE}'>{escape(name)}</th>"]
+    def _row(self, name: str) -> Markup:
+        cells = [html(t"<th scope='row' style='{CELL_STYLE}'>{name}</th>")]
         for column, text in zip(self.columns, self._cells(name, list(self.columns)), strict=True):
             alignment = "left;min-width:18em" if self._has_long_text(column) else "right"
-            cells.append(f"<td style='{CELL_STYLE};text-align:{alignment}'>{escape(text)}</td>")
-        return "".join(cells)
+            cells.append(html(t"<td style='{CELL_STYLE};text-align:{alignment}'>{text}</td>"))
+        return join_html(cells)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         return {"text/html": self.as_html(), "text/plain": repr(self)}

@@ -18,11 +18,11 @@ Task 1 spent 6.5 s on the straggler n1, and no other worker ran a backup of it.
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from html import escape
 from typing import Any
 
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.markup import html
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
@@ -110,8 +110,8 @@ class Attempt:
         style = (
             f"max-width:56em;line-height:1.45;padding:0.4em 0.75em;border-left:4px solid {color}"
         )
-        html = f"<p style='{style}'><b>{self._headline()}</b> {escape(self._detail())}</p>"
-        data: dict[str, Any] = {"text/plain": repr(self), "text/html": html}
+        markup = html(t"<p style='{style}'><b>{self._headline()}</b> {self._detail()}</p>")
+        data: dict[str, Any] = {"text/plain": repr(self), "text/html": markup}
         display(data, raw=True)  # type: ignore[no-untyped-call]
         display(self._chart())  # type: ignore[no-untyped-call]
 

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Kill, Restart
@@ -69,7 +70,7 @@ class MonitoredRun(TrafficRun):
     def _layout(self) -> dict[str, Any]:
         return {**super()._layout(), "telemetry": self.telemetry()}
 
-    def _still(self) -> str:
+    def _still(self) -> Markup:
         return Table(self.telemetry()["dashboard"]).as_html()
 
 

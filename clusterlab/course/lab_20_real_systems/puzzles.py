@@ -5,8 +5,8 @@
 """
 
 from collections.abc import Mapping, Sequence
-from html import escape
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.tables import Metrics, Table
 from clusterlab.core.naming.lookup import check_name
@@ -72,11 +72,11 @@ class _Comparison(Table):
         super().__init__(rows)
         self._source = source
 
-    def as_html(self) -> str:
+    def as_html(self) -> Markup:
         agree = sum(len({*row.values()}) == 1 for row in self.rows.values())
         line = f"The model and the {self._source} agree on {agree} of {len(self.rows)} attacks."
         state = "" if agree == len(self.rows) else " open"
-        return f"<details{state}><summary>{escape(line)}</summary>{super().as_html()}</details>"
+        return html(t"<details{state}><summary>{line}</summary>{super().as_html()}</details>")
 
 
 def compare_with_model(outcome: Outcome) -> Table:

@@ -4,7 +4,6 @@ import threading
 import weakref
 from collections.abc import Mapping
 from contextlib import suppress
-from html import escape
 from http import HTTPStatus
 from typing import Any
 
@@ -14,6 +13,7 @@ from clusterlab._runtime.background import IN_BROWSER, BackgroundTask
 from clusterlab._runtime.local_api import LocalApi
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.cluster import BaseCluster, control_of
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.display.shell import curl_command
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, OperationUnknown, ScenarioError
 from clusterlab.core.node import Message, NodeId
@@ -170,20 +170,20 @@ def _number_of(seat: str) -> int:
     return int(seat)
 
 
-def _serve(cluster: BaseCluster, counter: Counter) -> str:
+def _serve(cluster: BaseCluster, counter: Counter) -> Markup:
     """Serve the HTTP API until the cluster stops, and return the instructions as HTML."""
     if IN_BROWSER:
-        return "On your own computer, you could also buy tickets with <code>curl</code>."
+        return html(t"On your own computer, you could also buy tickets with <code>curl</code>.")
     api = ShopApi(counter)
     threading.Thread(target=api.serve_forever, name="clusterlab-shop", daemon=True).start()
     control_of(cluster).at_stop(api.close)
-    return f"Or, in a terminal:<br><code>{escape(api.example)}</code>"
+    return html(t"Or, in a terminal:<br><code>{api.example}</code>")
 
 
 class _Command(ipywidgets.HTML):  # type: ignore[misc]
-    def static_html(self) -> str:
+    def static_html(self) -> Markup:
         """Save nothing, because the address works only while the cluster runs."""
-        return ""
+        return Markup()
 
 
 def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
@@ -225,5 +225,5 @@ def open_shop(cluster: BaseCluster) -> ipywidgets.VBox:
     return page
 
 
-def _status(text: str) -> str:
-    return f'<b role="status">{escape(text)}</b>'
+def _status(text: str) -> Markup:
+    return html(t'<b role="status">{text}</b>')

@@ -4,10 +4,10 @@ import inspect
 import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
-from html import escape
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.waiting import ProgressLine
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_33_your_own_raft.assembly import _asked_methods
@@ -105,11 +105,11 @@ class Scoreboard:
             lines.append(f"{row.shop.name} ({row.shop.origin}): {', '.join(results)}.")
         return "\n".join([*lines, *self.verdict()])
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Draw the shops, which appear one after another."""
         *earlier, last = self.rows
         groups = [
-            "".join(_row(row, TOP + ROW_HEIGHT * (number + 0.5), size=15))
+            join_html(_row(row, TOP + ROW_HEIGHT * (number + 0.5), size=15))
             for number, row in enumerate(earlier)
         ]
         top = TOP + ROW_HEIGHT * len(earlier) + 8
@@ -122,9 +122,9 @@ class Scoreboard:
         words = [text_at(WIDTH / 2, top + 96, headline, 24, INK, "middle", 700)]
         for number, line in enumerate(lines):
             words.append(text_at(WIDTH / 2, top + 120 + 20 * number, line, 15, INK, "middle"))
-        groups += ["".join(_row(last, top + 34, size=22)), frame + "".join(words)]
+        groups += [join_html(_row(last, top + 34, size=22)), frame + join_html(words)]
         parts = [
-            element("style", STYLE),
+            element("style", Markup(STYLE)),
             element("rect", width="100%", height="100%", fill=BACKGROUND),
             *_headings(),
             *_legend(top + height + 20),
@@ -132,7 +132,7 @@ class Scoreboard:
         ]
         return element(
             "svg",
-            element("desc", escape(repr(self))) + "".join(parts),
+            element("desc", repr(self)) + join_html(parts),
             xmlns="http://www.w3.org/2000/svg",
             viewBox=f"0 0 {WIDTH} {top + height + 36}",
             width="100%",
@@ -180,7 +180,7 @@ def _x(attack: int, at_ms: float) -> float:
     return round(STRIP_LEFT + attack * (STRIP_WIDTH + STRIP_GAP) + STRIP_WIDTH * at_ms / RUN_MS, 1)
 
 
-def _headings() -> Iterator[str]:
+def _headings() -> Iterator[Markup]:
     for number, attack in enumerate(ATTACKS):
         start, end = _x(number, BEFORE_MS), _x(number, BEFORE_MS + ATTACK_MS)
         yield text_at((start + end) / 2, 20, attack, 14, INK, "middle", 600)
@@ -191,7 +191,7 @@ def _headings() -> Iterator[str]:
         yield text_at(x, 38, second, 13, INK, "end", 600)
 
 
-def _legend(y: float) -> Iterator[str]:
+def _legend(y: float) -> Iterator[Markup]:
     for x, mark, meaning in (
         (190, _ticket(190, y, is_invalid=False), "a valid ticket"),
         (315, _ticket(315, y, is_invalid=True), "lost, or its seat was sold twice"),
@@ -200,16 +200,16 @@ def _legend(y: float) -> Iterator[str]:
         yield mark + text_at(x + 8, y + 4, meaning, 13, MUTED)
 
 
-def _ticket(x: float, y: float, *, is_invalid: bool) -> str:
+def _ticket(x: float, y: float, *, is_invalid: bool) -> Markup:
     height, color = (26, BAD) if is_invalid else (14, GOOD)
     return stroke(f"M{x} {y - height / 2} v{height}", color, 2)
 
 
-def _outage(start: float, end: float, y: float) -> str:
+def _outage(start: float, end: float, y: float) -> Markup:
     return stroke(f"M{start} {y} H{end}", PALE, 4)
 
 
-def _row(row: Row, y: float, size: int) -> Iterator[str]:
+def _row(row: Row, y: float, size: int) -> Iterator[Markup]:
     yield text_at(14, y, row.shop.name, size, INK, weight=600)
     yield text_at(14, y + size, row.shop.origin, 13, MUTED)
     for number, run in enumerate(row.runs):

@@ -1,9 +1,9 @@
 """Shows the model of the service in the traffic view."""
 
 from collections.abc import Mapping
-from html import escape
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault
@@ -38,7 +38,7 @@ class ScalingRun(ControlledRun):
     def __repr__(self) -> str:
         return self.ending or f"The shop at {clock(len(self.service.minutes))}."
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return a static picture. If the run hasn't begun, show how a copy of it ends."""
         with self.lock:
             if self.now_ms or self.ending:
@@ -126,9 +126,9 @@ class ScalingRun(ControlledRun):
     def _point(self) -> dict[str, Any]:
         return {"at_ms": self.now_ms, **self._details(Sample())}
 
-    def _still(self) -> str:
+    def _still(self) -> Markup:
         if not (minutes := self.service.minutes):
-            return f"<p>{escape(self.ending)}</p>"
+            return html(t"<p>{self.ending}</p>")
         lines = {
             "Capacity": [(at, minute.capacity) for at, minute in enumerate(minutes)],
             "Offered load": [(at, float(minute.load)) for at, minute in enumerate(minutes)],
@@ -142,7 +142,7 @@ class ScalingRun(ControlledRun):
             }
             plots.insert(0, Plot(lines, x_label=x_label, y_label="Latency (ms)"))
         note = "This is a static image. Run the cell for the animation and its controls."
-        return f"{''.join(map(plot_html, plots))}<p>{escape(repr(self))} {note}</p>"
+        return html(t"{join_html(map(plot_html, plots))}<p>{self!r} {note}</p>")
 
     def _copy(self) -> "ScalingRun":
         return ScalingRun(self._autoscaler, self.values["load"])

@@ -4,10 +4,10 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from html import escape
 from typing import Any
 
 from clusterlab.cluster import ENGINE_VARIABLE
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import BadValue, ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments.transactions.backends import (
@@ -182,20 +182,20 @@ class Database:
         lines = [f"{step.session}: {step.text}{_outcome(step)}" for step in self.steps]
         return "\n".join([self._caption(), *lines, f"Committed: {_listed(self.rows())}"])
 
-    def _repr_html_(self) -> str:
-        def row(tag: str, texts: list[str]) -> str:
+    def _repr_html_(self) -> Markup:
+        def row(tag: str, texts: list[str]) -> Markup:
             style = "text-align: left; min-width: 11em; max-width: 22em"
-            cells = (f'<{tag} style="{style}">{escape(text)}</{tag}>' for text in texts)
-            return f"<tr>{''.join(cells)}</tr>"
+            cells = (html(t'<{tag} style="{style}">{text}</{tag}>') for text in texts)
+            return html(t"<tr>{join_html(cells)}</tr>")
 
-        body = "".join(
+        body = join_html(
             row("td", [s.text + _outcome(s) if s.session == name else "" for name in self.sessions])
             for s in self.steps
         )
-        return (
-            f'<b>{escape(self._caption())}</b><table style="margin-left: 0">'
-            f"<thead>{row('th', [*self.sessions])}</thead><tbody>{body}</tbody></table>"
-            f"<b>Committed:</b> {escape(_listed(self.rows()))}"
+        return html(
+            t'<b>{self._caption()}</b><table style="margin-left: 0">'
+            t"<thead>{row('th', [*self.sessions])}</thead><tbody>{body}</tbody></table>"
+            t"<b>Committed:</b> {_listed(self.rows())}"
         )
 
 

@@ -1,11 +1,11 @@
 """A challenge's text, and its brief as HTML and as a Python program."""
 
 from collections.abc import Sequence
-from html import escape
 from textwrap import fill
 from typing import NamedTuple, NotRequired, TypeAlias, TypedDict
 
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.files.content import Code
 from clusterlab.interviews.challenges.rules import MS_PER_KB
 from clusterlab.interviews.walkthrough import Clarification
@@ -127,26 +127,30 @@ class Brief(NamedTuple):
         comments = (fill(p, WIDTH, initial_indent="# ", subsequent_indent="# ") for p in paragraphs)
         return "\n#\n".join(comments) + f"\n\n{self.code()}print(challenge.check(design))"
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return the brief, with the starting design and the hints folded."""
         cell = "padding:3px 12px 3px 0;text-align:left;vertical-align:top"
-        rows = "".join(
-            f"<tr style='background:none'><th scope='row' style='{cell}'>{label}</th>"
-            f"<td style='{cell}'>{prose_html(text)}</td></tr>"
+        rows = join_html(
+            html(
+                t"<tr style='background:none'><th scope='row' style='{cell}'>{label}</th>"
+                t"<td style='{cell}'>{prose_html(text)}</td></tr>"
+            )
             for label, text in self.facts()
         )
-        code = escape(f"{self.code()}verdict = challenge.check(design)\nverdict")
-        listing = f"<pre tabindex='0' style='{CODE_STYLE}'>{code}</pre>"
-        hints = ""
+        code = f"{self.code()}verdict = challenge.check(design)\nverdict"
+        listing = html(t"<pre tabindex='0' style='{CODE_STYLE}'>{code}</pre>")
+        hints = Markup()
         for number, hint in reversed([*enumerate(self.text["hints"], 1)]):
             title = f"Hint {number} of {len(self.text['hints'])}"
-            hints = _details(title, f"<p style='margin:0.3em 0'>{prose_html(hint)}</p>{hints}")
-        return (
-            "<div style='max-width:72em;line-height:1.45'>"
-            f"<p><b>{escape(self._title())}</b></p><p>“{prose_html(self.text['brief'])}”</p>"
-            f"<table style='margin:0 0 0.5em;font-size:inherit;table-layout:auto'>{rows}</table>"
-            f"{_details('The starting design: click its code, and copy it into a cell', listing)}"
-            f"{hints}</div>"
+            hints = _details(
+                title, html(t"<p style='margin:0.3em 0'>{prose_html(hint)}</p>{hints}")
+            )
+        return html(
+            t"<div style='max-width:72em;line-height:1.45'>"
+            t"<p><b>{self._title()}</b></p><p>“{prose_html(self.text['brief'])}”</p>"
+            t"<table style='margin:0 0 0.5em;font-size:inherit;table-layout:auto'>{rows}</table>"
+            t"{_details('The starting design: click its code, and copy it into a cell', listing)}"
+            t"{hints}</div>"
         )
 
     def _title(self) -> str:
@@ -170,6 +174,6 @@ class Brief(NamedTuple):
         ]
 
 
-def _details(summary: str, content: str) -> str:
-    title = f"<summary style='cursor:pointer'><b>{summary}</b></summary>"
-    return f"<details style='margin:0.3em 0'>{title}{content}</details>"
+def _details(summary: str, content: Markup) -> Markup:
+    title = html(t"<summary style='cursor:pointer'><b>{summary}</b></summary>")
+    return html(t"<details style='margin:0.3em 0'>{title}{content}</details>")

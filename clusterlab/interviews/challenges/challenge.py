@@ -2,10 +2,10 @@
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import fields, replace
-from html import escape
 from importlib import import_module
 from typing import Any, ClassVar, TypeAlias
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Heal, Kill, Link, Restart
 from clusterlab.core.files.content import load
@@ -141,7 +141,7 @@ class DesignChallenge:
     def __repr__(self) -> str:
         return self.brief.program()
 
-    def _repr_html_(self) -> str:
+    def _repr_html_(self) -> Markup:
         return self.brief.html()
 
     @property
@@ -236,15 +236,15 @@ def challenge_for(question: str) -> DesignChallenge | None:
     return next((c for c in challenges if c.text["interview_question"] == question), None)
 
 
-def offer_html(question: str) -> str:
+def offer_html(question: str) -> Markup:
     """Return a paragraph that offers an interview question's challenge, or "" if it has none."""
     if (challenge := challenge_for(question)) is None:
-        return ""
-    return (
-        f"<p><b>Now build it.</b> The challenge “{escape(challenge.text['title'])}” tests your "
-        "design under load and faults. To start, run "
-        f"<code>interview.draw({escape(repr(challenge.name))})</code> in a new cell, or "
-        f"<code>interview.design({escape(repr(challenge.name))})</code> for a whole interview.</p>"
+        return Markup()
+    return html(
+        t"<p><b>Now build it.</b> The challenge “{challenge.text['title']}” tests your "
+        t"design under load and faults. To start, run "
+        t"<code>interview.draw({challenge.name!r})</code> in a new cell, or "
+        t"<code>interview.design({challenge.name!r})</code> for a whole interview.</p>"
     )
 
 

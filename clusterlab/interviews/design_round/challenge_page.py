@@ -1,7 +1,6 @@
 """A design challenge, or a design of one's own, on the site's practice page."""
 
-from html import escape
-
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.design.scoring.details import headline_of
 from clusterlab.interviews.challenges.challenge import find_challenge
 from clusterlab.interviews.design_round.design_page import Animate, DesignPage, tool
@@ -37,9 +36,11 @@ class ChallengePage(DesignPage):
         card = session.card if blocks and blocks[0] is session.card else None
         is_solved = bool(challenge and card is not None and card.ok)
         form = ui.actions(
-            tool("Start over", f'data-reset="{escape(self._sketch)}"'),
+            tool("Start over", html(t'data-reset="{self._sketch}"')),
             self._download(name),
-            tool("Load the design from your interview", f'data-load="interview/{name}" hidden'),
+            tool(
+                "Load the design from your interview", html(t'data-load="interview/{name}" hidden')
+            ),
         )
         news = [str(block) for block in blocks[-1:]] if card is None else [headline_of(card)]
         return Frame(
@@ -48,14 +49,16 @@ class ChallengePage(DesignPage):
             ui.head("Design challenge" if challenge else "Design studio", session.title),
             self._brief(is_interview=False) + self._html(*hints_of(challenge)),
             form,
-            (self._banner() if is_solved else "") + self._result + self._printed_html(),
+            (self._banner() if is_solved else Markup()) + self._result + self._printed_html(),
             layout="bench",
             announcement="".join(news),
             needs_history=False,
             board=self._board and {**self._board, "key": name},
         )
 
-    def _banner(self) -> str:
-        solved = escape(f"You solved “{self._session.title}”.")
+    def _banner(self) -> Markup:
+        solved = f"You solved “{self._session.title}”."
         onward = ui.link("#/design", "Choose another challenge")
-        return f'<div class="pr-verdict pr-solved" data-tone="good"><b>{solved}</b>{onward}</div>'
+        return html(
+            t'<div class="pr-verdict pr-solved" data-tone="good"><b>{solved}</b>{onward}</div>'
+        )

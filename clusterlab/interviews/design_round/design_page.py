@@ -3,9 +3,10 @@
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout
-from html import escape
 from typing import Any
 
+from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard, WrongResult
 from clusterlab.design.scoring.scorecard import card_contents
@@ -43,7 +44,7 @@ class DesignPage(Activity):
     def __init__(self, visit: Visit, animate: Animate, whiteboard: Whiteboard) -> None:
         self._visit, self._animate, self._whiteboard = visit, animate, whiteboard
         self._board: dict[str, Any] | None = None
-        self._result = ""
+        self._result = Markup()
         self._evidence: list[Scorecard | WrongResult] = []
         """The results on the frame that offer a replay, in the order of their `data-evidence`."""
         self._printed: list[str] = []
@@ -82,31 +83,35 @@ class DesignPage(Activity):
         finally:
             stop_watchdog()
 
-    def _html(self, *blocks: Block) -> str:
+    def _html(self, *blocks: Block) -> Markup:
         """Format blocks, and remember those that offer a replay."""
-        return "".join(map(self._block_html, blocks))
+        return join_html(map(self._block_html, blocks))
 
-    def _block_html(self, block: Block) -> str:
+    def _block_html(self, block: Block) -> Markup:
         if isinstance(block, Speech) and block != DOES_NOT_RUN:
-            return as_html(block).replace("<p>", '<p class="pr-speech">', 1)
+            return html(t'<p class="pr-speech"><b>{prose_html(block.text)}</b></p>')
         if not isinstance(block, Scorecard | WrongResult):
             return without_help(as_html(block))
         at = len(self._evidence)
         self._evidence.append(block)
         if isinstance(block, WrongResult):
-            replay = '<button type="button" class="pl-button" data-example="0">▶ Replay</button>'
+            replay = html(
+                t'<button type="button" class="pl-button" data-example="0">▶ Replay</button>'
+            )
             text = ui.paragraphs(repr(block))
-            return f'<div class="pr-example" data-evidence="{at}">{replay}{text}</div>'
+            return html(t'<div class="pr-example" data-evidence="{at}">{replay}{text}</div>')
         card = card_html(card_contents(block)[0], has_buttons=True)
-        watch = '<button type="button" class="pl-button" data-watch>Break it by hand</button>'
-        return (
-            f'<div class="pr-scorecard" data-evidence="{at}">'
-            f'<div class="clusterlab-view cl-scorecard">{card}</div>{watch}</div>'
+        watch = html(
+            t'<button type="button" class="pl-button" data-watch>Break it by hand</button>'
+        )
+        return html(
+            t'<div class="pr-scorecard" data-evidence="{at}">'
+            t'<div class="clusterlab-view cl-scorecard">{card}</div>{watch}</div>'
         )
 
     def _show_board(self, screen: Screen, *, has_run: bool) -> None:
         """Update the editor and the result beside it, if the screen has them."""
-        self._board, self._result = self._whiteboard.show(screen, has_run=has_run), ""
+        self._board, self._result = self._whiteboard.show(screen, has_run=has_run), Markup()
         if self._board is None:
             return
         self._evidence = []
@@ -114,33 +119,37 @@ class DesignPage(Activity):
         # A hint goes above the scorecard, where it can't be missed.
         self._result = self._html(*sorted(blocks, key=lambda block: isinstance(block, Scorecard)))
         if DOES_NOT_RUN in screen.blocks:
-            self._result = f'<div class="pr-verdict" data-tone="bad">{self._result}</div>'
+            self._result = html(t'<div class="pr-verdict" data-tone="bad">{self._result}</div>')
 
-    def _printed_html(self) -> str:
-        lines = escape("\n".join(self._printed))
-        return lines and ui.folded("What your code printed", f"<pre>{lines}</pre>", is_open=True)
+    def _printed_html(self) -> Markup:
+        lines = join_html(self._printed, "\n")
+        return lines and ui.folded(
+            "What your code printed", html(t"<pre>{lines}</pre>"), is_open=True
+        )
 
-    def _brief(self, *, is_interview: bool) -> str:
+    def _brief(self, *, is_interview: bool) -> Markup:
         """Return the brief, which is folded to make room for a result."""
         challenge = self._whiteboard.bench.challenge
         parts = parts_reference.parts_reference(has_handler=not challenge or challenge.is_audited)
         brief = without_help(brief_html(challenge, is_interview=is_interview, more=parts))
         return ui.folded("The brief", brief) if self._result else brief
 
-    def _download(self, name: str) -> str:
+    def _download(self, name: str) -> Markup:
         last = LAST_LINE if self._whiteboard.bench.challenge else "print(design.run())"
-        return tool("Download", f'data-last-line="{last}" data-download="{file_stem(name)}.py"')
+        return tool(
+            "Download", html(t'data-last-line="{last}" data-download="{file_stem(name)}.py"')
+        )
 
 
-def tool(text: str, attributes: str) -> str:
+def tool(text: str, attributes: Markup) -> Markup:
     """Return a button that `views/js/practice/editor.js` handles."""
-    return f'<button type="button" class="pl-button pl-quiet" {attributes}>{text}</button>'
+    return html(t'<button type="button" class="pl-button pl-quiet" {attributes}>{text}</button>')
 
 
-def without_help(content: str) -> str:
+def without_help(content: Markup) -> Markup:
     """Point to the page's reference wherever some HTML recommends Python's `help`."""
     plain = re.sub(r"<code>(help\(\w+\))</code>", r"\1", content)
-    return _HELP.sub(f"“{parts_reference.TITLE}”", plain)
+    return Markup(_HELP.sub(f"“{parts_reference.TITLE}”", plain))
 
 
 def _replay(wrong: WrongResult) -> dict[str, Any]:

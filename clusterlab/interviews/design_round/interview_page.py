@@ -1,8 +1,8 @@
 """A whole design interview on the site's practice page."""
 
-from html import escape
 from random import Random
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Scorecard
 from clusterlab.interviews.design_round.design_page import Animate, DesignPage
@@ -49,7 +49,7 @@ class DesignInterviewPage(DesignPage):
         self._session = _Interview(visit.name or None, random=Random(visit.seed), clock=visit.clock)
         self.challenge = self._session.challenge
         super().__init__(visit, animate, Whiteboard(self._session.bench))
-        self._title = self._text = ""
+        self._title, self._text = "", Markup()
         self._show("")
 
     def still_fits(self, action: str) -> bool:
@@ -109,24 +109,26 @@ class DesignInterviewPage(DesignPage):
         """Add the session's screen to the page, or start a new page."""
         screen = self._session.screen
         if screen.title:
-            self._title, self._text = screen.title, ""
+            self._title, self._text = screen.title, Markup()
         if self._board:
             self._text = self._brief(is_interview=True)
         else:
-            echo = "" if screen.title else ui.paragraphs(typed, style="pr-said")
-            self._text += echo + "".join(map(self._styled, screen.blocks))
+            echo = Markup() if screen.title else ui.paragraphs(typed, style="pr-said")
+            self._text += echo + join_html(map(self._styled, screen.blocks))
 
-    def _styled(self, block: Block) -> str:
+    def _styled(self, block: Block) -> Markup:
         if isinstance(block, Folded):
             is_open = isinstance(self._session.screen.prompt, Notes)
-            return ui.folded(block.title, "".join(map(self._styled, block.blocks)), is_open=is_open)
+            return ui.folded(
+                block.title, join_html(map(self._styled, block.blocks)), is_open=is_open
+            )
         return self._html(block)
 
     def frame(self) -> Frame:
         """Return the current page of the interview."""
         session, screen = self._session, self._session.screen
         kicker = f"Design interview · {self.challenge.text['title']}"
-        end = "" if session.is_over else ui.button("end", "End", "pl-quiet")
+        end = Markup() if session.is_over else ui.button("end", "End", "pl-quiet")
         head = ui.head(kicker, self._title, ui.clock(session.left_s), end) + self._stages()
         # A scorecard can depend on the computer's speed, so it doesn't identify a frame.
         texts = [as_text(block) for block in screen.blocks if not isinstance(block, Scorecard)]
@@ -136,32 +138,33 @@ class DesignInterviewPage(DesignPage):
             head,
             self._text,
             self._form(),
-            self._result + (self._printed_html() if screen.is_editable else ""),
+            self._result + (self._printed_html() if screen.is_editable else Markup()),
             layout="bench" if self._board else "card",
             announcement=" ".join(texts),
             is_over=session.is_over,
             board=self._board and {**self._board, "key": f"interview/{self.challenge.name}"},
         )
 
-    def _stages(self) -> str:
+    def _stages(self) -> Markup:
         stage = self._session.stage
         if stage is None or self._session.is_over:
-            return ""
-        items = "".join(
-            f"<li{' aria-current=step' if name == stage.name else ''}><span>{name}</span></li>"
+            return Markup()
+        current = html(t" aria-current=step")
+        items = join_html(
+            html(t"<li{current if name == stage.name else ''}><span>{name}</span></li>")
             for name in MINUTES
         )
-        return f'<ol class="pr-stages" aria-label="Stages">{items}</ol>'
+        return html(t'<ol class="pr-stages" aria-label="Stages">{items}</ol>')
 
-    def _form(self) -> str:
+    def _form(self) -> Markup:
         prompt, name = self._session.screen.prompt, self.challenge.name
         if isinstance(prompt, Line):
-            field = (
-                f'<label class="pr-field"><b>{escape(prompt.label)}</b>'
-                '<input name="text" autocomplete="off" enterkeyhint="send" data-focus></label>'
+            field = html(
+                t'<label class="pr-field"><b>{prompt.label}</b>'
+                t'<input name="text" autocomplete="off" enterkeyhint="send" data-focus></label>'
             )
             stage = self._session.stage
-            hint = ui.button("hint", "Hint") if stage and stage.name == "Requirements" else ""
+            hint = ui.button("hint", "Hint") if stage and stage.name == "Requirements" else Markup()
             send = ui.button("send", "Send", "pl-primary")
             return field + ui.actions(send, hint, ui.button("skip", prompt.skip))
         if isinstance(prompt, Notes):

@@ -4,9 +4,9 @@ import inspect
 import re
 from dataclasses import fields
 from functools import cache
-from html import escape
 
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.design import Append, Design, Increment, Part, Users
 from clusterlab.interviews.challenges.challenge import DesignChallenge
@@ -23,24 +23,26 @@ _ARGUMENT = re.compile(r"^    (\w+): (.*(?:\n {8}.*)*)", re.MULTILINE)
 
 
 @cache
-def parts_reference(*, has_handler: bool) -> str:
+def parts_reference(*, has_handler: bool) -> Markup:
     """Return a folded section, with one folded section for each part."""
     content = _paragraphs(Design)
     for part in PARTS:
-        settings = "".join(
-            f"<dt><code>{escape(example)}</code></dt><dd>{prose_html(text)}</dd>"
+        settings = join_html(
+            html(t"<dt><code>{example}</code></dt><dd>{prose_html(text)}</dd>")
             for example, text in settings_of(part, has_handler=has_handler).items()
         )
         has_introduction = part is not Users and (has_handler or "handler" not in vars(part))
-        introduction = _paragraphs(part) if has_introduction else ""
-        content += ui.folded(part.__name__, f"{introduction}<dl>{settings}</dl>")
+        introduction = _paragraphs(part) if has_introduction else Markup()
+        content += ui.folded(part.__name__, html(t"{introduction}<dl>{settings}</dl>"))
     if has_handler:
-        operations = "".join(
-            f"<dt><code>{kind.__name__}({', '.join(inspect.signature(kind).parameters)})</code>"
-            f"</dt><dd>{_paragraphs(kind)}</dd>"
+        operations = join_html(
+            html(
+                t"<dt><code>{kind.__name__}({', '.join(inspect.signature(kind).parameters)})</code>"
+                t"</dt><dd>{_paragraphs(kind)}</dd>"
+            )
             for kind in OPERATIONS
         )
-        content += ui.folded("Operations for a handler", f"<dl>{operations}</dl>")
+        content += ui.folded("Operations for a handler", html(t"<dl>{operations}</dl>"))
     return ui.folded(TITLE, content)
 
 
@@ -91,12 +93,12 @@ def completions(challenge: DesignChallenge | None) -> dict[str, dict[str, str]]:
     return names
 
 
-def _paragraphs(kind: type) -> str:
+def _paragraphs(kind: type) -> Markup:
     """Return the text of a docstring up to its arguments."""
     text = inspect.cleandoc(kind.__doc__ or "").partition("\nArgs:")[0].strip()
-    return "".join(
-        f"<pre>{escape(_PROMPT.sub('', block))}</pre>"
+    return join_html(
+        html(t"<pre>{_PROMPT.sub('', block)}</pre>")
         if block.startswith(">>>")
-        else f"<p>{prose_html(block)}</p>"
+        else html(t"<p>{prose_html(block)}</p>")
         for block in text.split("\n\n")
     )

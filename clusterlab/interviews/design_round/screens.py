@@ -1,10 +1,10 @@
 """What a screen of an interview can show and ask. A front end only has to draw these."""
 
 from collections.abc import Sequence
-from html import escape
 from typing import NamedTuple, TypeAlias
 
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.design import Design, Scorecard, WrongResult
 from clusterlab.design.follow_ups.answer import Answer
 from clusterlab.design.follow_ups.catalog import FollowUp
@@ -183,46 +183,51 @@ def as_text(block: Block) -> str:
     return walkthrough.block_text(block)
 
 
-def as_html(block: Block) -> str:
+def as_html(block: Block) -> Markup:
     """Format a block as HTML, for a notebook or the practice page."""
     if isinstance(block, Speech):
-        return f"<p><b>{prose_html(block.text)}</b></p>"
+        return html(t"<p><b>{prose_html(block.text)}</b></p>")
     if isinstance(block, Aside):
-        return f"<p class='aside'>{prose_html(block.text)}</p>"
+        return html(t"<p class='aside'>{prose_html(block.text)}</p>")
     if isinstance(block, Causes):
         cause, fix = split_causes(block.texts)
         return as_html(f"Likely cause: {cause}") + (
-            fix and as_html(Folded("Suggested fix", (fix,)))
+            as_html(Folded("Suggested fix", (fix,))) if fix else Markup()
         )
     if isinstance(block, Timeline):
         return _timeline_html(block)
     if isinstance(block, Folded):
-        inside = "".join(map(as_html, block.blocks))
-        return f"<details><summary>{escape(block.title)}</summary>{inside}</details>"
+        inside = join_html(map(as_html, block.blocks))
+        return html(t"<details><summary>{block.title}</summary>{inside}</details>")
     if type(block) is tuple:
-        return f"<ul>{''.join(f'<li>{prose_html(str(item))}</li>' for item in block)}</ul>"
+        items = join_html(html(t"<li>{prose_html(str(item))}</li>") for item in block)
+        return html(t"<ul>{items}</ul>")
     if isinstance(block, OnBoard | Scorecard | WrongResult):
-        return f"<pre>{escape(as_text(block))}</pre>"
+        return html(t"<pre>{as_text(block)}</pre>")
     return (
-        f"<p>{prose_html(block)}</p>" if isinstance(block, str) else walkthrough.block_html(block)
+        html(t"<p>{prose_html(block)}</p>")
+        if isinstance(block, str)
+        else walkthrough.block_html(block)
     )
 
 
-def _timeline_html(timeline: Timeline) -> str:
-    def cell(state: int, attributes: str = "") -> str:
-        return f"<i data-state='{state}'{attributes}>{_MARKS[state]}</i>"
+def _timeline_html(timeline: Timeline) -> Markup:
+    def cell(state: int, attributes: Markup = Markup()) -> Markup:
+        return html(t"<i data-state='{state}'{attributes}>{_MARKS[state]}</i>")
 
     first = -1 if timeline.trouble_ms is None else int(timeline.trouble_ms // STEP_MS)
-    cells = "".join(
+    cells = join_html(
         cell(
             _state(step),
-            f" title='{step.failed} of {step.requests} failed'"
-            + (" data-first" if at == first else ""),
+            html(t" title='{step.failed} of {step.requests} failed'")
+            + (html(t" data-first") if at == first else Markup()),
         )
         for at, step in enumerate(timeline.steps)
     )
-    legend = " ".join(f"{cell(state)} {words}" for state, words in enumerate(_LEGEND))
+    legend = join_html((html(t"{cell(state)} {words}") for state, words in enumerate(_LEGEND)), " ")
     if first >= 0:
-        legend += " <i data-first></i>the trouble starts"
+        legend += html(t" <i data-first></i>the trouble starts")
     end = f"{len(timeline.steps) * STEP_MS / 1000:g} s"
-    return f"<div class='timeline'><span>0 s {cells} {end}</span><small>{legend}</small></div>"
+    return html(
+        t"<div class='timeline'><span>0 s {cells} {end}</span><small>{legend}</small></div>"
+    )

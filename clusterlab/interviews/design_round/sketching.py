@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Design, Scorecard
 from clusterlab.design.follow_ups.review import Review
@@ -61,12 +62,14 @@ OWN_FILE = Path("my_design.py")
 OWN_SECONDS = 5
 
 
-def brief_html(challenge: DesignChallenge | None, *, is_interview: bool, more: str = "") -> str:
+def brief_html(
+    challenge: DesignChallenge | None, *, is_interview: bool, more: Markup = Markup()
+) -> Markup:
     """Return a brief that fits beside the editor. An interview keeps its follow-ups to itself."""
     if challenge is None:
-        return "".join(map(as_html, OWN_BRIEF)) + more
+        return join_html(map(as_html, OWN_BRIEF)) + more
     facts = {
-        label: f"<p><b>{label}:</b> {prose_html(text)}</p>"
+        label: html(t"<p><b>{label}:</b> {prose_html(text)}</p>")
         for label, text in challenge.brief.facts()
         if not (is_interview and label == "Follow-ups")
     }
@@ -76,9 +79,11 @@ def brief_html(challenge: DesignChallenge | None, *, is_interview: bool, more: s
     if is_interview:
         task = as_html(Speech("Now build a small, simplified version.")) + task
     elif "Follow-ups" in facts:
-        task += f"<p><b>Follow-ups to survive:</b> {prose_html(challenge.text['follow_ups'])}</p>"
-        facts["Follow-ups"] = f"<p><b>Follow-ups:</b> {RECOVERY}</p>"
-    return task + folded("Load, faults and other details", "".join(facts.values()) + more)
+        task += html(
+            t"<p><b>Follow-ups to survive:</b> {prose_html(challenge.text['follow_ups'])}</p>"
+        )
+        facts["Follow-ups"] = html(t"<p><b>Follow-ups:</b> {RECOVERY}</p>")
+    return task + folded("Load, faults and other details", join_html(facts.values()) + more)
 
 
 def hints_of(challenge: DesignChallenge | None) -> tuple[Block, ...]:

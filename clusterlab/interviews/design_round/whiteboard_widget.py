@@ -5,6 +5,7 @@ from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.interviews.design_round.drawing import draw
 from clusterlab.interviews.design_round.screens import Screen
@@ -39,7 +40,7 @@ class WhiteboardWidget(ResponsiveWidget):
             lambda _, request, __: self.send({**self.respond(request), "id": request["id"]})
         )
 
-    def static_html(self) -> str:
+    def static_html(self) -> Markup:
         """Return the program in the editor."""
         return preformatted(self._code or "")
 

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Callable, Iterator
-from html import escape
 from itertools import groupby
 from pathlib import Path
 from typing import Any
@@ -10,6 +9,7 @@ from typing import Any
 import ipywidgets as widgets
 import traitlets
 
+from clusterlab.core.display.markup import html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.design import Design, Scorecard, WrongResult
 from clusterlab.design.scoring.scorecard import card_view
@@ -148,7 +148,7 @@ class Panel:
         self.controls.add_class("waiting")
         self.board.send({"status": text})
         if self.board.layout.display:
-            self.status.value = f"<p role='status'>{escape(text)}</p>"
+            self.status.value = html(t"<p role='status'>{text}</p>")
 
     def _show_brief(self, *, has_board: bool) -> None:
         bench, screen = self.session.bench, self.session.screen
@@ -156,7 +156,7 @@ class Panel:
         show_if(self.brief, needed=has_board and bench.code is not None)
         brief = brief_html(bench.challenge, is_interview=not self._is_sketch)
         if self._is_sketch:
-            brief += "".join(map(as_html, hints_of(bench.challenge)))
+            brief += join_html(map(as_html, hints_of(bench.challenge)))
         is_folded = screen.subject or not screen.is_editable
         self.brief.value = folded("The brief", brief) if is_folded else brief
 
@@ -176,7 +176,7 @@ class Panel:
             blocks += map(Aside, filter(None, (kept, save_pending())))
         old = self.page.children
         if screen.title:
-            self.title.value = f"<h3>{escape(screen.title)}</h3>"
+            self.title.value = html(t"<h3>{screen.title}</h3>")
         if screen.title or has_board:
             for widget in (*old, *self.replay.children):
                 widget.close()
@@ -193,7 +193,7 @@ class Panel:
     def _widgets(self, blocks: list[Block]) -> Iterator[widgets.Widget]:
         for is_live, group in groupby(blocks, lambda b: isinstance(b, Scorecard | WrongResult)):
             if not is_live:
-                yield widgets.HTML("".join(map(as_html, group)), layout=wide())
+                yield widgets.HTML(join_html(map(as_html, group)), layout=wide())
                 continue
             for block in group:
                 if isinstance(block, Scorecard):
@@ -208,8 +208,8 @@ class Panel:
         )
         slot = ReplaySlot(message := widgets.HTML())
         self.replay.children = (slot.box,)
-        button.on_click(lambda _: setattr(message, "value", escape(slot.open(example.replay))))
-        return widgets.HBox([button, widgets.HTML(escape(repr(example)))]).add_class("example")
+        button.on_click(lambda _: setattr(message, "value", html(t"{slot.open(example.replay)}")))
+        return widgets.HBox([button, widgets.HTML(html(t"{example!r}"))]).add_class("example")
 
     def _show_prompt(self, prompt: Prompt | None) -> widgets.DOMWidget:
         """Set up the controls for a prompt, and return the one that should have the focus."""

@@ -1,7 +1,6 @@
 """An incident on the site's practice page."""
 
-from html import escape
-
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import dashboards
@@ -55,8 +54,8 @@ class IncidentPage(Activity):
             text = outcome + ui.bullets(attempt.verdict()) + self._debrief()
             return Frame("Incident", identity, head, text, ui.ending("Start over"), is_over=True)
         form = ui.actions(*(ui.button(check, check) for check in attempt.checks)) + outcome
-        form += f"<pre>{escape(self._shown)}</pre>" if self._shown else ""
-        form += f"<p><b>{escape(PROMPTS[attempt.stage])}</b></p>"
+        form += html(t"<pre>{self._shown}</pre>") if self._shown else Markup()
+        form += html(t"<p><b>{PROMPTS[attempt.stage]}</b></p>")
         options = enumerate(attempt.options)
         form += ui.actions(*(ui.button(str(at), text, "pr-answer") for at, text in options))
         head = ui.head(f"Incident · {attempt.cost()}", incident.alert)
@@ -64,10 +63,10 @@ class IncidentPage(Activity):
         spoken = self._outcome or self._shown
         return Frame("Incident", identity, head, text, form, announcement=spoken)
 
-    def _debrief(self) -> str:
-        return "".join(
-            f'<p><a href="{escape(text)}">{heading}</a></p>'
+    def _debrief(self) -> Markup:
+        return join_html(
+            html(t'<p><a href="{text}">{heading}</a></p>')
             if heading == SOURCE
-            else f"<p><b>{escape(heading)}.</b> {escape(text)}</p>"
+            else html(t"<p><b>{heading}.</b> {text}</p>")
             for heading, text in self._attempt.debrief()
         )

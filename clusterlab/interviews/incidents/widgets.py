@@ -2,12 +2,12 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from html import escape
 from pathlib import Path
 from typing import Any
 
 import ipywidgets as widgets
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import dashboards
@@ -34,7 +34,7 @@ class IncidentPanel:
         self.alarm, self.cost, self.message = (widgets.HTML(layout=_wide()) for _ in range(3))
         self.checks = widgets.Box(layout=widgets.Layout(flex_flow="row wrap"))
         self.output, self.choices = widgets.VBox(), widgets.VBox()
-        style = widgets.HTML(f"<style>{STYLE.read_text(encoding='utf-8')}</style>")
+        style = widgets.HTML(html(t"<style>{Markup(STYLE.read_text(encoding='utf-8'))}</style>"))
         parts = [self.alarm, self.checks, self.output, self.message, self.choices, self.cost]
         self.box = SavedPanel([*parts, style, KeyGuard()], f"The incident {name}.")
         self.box.add_class("clusterlab-studio")
@@ -43,11 +43,11 @@ class IncidentPanel:
     def _begin(self, steps: Sequence[str] = ()) -> None:
         self.play = IncidentAttempt(self.name, steps)
         incident = self.play.incident
-        self.alarm.value = (
-            f"<p><b>{escape(incident.alert)}</b></p><p>{escape(incident.system)}</p>"
-            "<p>You're on call. Use the buttons below to check the dashboards and each machine's "
-            f"log. Each check takes {CHECK_MS / 1000:g} s of simulated time, during which the "
-            "incident continues.</p>"
+        self.alarm.value = html(
+            t"<p><b>{incident.alert}</b></p><p>{incident.system}</p>"
+            t"<p>You're on call. Use the buttons below to check the dashboards and each machine's "
+            t"log. Each check takes {CHECK_MS / 1000:g} s of simulated time, during which the "
+            t"incident continues.</p>"
         )
         check_buttons = [_button(at, partial(self._inspect, at)) for at in self.play.checks]
         self.checks.children = [*check_buttons, _button("Start over", self._begin)]
@@ -58,7 +58,7 @@ class IncidentPanel:
     def _ask(self) -> None:
         """Create new buttons for this turn, so that a double click chooses only once."""
         play, turn = self.play, self.play.tries.total()
-        self.cost.value = "" if play.stage == "over" else escape(play.cost())
+        self.cost.value = Markup() if play.stage == "over" else html(t"{play.cost()}")
         if play.stage == "over":
             self.choices.children = [widgets.HTML(_debrief_html(play), layout=_wide())]
             return
@@ -66,7 +66,7 @@ class IncidentPanel:
             _button(option, partial(self._choose, number, turn))
             for number, option in enumerate(play.options)
         ]
-        prompt = widgets.HTML(f"<b>{escape(PROMPTS[play.stage])}</b>", layout=_wide())
+        prompt = widgets.HTML(html(t"<b>{PROMPTS[play.stage]}</b>"), layout=_wide())
         self.choices.children = [prompt, *options]
 
     def _choose(self, number: int, turn: int) -> None:
@@ -75,7 +75,7 @@ class IncidentPanel:
         self.message.value = "Running the simulation..."
         result = self.play.choose(number)
         self.output.children = [] if result.users is None else self._users(result.users)
-        self.message.value = f"<p>{escape(result.text)}</p>"
+        self.message.value = html(t"<p>{result.text}</p>")
         self._ask()
         if self.play.stage != "over":
             self.choices.children[1].focus()
@@ -92,22 +92,22 @@ class IncidentPanel:
             self.output.children = [*self._users(result), _text(self.play.complaints())]
         else:
             self.output.children = [show(result), _html(dashboards.messages(result))]
-        self.cost.value = escape(self.play.cost())
+        self.cost.value = html(t"{self.play.cost()}")
 
     def _users(self, trace: Trace) -> list[widgets.Widget]:
         chart = charts.goodput(trace, self.play.incident.within_ms, every_ms=1_000)
         return [_in_output_widget(chart), _text(dashboards.errors(trace))]
 
 
-def _debrief_html(play: IncidentAttempt) -> str:
-    lines = "".join(f"<li>{escape(line)}</li>" for line in play.verdict())
-    html = f"<ul>{lines}</ul>"
+def _debrief_html(play: IncidentAttempt) -> Markup:
+    lines = join_html(html(t"<li>{line}</li>") for line in play.verdict())
+    markup = html(t"<ul>{lines}</ul>")
     for heading, text in play.debrief():
-        body = escape(text)
+        body = text
         if heading == SOURCE:
-            body = f"<a href='{body}' style='text-decoration: underline'>{body}</a>"
-        html += f"<p><b>{escape(heading)}</b><br>{body}</p>"
-    return html
+            body = html(t"<a href='{text}' style='text-decoration: underline'>{text}</a>")
+        markup += html(t"<p><b>{heading}</b><br>{body}</p>")
+    return markup
 
 
 def _button(text: str, act: Callable[[], None]) -> widgets.Button:
@@ -117,11 +117,11 @@ def _button(text: str, act: Callable[[], None]) -> widgets.Button:
 
 
 def _html(table: Table) -> widgets.HTML:
-    return widgets.HTML(table._repr_mimebundle_()["text/html"], layout=_wide())
+    return widgets.HTML(table.as_html(), layout=_wide())
 
 
 def _text(text: str) -> widgets.HTML:
-    return widgets.HTML(f"<pre style='white-space: pre-wrap'>{escape(text)}</pre>", layout=_wide())
+    return widgets.HTML(html(t"<pre style='white-space: pre-wrap'>{text}</pre>"), layout=_wide())
 
 
 def _in_output_widget(displayable: Any) -> widgets.Output:

@@ -3,6 +3,7 @@
 from decimal import Decimal
 from xml.etree.ElementTree import Element
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.problems.exams.exam import Exam, Pool
 from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.online import (
@@ -131,7 +132,9 @@ def _add_essay(parent: Element, ident: str, title: str, entry: OpenQuestion) -> 
     add(add(rules, "respcondition", **{"continue": "No"}), "conditionvar/other")
 
 
-def _fill_item(item: Element, problem: Problem, part: Part, position: int, situation: str) -> None:
+def _fill_item(
+    item: Element, problem: Problem, part: Part, position: int, situation: Markup
+) -> None:
     """Write one part so that it stands alone, because each group draws its own variant."""
     decisions = [
         f"First decide this for yourself: {earlier.prompt} ({' / '.join(earlier.options)})"
@@ -157,8 +160,8 @@ def _fill_item(item: Element, problem: Problem, part: Part, position: int, situa
         add(_add_feedback(item, rules, _IF_WRONG, paragraphs(common_mistakes(part))), "other")
 
 
-def _add_html(parent: Element, html: str) -> None:
-    add(parent, "material/mattext", f"<div>{html}</div>", texttype="text/html")
+def _add_html(parent: Element, markup: Markup) -> None:
+    add(parent, "material/mattext", html(t"<div>{markup}</div>"), texttype="text/html")
 
 
 def _ident(part: Part, option: str) -> str:
@@ -184,9 +187,9 @@ def _add_blank(presentation: Element, kind: str) -> None:
     add(add(response, "render_fib", fibtype=kind), "response_label", ident="answer1")
 
 
-def _add_feedback(item: Element, rules: Element, ident: str, html: str) -> Element:
+def _add_feedback(item: Element, rules: Element, ident: str, markup: Markup) -> Element:
     """Add feedback and the rule that shows it. Return the rule's empty condition."""
-    _add_html(add(add(item, "itemfeedback", ident=ident), "flow_mat"), html)
+    _add_html(add(add(item, "itemfeedback", ident=ident), "flow_mat"), markup)
     rule = add(rules, "respcondition", **{"continue": "Yes"})
     condition = add(rule, "conditionvar")
     add(rule, "displayfeedback", feedbacktype="Response", linkrefid=ident)

@@ -7,11 +7,11 @@ cell, put a backslash before it.
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from html import escape
 from typing import Any
 
 from markdown_it import MarkdownIt
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.exams.formulas import hide, reveal
 
@@ -24,7 +24,11 @@ def markdown_parser() -> MarkdownIt:
     return MarkdownIt().enable(["strikethrough", "table"])
 
 
-def markdown_html(text: str, quote: Callable[[str], str] = escape) -> str:
+def _escaped(text: str) -> Markup:
+    return html(t"{text}")
+
+
+def markdown_html(text: str, quote: Callable[[str], Markup] = _escaped) -> Markup:
     """Return the HTML for CommonMark with tables. `quote` escapes each piece of text.
 
     >>> markdown_html("Is *a* <b> or 2*f*g?")
@@ -37,7 +41,7 @@ def markdown_html(text: str, quote: Callable[[str], str] = escape) -> str:
     source = hide(text)
     tokens = markdown_parser().parse(source)
     _check_tables(tokens, source.split("\n"))
-    return "".join(_render(tokens, lambda piece: quote(reveal(piece))))
+    return join_html(_render(tokens, lambda piece: quote(reveal(piece))))
 
 
 def _check_tables(tokens: Sequence[Any], lines: Sequence[str]) -> None:
@@ -58,7 +62,7 @@ def _check_tables(tokens: Sequence[Any], lines: Sequence[str]) -> None:
                 )
 
 
-def _own_number(tokens: Sequence[Any], position: int) -> str:
+def _own_number(tokens: Sequence[Any], position: int) -> Markup:
     """Return an attribute that keeps an item's number, unless the item before it has the same."""
     item = tokens[position]
     for earlier in reversed(tokens[:position]):
@@ -66,8 +70,8 @@ def _own_number(tokens: Sequence[Any], position: int) -> str:
             break
         if earlier.level == item.level and earlier.type == item.type:
             is_usual = not item.info or int(item.info) - int(earlier.info) in (0, 1)
-            return "" if is_usual else f' value="{int(item.info)}"'
-    return ""
+            return Markup() if is_usual else html(t' value="{int(item.info)}"')
+    return Markup()
 
 
 def _subquestions(tokens: Sequence[Any]) -> list[int]:
@@ -77,7 +81,7 @@ def _subquestions(tokens: Sequence[Any]) -> list[int]:
     return labeled if len(labeled) > 1 else []
 
 
-def _render(tokens: Sequence[Any], quote: Callable[[str], str]) -> Iterator[str]:
+def _render(tokens: Sequence[Any], quote: Callable[[str], Markup]) -> Iterator[Markup]:
     for position, token in enumerate(tokens):
         match token.type:
             case "inline":
@@ -85,13 +89,14 @@ def _render(tokens: Sequence[Any], quote: Callable[[str], str]) -> Iterator[str]
             case "text" | "html_inline":
                 yield quote(token.content)
             case "html_block":
-                yield f"<p>{'<br>'.join(map(quote, token.content.splitlines()))}</p>"
+                lines = join_html(map(quote, token.content.splitlines()), html(t"<br>"))
+                yield html(t"<p>{lines}</p>")
             case "code_inline":
-                yield f"<code>{quote(token.content)}</code>"
+                yield html(t"<code>{quote(token.content)}</code>")
             case "fence" | "code_block":
-                yield f"<pre>{quote(token.content)}</pre>"
+                yield html(t"<pre>{quote(token.content)}</pre>")
             case "softbreak":
-                yield "<br>" if position + 1 in _subquestions(tokens) else " "
+                yield html(t"<br>") if position + 1 in _subquestions(tokens) else html(t" ")
             case "image":
                 raise ScenarioError(
                     "An exam can't include images. Use a table, or draw the figure in a code block."
@@ -100,11 +105,13 @@ def _render(tokens: Sequence[Any], quote: Callable[[str], str]) -> Iterator[str]
                 pass
             case "link_close":  # on paper, a link is useful only if its address is printed
                 opening = next(t for t in reversed(tokens[:position]) if t.type == "link_open")
-                yield "" if token.markup == "autolink" else quote(f" ({opening.attrs['href']})")
+                yield (
+                    Markup() if token.markup == "autolink" else quote(f" ({opening.attrs['href']})")
+                )
             case "ordered_list_open":
-                yield f'<ol start="{token.attrs.get("start", 1)}">'
+                yield html(t'<ol start="{token.attrs.get("start", 1)}">')
             case "list_item_open":
-                yield f"<li{_own_number(tokens, position)}>"
+                yield html(t"<li{_own_number(tokens, position)}>")
             case _ if not token.hidden:
                 tag = "h4" if token.tag in _HEADINGS else token.tag
-                yield f"</{tag}>" if token.nesting < 0 else f"<{tag}>"
+                yield html(t"</{tag}>") if token.nesting < 0 else html(t"<{tag}>")

@@ -5,10 +5,10 @@ each student who finishes. A backup has both the questions and the settings.
 """
 
 import json
-from html import escape
 from textwrap import shorten
 from xml.etree.ElementTree import Element
 
+from clusterlab.core.display.markup import xml
 from clusterlab.problems.exams.exam import Exam, Pool
 from clusterlab.problems.exams.moodle_bank import CONTEXT, Bank, add_record
 from clusterlab.problems.exams.online import add, online_points, printable, xml_file, zip_file
@@ -57,7 +57,7 @@ def moodle_backup(exam: Exam) -> bytes:
 
 
 def _name(title: str) -> str:
-    return shorten(escape(printable(title), quote=False), _TITLE_LENGTH_MAX, placeholder="…")
+    return shorten(xml(t"{printable(title)}"), _TITLE_LENGTH_MAX, placeholder="…")
 
 
 def _add_quiz(activity: Element, title: str, exam: Exam) -> Element:

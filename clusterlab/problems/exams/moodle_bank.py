@@ -4,6 +4,7 @@ from hashlib import sha1
 from itertools import count
 from xml.etree.ElementTree import Element
 
+from clusterlab.core.display.markup import html, join_html
 from clusterlab.problems.exams.exam import Pool
 from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.moodle_fields import Field, field_of
@@ -78,8 +79,8 @@ class Bank:
 
     def add_essay(self, name: str, item: OpenQuestion) -> int:
         """Add a question that the teacher marks. Return its ID."""
-        html, marking = (markdown_html(text, as_html) for text in (item.question, item.marking))
-        ident, options = self._add_question("essay", name, html, item.points)
+        markup, marking = (markdown_html(text, as_html) for text in (item.question, item.marking))
+        ident, options = self._add_question("essay", name, markup, item.points)
         texts = _rich(graderinfo=marking, responsetemplate="")
         add_record(options, "essay", ident, responseformat="editor", **texts)
         return ident
@@ -88,15 +89,15 @@ class Bank:
         """Add a Cloze question, and each of its fields as a question of its own."""
         image = image_of(problem.figure) if problem.figure else None
         parts = online_parts(pool, problem)
-        html = statement(problem, image, "@@PLUGINFILE@@") + "".join(
-            f"{paragraphs([question(part)])}<div>{{#{number}}}</div>"
+        markup = statement(problem, image, "@@PLUGINFILE@@") + join_html(
+            html(t"{paragraphs([question(part)])}<div>{{#{number}}}</div>")
             for number, (part, _) in enumerate(parts, 1)
         )
         # Moodle has feedback for each checkbox, but none for a combination of them.
         mistakes = (line for p, _ in parts if p.form == "selection" for line in common_mistakes(p))
         feedback = paragraphs([*problem.solution, *mistakes])
         ident, options = self._add_question(
-            "multianswer", name, html, online_points(pool), feedback
+            "multianswer", name, markup, online_points(pool), feedback
         )
         fields = (self._add_field(name, field_of(*part), ident) for part in parts)
         add_record(options, "multianswer", ident, sequence=",".join(map(str, fields)))
@@ -141,7 +142,7 @@ class Bank:
         return ident
 
     def _add_question(
-        self, kind: str, name: str, html: str, points: int, feedback: str = "", parent: int = 0
+        self, kind: str, name: str, markup: str, points: int, feedback: str = "", parent: int = 0
     ) -> tuple[int, Element]:
         """Return the new question's ID, and the element for the options of its kind."""
         ident = next(self._ids)
@@ -154,7 +155,7 @@ class Bank:
             ident,
             parent=parent,
             name=name,
-            **_rich(questiontext=html, generalfeedback=feedback),
+            **_rich(questiontext=markup, generalfeedback=feedback),
             defaultmark=points,
             penalty=0,
             qtype=kind,

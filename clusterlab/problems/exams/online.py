@@ -9,6 +9,7 @@ from typing import NamedTuple
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 from zipfile import ZipFile, ZipInfo
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.problems.exams.exam import Pool
 from clusterlab.problems.exams.plan import OpenQuestion
 from clusterlab.problems.figures import Figure, Stack, Table
@@ -29,12 +30,11 @@ class Image(NamedTuple):
     content: bytes
     description: str
 
-    def html(self, folder: str) -> str:
+    def html(self, folder: str) -> Markup:
         """Return a paragraph that shows the file."""
-        return (
-            f'<p><img src="{folder}/{self.name}" alt="{as_html(self.description)}" '
-            'style="max-width: 100%;" /></p>'
-        )
+        # A template would escape the description again, since it is in an attribute.
+        alt = Markup(f'alt="{as_html(self.description)}"')
+        return html(t'<p><img src="{folder}/{self.name}" {alt} style="max-width: 100%;" /></p>')
 
 
 def image_of(figure: Figure) -> Image:
@@ -65,14 +65,14 @@ def _describe(figure: Figure) -> str:
     return "; ".join(re.sub(" {2,}", ", ", line) for line in lines)
 
 
-def as_html(text: str) -> str:
+def as_html(text: str) -> Markup:
     """Escape text for HTML, including the characters of the platforms' own syntax."""
-    return re.sub(r"""[&<>"{}~=%@$\\]""", lambda match: f"&#{ord(match[0])};", text)
+    return Markup(re.sub(r"""[&<>"{}~=%@$\\]""", lambda match: f"&#{ord(match[0])};", text))
 
 
-def paragraphs(texts: Iterable[str]) -> str:
+def paragraphs(texts: Iterable[str]) -> Markup:
     """Return texts as HTML paragraphs."""
-    return "".join(f"<p>{as_html(text)}</p>" for text in texts)
+    return join_html(html(t"<p>{as_html(text)}</p>") for text in texts)
 
 
 def printable(title: str) -> str:
@@ -131,9 +131,9 @@ def common_mistakes(part: Part) -> list[str]:
     ]
 
 
-def statement(problem: Problem, image: Image | None, folder: str) -> str:
+def statement(problem: Problem, image: Image | None, folder: str) -> Markup:
     """Return a problem's text and figure as HTML."""
-    return paragraphs([problem.text]) + (image.html(folder) if image else "")
+    return paragraphs([problem.text]) + (image.html(folder) if image else Markup())
 
 
 def add(parent: Element, path: str, text: str | None = None, /, **attributes: str) -> Element:

@@ -3,10 +3,11 @@
 import math
 import re
 from collections.abc import Iterable, Iterator
-from html import escape, unescape
+from html import unescape
 from typing import NamedTuple
 
 from clusterlab.core.display.document import html_document
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.words import pluralize
 from clusterlab.problems.exams.exam import Exam, Pool
 from clusterlab.problems.exams.markdown import markdown_html
@@ -54,13 +55,13 @@ table {{ margin: .6em 0; border-collapse: collapse; }}
 td, th {{ padding: .2em .6em; border: .5pt solid; text-align: left; }}
 tr {{ break-inside: avoid; }}
 """
-_BLANK = '<span class="blank"></span>'
+_BLANK = html(t'<span class="blank"></span>')
 
 
 class _Block(NamedTuple):
     """Something to print, and the points for what the student writes below it."""
 
-    html: str
+    html: Markup
     room_points: int = 0
     extra_mm: int = 0
 
@@ -70,9 +71,9 @@ class _Block(NamedTuple):
         figures = (
             sum(map(int, re.findall(r'viewBox="0 0 \d+ (\d+)', self.html))) * _ZOOM * 25.4 / 96
         )
-        html = re.sub("<svg.*?</svg>", "", self.html, flags=re.DOTALL)
-        height = figures + 1 + self.extra_mm + ROOM_MM * self.room_points + 2 * html.count(_BLANK)
-        for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", html):
+        markup = re.sub("<svg.*?</svg>", "", self.html, flags=re.DOTALL)
+        height = figures + 1 + self.extra_mm + ROOM_MM * self.room_points + 2 * markup.count(_BLANK)
+        for paragraph in re.split(r"</(?:p|li|tr|h\d|div|pre)>|<br>", markup):
             text = unescape(re.sub("<[^>]*>", "", paragraph.replace("</span>", " " * 6)))
             lines = sum(math.ceil(len(line or " ") / _LINE_LENGTH) for line in text.splitlines())
             if lines:
@@ -80,7 +81,7 @@ class _Block(NamedTuple):
         return height
 
 
-def exam_page(exam: Exam, variant: int) -> str:
+def exam_page(exam: Exam, variant: int) -> Markup:
     """Return one variant as the students get it."""
     items, plan = exam.items, exam.plan
     parts = [part for problem in exam.variants[variant] for part in problem.parts]
@@ -102,34 +103,40 @@ def exam_page(exam: Exam, variant: int) -> str:
         *enumerate((item.points for item in items), 1),
         ("Total", sum(i.points for i in items)),
     ]
-    scores = "".join(f"<span><b>{name}</b> /{points}</span>" for name, points in boxes)
-    head = (
-        f"{_heading(exam, variant, '')}<p>Name {_BLANK} &emsp; Student number {_BLANK}</p>"
-        f"<p>{rules}</p>{markdown_html(plan.instructions)}<div class=scores>{scores}</div>"
+    scores = join_html(html(t"<span><b>{name}</b> /{points}</span>") for name, points in boxes)
+    head = html(
+        t"{_heading(exam, variant, '')}<p>Name {_BLANK} &emsp; Student number {_BLANK}</p>"
+        t"<p>{rules}</p>{markdown_html(plan.instructions)}<div class=scores>{scores}</div>"
     )
-    blocks = [_Block(f"<header>{head}</header>", extra_mm=10 * math.ceil(len(boxes) / 14))]
+    blocks = [_Block(html(t"<header>{head}</header>"), extra_mm=10 * math.ceil(len(boxes) / 14))]
     for number, item in enumerate(items, 1):
         if isinstance(item, Pool):
-            block = _Block("".join(_questions(item, item.problems[variant])), item.shares[-1])
+            block = _Block(join_html(_questions(item, item.problems[variant])), item.shares[-1])
         else:
             block = _Block(markdown_html(item.question), item.points)
         blocks.append(_with_room(number, item, block))
-    pages = (f'<div class="page">{"".join(page)}</div>' for page in _paginate(blocks))
+    pages = (html(t'<div class="page">{join_html(page)}</div>') for page in _paginate(blocks))
     return _document(exam, variant, "", pages)
 
 
 def _with_room(number: int, item: Pool | OpenQuestion, block: _Block) -> _Block:
     """Add the heading and the room. A page's spare height is shared in proportion to the points."""
-    content = f"<div>{_title(number, item.title, item.points)}{block.html}</div>"
+    content = html(t"<div>{_title(number, item.title, item.points)}{block.html}</div>")
     is_long = block._replace(html=content).height_mm > PAGE_MM
-    room = "<small>The room for your answer continues on the next page.</small>" if is_long else ""
-    room += '<div class="room"></div>' * block.room_points
-    attributes = f' style="flex-grow: {block.room_points}"' + (' class="long"' if is_long else "")
-    return block._replace(html=f"\n<section{attributes}>{content}{room}</section>")
+    room = (
+        html(t"<small>The room for your answer continues on the next page.</small>")
+        if is_long
+        else Markup()
+    )
+    room += join_html([html(t'<div class="room"></div>')] * block.room_points)
+    attributes = html(t' style="flex-grow: {block.room_points}"') + (
+        html(t' class="long"') if is_long else Markup()
+    )
+    return block._replace(html=html(t"\n<section{attributes}>{content}{room}</section>"))
 
 
-def _paginate(blocks: Iterable[_Block]) -> list[list[str]]:
-    pages: list[list[str]] = []
+def _paginate(blocks: Iterable[_Block]) -> list[list[Markup]]:
+    pages: list[list[Markup]] = []
     free = 0.0
     for block in blocks:
         if block.height_mm > free:
@@ -140,29 +147,31 @@ def _paginate(blocks: Iterable[_Block]) -> list[list[str]]:
     return pages
 
 
-def key_page(exam: Exam, variant: int) -> str:
+def key_page(exam: Exam, variant: int) -> Markup:
     """Return the answers, the worked solutions and the marking scheme for one variant."""
-    rows, sections = "", []
+    rows, sections = Markup(), []
     for number, item in enumerate(exam.items, 1):
         if isinstance(item, Pool):
             problem = item.problems[variant]
-            answers = "<br>".join(label + _key(part) for label, part, _ in _labeled(item, problem))
+            answers = join_html(
+                (label + _key(part) for label, part, _ in _labeled(item, problem)), html(t"<br>")
+            )
             title = f"{item.title} ({DIFFICULTIES[item.slot.difficulty]})"
-            body = "".join(_solution(item, problem, f"{variant + 1} {number}"))
+            body = join_html(_solution(item, problem, f"{variant + 1} {number}"))
             shares = " + ".join(map(str, item.shares))
         else:
-            answers, title, shares = "See the marking scheme.", item.title, str(item.points)
-            body = f"{markdown_html(item.question)}<h4>Marking scheme</h4>"
+            answers, title, shares = html(t"See the marking scheme."), item.title, str(item.points)
+            body = html(t"{markdown_html(item.question)}<h4>Marking scheme</h4>")
             body += markdown_html(item.marking)
-        rows += f"<tr><td>{number}</td><td>{answers}</td><td>{shares}</td></tr>"
-        sections.append(f"\n<section>{_title(number, title, item.points)}{body}</section>")
-    head = (
-        f"{_heading(exam, variant, 'Answer key: ')}<p>A short answer earns all of its points or "
-        "none. Give the points for reasoning if it meets the problem's criterion, even if a slip "
-        "led to a wrong answer, and some of them if it meets a part of it. For a generated "
-        "problem, the table shows the points for each answer, and then for the reasoning.</p>"
-        f"<table><tr><th>Problem</th><th>Answers</th><th>Points</th></tr>{rows}<tr><th colspan=2>"
-        f"Total</th><th>{sum(item.points for item in exam.items)}</th></tr></table>"
+        rows += html(t"<tr><td>{number}</td><td>{answers}</td><td>{shares}</td></tr>")
+        sections.append(html(t"\n<section>{_title(number, title, item.points)}{body}</section>"))
+    head = html(
+        t"{_heading(exam, variant, 'Answer key: ')}<p>A short answer earns all of its points or "
+        t"none. Give the points for reasoning if it meets the problem's criterion, even if a slip "
+        t"led to a wrong answer, and some of them if it meets a part of it. For a generated "
+        t"problem, the table shows the points for each answer, and then for the reasoning.</p>"
+        t"<table><tr><th>Problem</th><th>Answers</th><th>Points</th></tr>{rows}<tr><th colspan=2>"
+        t"Total</th><th>{sum(item.points for item in exam.items)}</th></tr></table>"
     )
     return _document(exam, variant, "Answer key: ", [head, *sections])
 
@@ -171,30 +180,30 @@ def _name(exam: Exam, variant: int, prefix: str) -> str:
     return f"{prefix}Variant {variant + 1}, code {exam.code(variant)}"
 
 
-def _heading(exam: Exam, variant: int, prefix: str) -> str:
-    return f"<h1>{escape(exam.plan.title)}</h1><p><b>{_name(exam, variant, prefix)}</b></p>"
+def _heading(exam: Exam, variant: int, prefix: str) -> Markup:
+    return html(t"<h1>{exam.plan.title}</h1><p><b>{_name(exam, variant, prefix)}</b></p>")
 
 
-def _document(exam: Exam, variant: int, prefix: str, body: Iterable[str]) -> str:
-    return printed_document(_name(exam, variant, prefix), "".join(body))
+def _document(exam: Exam, variant: int, prefix: str, body: Iterable[Markup]) -> Markup:
+    return printed_document(_name(exam, variant, prefix), join_html(body))
 
 
-def printed_document(name: str, body: str, css: str = "") -> str:
+def printed_document(name: str, body: Markup, css: str = "") -> Markup:
     """Return a page in the style of an exam. `name` goes into the footer's CSS without escaping."""
     return html_document(name, body, _STYLE.replace("FOOTER", name) + css, color_scheme="light")
 
 
-def _title(number: int, title: str, points: int) -> str:
-    return f"<h2>{number}. {escape(title)}<span>{pluralize(points, 'point')}</span></h2>"
+def _title(number: int, title: str, points: int) -> Markup:
+    return html(t"<h2>{number}. {title}<span>{pluralize(points, 'point')}</span></h2>")
 
 
-def _situation(problem: Problem) -> str:
-    figure = f"<figure>{problem.figure.svg()}</figure>" if problem.figure else ""
-    return f"<p>{escape(problem.text)}</p>{figure}"
+def _situation(problem: Problem) -> Markup:
+    figure = html(t"<figure>{problem.figure.svg()}</figure>") if problem.figure else Markup()
+    return html(t"<p>{problem.text}</p>{figure}")
 
 
-def _worth(points: int) -> str:
-    return f"<small>({pluralize(points, 'point')})</small>"
+def _worth(points: int) -> Markup:
+    return html(t"<small>({pluralize(points, 'point')})</small>")
 
 
 def _labeled(pool: Pool, problem: Problem) -> Iterator[tuple[str, Part, int]]:
@@ -203,42 +212,42 @@ def _labeled(pool: Pool, problem: Problem) -> Iterator[tuple[str, Part, int]]:
 
 
 def _key(part: Part) -> str:
-    return escape(part.key) + (" (± 0.01)" if part.form == "number" else "")
+    return part.key + (" (± 0.01)" if part.form == "number" else "")
 
 
-def _questions(pool: Pool, problem: Problem) -> Iterator[str]:
+def _questions(pool: Pool, problem: Problem) -> Iterator[Markup]:
     yield _situation(problem)
     for label, part, points in _labeled(pool, problem):
-        yield f"<p><b>{label}</b>{escape(part.prompt)} {_worth(points)}</p>"
+        yield html(t"<p><b>{label}</b>{part.prompt} {_worth(points)}</p>")
         if part.form in ("choice", "selection"):
-            options = "".join(f"<span>{escape(option)}</span>" for option in part.options)
-            yield f'<div class="options {part.form}">{options}</div>'
+            options = join_html(html(t"<span>{option}</span>") for option in part.options)
+            yield html(t'<div class="options {part.form}">{options}</div>')
         else:
-            yield f"<p>Answer {_BLANK}</p>"
+            yield html(t"<p>Answer {_BLANK}</p>")
     if points := pool.shares[-1]:
         request = pool.slot.kind.explain or "Show your work."
-        yield f"<p><b>Reasoning.</b> {escape(request)} {_worth(points)}</p>"
+        yield html(t"<p><b>Reasoning.</b> {request} {_worth(points)}</p>")
 
 
-def _solution(pool: Pool, problem: Problem, position: str) -> Iterator[str]:
+def _solution(pool: Pool, problem: Problem, position: str) -> Iterator[Markup]:
     yield _situation(problem)
     for label, part, _ in _labeled(pool, problem):
-        yield f"<p>{label}{escape(part.prompt)}<br><b>{_key(part)}</b></p>"
-    yield from (f"<p>{escape(paragraph)}</p>" for paragraph in problem.solution)
+        yield html(t"<p>{label}{part.prompt}<br><b>{_key(part)}</b></p>")
+    yield from (html(t"<p>{paragraph}</p>") for paragraph in problem.solution)
     if any(part.online for part in problem.parts):
-        yield (
-            "<p><b>To check another run,</b> type "
-            f"<code>clusterlab exam FOLDER --check {position}</code> and its letters.</p>"
+        yield html(
+            t"<p><b>To check another run,</b> type "
+            t"<code>clusterlab exam FOLDER --check {position}</code> and its letters.</p>"
         )
     if pool.shares[-1]:
         kind = pool.slot.kind
-        request = f"<i>{escape(kind.explain)}</i> " if kind.explain else ""
-        yield f"<p><b>Criterion for the reasoning.</b> {request}{escape(kind.reasoning)}</p>"
+        request = html(t"<i>{kind.explain}</i> ") if kind.explain else Markup()
+        yield html(t"<p><b>Criterion for the reasoning.</b> {request}{kind.reasoning}</p>")
     mistakes = [
-        f"<li>{label}{escape(part.format(answer))}: <i>{escape(misconception.name)}.</i></li>"
+        html(t"<li>{label}{part.format(answer)}: <i>{misconception.name}.</i></li>")
         for label, part, _ in _labeled(pool, problem)
         for answer, misconception in part.mistakes.items()
     ]
     if mistakes:
-        yield "<p><b>Wrong answers, and the misconceptions that they suggest.</b></p>"
-        yield f"<ul>{''.join(mistakes)}</ul>"
+        yield html(t"<p><b>Wrong answers, and the misconceptions that they suggest.</b></p>")
+        yield html(t"<ul>{join_html(mistakes)}</ul>")

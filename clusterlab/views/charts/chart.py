@@ -10,11 +10,11 @@ transparent.
 """
 
 import json
-from html import escape
 from typing import Any
 
 from plotly.graph_objects import Figure
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.views.charts.image import chart_svg
 from clusterlab.views.feeds.subject import SubjectWatcher
 from clusterlab.views.svg import FONT
@@ -47,7 +47,7 @@ class Chart(Figure):  # type: ignore[misc]  # plotly ships no types
         figure = json.loads(self.to_json())
         svg = chart_svg(figure, self.summary)
         if svg and run:  # a reloaded notebook may show this image, which a rewind has to find
-            svg = svg.replace("<svg ", f'<svg data-run="{escape(str(run))}" ', 1)
+            svg = Markup(svg.replace("<svg ", html(t'<svg data-run="{run}" '), 1))
         themed = {**apply_page_theme(figure), "config": config}
         return {MIME: themed, **({"image/svg+xml": svg} if svg else {}), "text/plain": self.summary}
 

@@ -6,9 +6,10 @@ therefore drawn as HTML during the run, and the real chart replaces them at the 
 
 import time
 from collections.abc import Callable, Iterator
-from html import escape
+from html import unescape
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.trace import Trace
 from clusterlab.views.charts.parts import Chart, escape_text
 
@@ -46,8 +47,8 @@ def following(draw: Callable[[Trace], Chart]) -> Callable[[Trace], None]:
         if get_ipython() is None or is_soon:
             return
         chart = draw(trace)
-        html = {"text/html": "".join(_bars(chart)), "text/plain": chart.summary}
-        bundle = html if is_running else chart._repr_mimebundle_()
+        bars = {"text/html": join_html(_bars(chart)), "text/plain": chart.summary}
+        bundle = bars if is_running else chart._repr_mimebundle_()
         publish: Callable[..., Any] = display.display
         if shown:
             shown[0].update(bundle, raw=True)
@@ -58,20 +59,21 @@ def following(draw: Callable[[Trace], Chart]) -> Callable[[Trace], None]:
     return show
 
 
-def _bars(chart: Chart) -> Iterator[str]:
+def _bars(chart: Chart) -> Iterator[Markup]:
     """Yield HTML for a chart's horizontal bars, at the same height as the final chart."""
     height = chart.layout.height
-    yield f'<div role="img" aria-label="{escape(chart.summary)}" style="min-height: {height}px">'
-    yield f"<p>{escape(chart.summary)}</p>"
+    yield html(t'<div role="img" aria-label="{chart.summary}" style="min-height: {height}px">')
+    yield html(t"<p>{chart.summary}</p>")
     since, until = chart.layout.xaxis.range or (0, 1)
     share = 100 / (until - since or 1)
-    for name in map(escape_text, reversed(chart.layout.yaxis.categoryarray or ())):
-        yield f'<div style="{ROW}"><span style="{NAME}">{name}</span>'
+    for name in reversed(chart.layout.yaxis.categoryarray or ()):
+        yield html(t'<div style="{ROW}"><span style="{NAME}">{name}</span>')
         for bars in chart.data:
             for row, start, length, text in zip(bars.y, bars.base, bars.x, bars.text, strict=True):
-                if row == name:
+                if row == escape_text(name):
                     position = f"left: {share * (start - since):.2f}%; width: {share * length:.2f}%"
                     color = f"background: {bars.marker.color}"
-                    yield f'<span style="{BAR}; {position}; {color}">{text}</span>'
-        yield "</div>"
-    yield "</div>"
+                    label = unescape(text)  # it was escaped for Plotly
+                    yield html(t'<span style="{BAR}; {position}; {color}">{label}</span>')
+        yield html(t"</div>")
+    yield html(t"</div>")

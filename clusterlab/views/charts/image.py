@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from html import unescape
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.views.charts.image_axes import Axis
 from clusterlab.views.charts.image_series import CHAR_PX, DASHES, Box, Series, arrange
 from clusterlab.views.svg import BACKGROUND, FAINT, FONT, INK, element, stroke, text_at
@@ -19,7 +20,7 @@ LINE_PX = 16
 KINDS = {"scatter", "bar", "heatmap"}
 
 
-def chart_svg(figure: Mapping[str, Any], summary: str) -> str | None:
+def chart_svg(figure: Mapping[str, Any], summary: str) -> Markup | None:
     """Return the image of a figure's JSON, or None if the figure has parts that we can't draw."""
     for series in figure["data"]:
         # Plotly encodes a NumPy array as a dict.
@@ -89,7 +90,7 @@ class _Image:
             shared = self.axes.get(axis.spec.get("matches", ""), axis)
             axis.fit(positions[shared], has_markers=has_markers)
 
-    def svg(self, summary: str) -> str:
+    def svg(self, summary: str) -> Markup:
         legend, height = self._legend()
         parts = [
             element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND),
@@ -105,7 +106,7 @@ class _Image:
         ]
         return element(
             "svg",
-            "".join(parts),
+            join_html(parts),
             xmlns="http://www.w3.org/2000/svg",
             width=WIDTH,
             height=height,
@@ -116,24 +117,24 @@ class _Image:
             aria_label=summary,
         )
 
-    def _subtitle(self) -> Iterator[str]:
+    def _subtitle(self) -> Iterator[Markup]:
         text = self.layout["title"].get("subtitle", {}).get("text", "")
         for number, line in enumerate(_lines(text)):
             yield text_at(10, 50 + LINE_PX * number, line, 12, INK)
 
-    def _clipped(self, *parts: str) -> str:
+    def _clipped(self, *parts: Markup) -> Markup:
         """Cut off whatever is outside the plot area. A nested image needs no ID to do that."""
         box = (self.left, self.top - 4, self.right - self.left, self.bottom - self.top + 8)
         area = dict(zip(("x", "y", "width", "height"), map(round, box), strict=True))
-        return element("svg", "".join(parts), **area, viewBox=" ".join(map(str, area.values())))
+        return element("svg", join_html(parts), **area, viewBox=" ".join(map(str, area.values())))
 
-    def _plots(self) -> Iterator[str]:
+    def _plots(self) -> Iterator[Markup]:
         previous: dict[Axis, Series] = {}
         for series in self.series:
             yield from series.draw(previous.get(series.y))
             previous[series.y] = series
 
-    def _axis(self, name: str) -> Iterator[str]:
+    def _axis(self, name: str) -> Iterator[Markup]:
         axis = self.axes[name]
         if axis.spec.get("visible") is False:
             return
@@ -170,7 +171,7 @@ class _Image:
             return axis.pixel(item[key] if is_position else axis.position(item[key]) or 0.0)
         return float(start + item[key] * (end - start))
 
-    def _shapes(self, *, is_below: bool) -> Iterator[str]:
+    def _shapes(self, *, is_below: bool) -> Iterator[Markup]:
         for shape in self.layout.get("shapes", ()):
             if (shape.get("layer") == "below") == is_below:
                 x0, x1, y0, y1 = (round(self._pixel(shape, key), 1) for key in Box._fields[:4])
@@ -184,7 +185,7 @@ class _Image:
                     stroke_dasharray=DASHES.get(line.get("dash")),
                 )
 
-    def _note(self, note: Mapping[str, Any]) -> Iterator[str]:
+    def _note(self, note: Mapping[str, Any]) -> Iterator[Markup]:
         x, y = (self._pixel(note, key, is_position=True) for key in "xy")
         if not self.left - 1 <= x <= self.right + 1:
             return
@@ -195,7 +196,7 @@ class _Image:
         for number, line in enumerate(lines, 1):
             yield text_at(x, y + number * LINE_PX, line, size, INK, anchor)
 
-    def _legend(self) -> tuple[list[str], int]:
+    def _legend(self) -> tuple[list[Markup], int]:
         """Return the legends, and the height of the image with them."""
         entries: dict[str, list[tuple[str, Series | str]]] = defaultdict(list)
         is_wanted = self.layout.get("showlegend", len(self.series) > 1)

@@ -6,6 +6,7 @@ from html import unescape
 from itertools import groupby, pairwise, repeat
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.views.charts.image_axes import Axis
 from clusterlab.views.plot_drawing import COLORS
 from clusterlab.views.svg import BACKGROUND, INK, element, stroke, text_at
@@ -62,7 +63,7 @@ class Series:
         value = self.spec.get(name)
         return value if isinstance(value, list) else [*repeat(value, len(self.spec.get("y", ())))]
 
-    def draw(self, previous: "Series | None") -> Iterator[str]:
+    def draw(self, previous: "Series | None") -> Iterator[Markup]:
         """Yield the SVG elements. A filled line may reach down to the `previous` series."""
         if self.kind == "bar":
             yield self._bars("".join(self._outline(box) for box in self.boxes if box))
@@ -76,7 +77,7 @@ class Series:
             points = (box for box in self.boxes if box and self.x.has(box.x1))
             yield self._markers([*dict.fromkeys(self._pixel(p.x1, p.y1) for p in points)])
 
-    def labels(self) -> Iterator[str]:
+    def labels(self) -> Iterator[Markup]:
         """Yield the text in or beside the bars and points."""
         is_inside = self.spec.get("textposition") == "inside"
         for box in self.boxes if self.kind == "bar" or "text" in self.mode else ():
@@ -93,7 +94,7 @@ class Series:
                     yield element("rect", **plate, height=14, rx=3, fill=BACKGROUND, opacity=0.85)
                     yield text_at((left + right) / 2, middle, text, 11, INK, "middle")
 
-    def sample(self, x: float, y: float) -> str:
+    def sample(self, x: float, y: float) -> Markup:
         """Return the series' symbol for a legend, 24 pixels wide."""
         if self.kind == "bar":
             return self._bars(f"M{x + 6:.0f} {y - 6:.0f}h14v12h-14z")
@@ -120,11 +121,11 @@ class Series:
         bottom, top = self.y.pixel(box.y0), self.y.pixel(box.y1)
         return f"M{left:.1f} {bottom:.0f}H{right:.1f}V{top:.0f}H{left:.1f}z"
 
-    def _stroke(self, path: str) -> str:
+    def _stroke(self, path: str) -> Markup:
         dash = DASHES.get(self.line.get("dash"))
         return stroke(path, self.color, self.line.get("width", 2), dash)
 
-    def _area(self, previous: "Series | None") -> Iterator[str]:
+    def _area(self, previous: "Series | None") -> Iterator[Markup]:
         fill = self.spec.get("fill", "tonexty" if "stackgroup" in self.spec else None)
         if fill and (points := [box for box in self.boxes if box]):
             floor = [self._pixel(points[0].x1, 0), self._pixel(points[-1].x1, 0)]
@@ -134,7 +135,7 @@ class Series:
             color = self.spec.get("fillcolor")
             yield element("path", d=path, fill=color or self.color, opacity=None if color else 0.5)
 
-    def _markers(self, pixels: Sequence[str], size_max: float = 30) -> str:
+    def _markers(self, pixels: Sequence[str], size_max: float = 30) -> Markup:
         symbol, size = self.marker.get("symbol", ""), min(size_max, self.marker.get("size", 6))
         shape = SYMBOLS.get(symbol.removesuffix("-open"), SYMBOLS["circle"])
         path = "".join(f"M{pixel}{shape.format(r=size / 2, d=size)}" for pixel in pixels)
@@ -142,7 +143,7 @@ class Series:
             return stroke(path, self.color, 2.5 if symbol == "x" else 1.5)
         return element("path", d=path, fill=self.color)
 
-    def _bars(self, path: str) -> str:
+    def _bars(self, path: str) -> Markup:
         edge = self.marker.get("line", {}).get("color")
         bars = element("path", d=path, fill=self.color, stroke=edge, stroke_width=edge and 0.7)
         if (shape := self.marker.get("pattern", {}).get("shape")) not in PATTERNS:
@@ -158,7 +159,7 @@ class Series:
         top = max(map(max, self.spec["z"])) or 1
         return [(share * top, color) for share, color in self.spec["colorscale"]]
 
-    def _heat_map(self) -> Iterator[str]:
+    def _heat_map(self) -> Iterator[Markup]:
         scale, xs = self.heat_colors(), self.spec["x"]
         half = (xs[-1] - xs[0]) / (2 * len(xs) - 2) if len(xs) > 1 else 0.5
         paths: dict[str, list[str]] = defaultdict(list)

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from textwrap import wrap
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias, cast
 
+from clusterlab.core.display.markup import xml
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
 from clusterlab.core.node import NodeId
@@ -173,7 +174,7 @@ def check_positive(name: str, ms: float) -> None:
 
 def escape_text(text: str) -> str:
     """Escape a string so that Plotly doesn't interpret it as HTML."""
-    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return str(xml(t"{text}"))
 
 
 def count_per_window(

@@ -1,5 +1,6 @@
 """Draw the damage of a run below the static picture of its cluster."""
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.display.words import truncate
 from clusterlab.core.trace import Trace
 from clusterlab.views.damage import describe_damage
@@ -10,7 +11,7 @@ CHAR_WIDTH = 6.2
 RED, PALE_RED = "#c4281c", "#f9e9e8"
 
 
-def damage_rows(trace: Trace | None, top: float, width: float) -> tuple[list[str], int]:
+def damage_rows(trace: Trace | None, top: float, width: float) -> tuple[list[Markup], int]:
     """Return SVG elements with one row for each kind of damage, and their total height."""
     lines = [] if trace is None else describe_damage(trace)
     parts = []

@@ -5,6 +5,7 @@ from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.views.cluster_view import ClusterView, ResponsiveWidget
 from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
@@ -34,7 +35,7 @@ class CardView(ResponsiveWidget):
         """Handle a click."""
         self.send({"type": "replayed", "error": self.slot.open(self._replays[content["example"]])})
 
-    def static_html(self) -> str:
+    def static_html(self) -> Markup:
         """Return the card without its buttons."""
         body = card_html(self._card, has_buttons=False)
-        return f'<style>{style("scorecard")}</style><div class="cl-scorecard">{body}</div>'
+        return html(t'<style>{style("scorecard")}</style><div class="cl-scorecard">{body}</div>')

@@ -4,8 +4,8 @@ import math
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import combinations
-from xml.sax.saxutils import escape
 
+from clusterlab.core.display.markup import Markup, join_html, xml
 from clusterlab.core.display.reprs import brief
 from clusterlab.core.display.words import truncate
 from clusterlab.core.faults import Link
@@ -80,7 +80,7 @@ def cluster_svg(
     budget_s: float | None = None,
     *,
     hidden: Hidden = NOTHING_HIDDEN,
-) -> str:
+) -> Markup:
     """Draw the cluster as an SVG document, with a row below it for each node's data.
 
     Args:
@@ -115,9 +115,9 @@ def cluster_svg(
     if any(figure["kind"] == "log" for own in figures.values() for figure in own):
         hidden = replace(hidden, words=hidden.words | {"committed"})  # the logs show it
     parts = [
-        f"<title>{escape(words)}</title>",
+        xml(t"<title>{words}</title>"),
         element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND),
-        text_at(WIDTH - 14, 20, Source.of(trace).recorded, 12, MUTED, "end") if trace else "",
+        text_at(WIDTH - 14, 20, Source.of(trace).recorded, 12, MUTED, "end") if trace else Markup(),
         *_regions(ring),
         *(_arrows(arrows, routes) if arrows else _mesh(state, positions, links)),
         *_partition_lines(ring),
@@ -144,7 +144,7 @@ def cluster_svg(
     ]
     return element(
         "svg",
-        "\n".join(parts),
+        join_html(parts, "\n"),
         xmlns="http://www.w3.org/2000/svg",
         viewBox=f"0 0 {WIDTH} {height}",
         width=WIDTH,
@@ -162,7 +162,7 @@ def _at(position: Point, more: str = "") -> str:
 # --- regions, links, walls and messages ---
 
 
-def _regions(layout: Layout) -> Iterator[str]:
+def _regions(layout: Layout) -> Iterator[Markup]:
     for box in layout.boxes:
         at = {"x": box.x, "y": box.y, "width": box.width, "height": box.height, "rx": 12}
         yield element("rect", class_="region", fill="#f7f8f9", stroke=FAINT, **at)
@@ -172,7 +172,7 @@ def _regions(layout: Layout) -> Iterator[str]:
 
 def _mesh(
     state: State, positions: Mapping[NodeId, Point], links: set[frozenset[NodeId]]
-) -> Iterator[str]:
+) -> Iterator[Markup]:
     """Draw the links of a small cluster, except those broken by a partition or an isolation."""
     servers = state.servers if len(state.servers) <= LABELED_NODES_MAX else []
     side = {name: i for i, group in enumerate(state.groups) for name in group}
@@ -183,7 +183,7 @@ def _mesh(
             yield element("line", x1=x1, y1=y1, x2=x2, y2=y2, stroke=FAINT, stroke_opacity=0.7)
 
 
-def _arrows(arrows: list[tuple[NodeId, NodeId]], routes: Routes) -> Iterator[str]:
+def _arrows(arrows: list[tuple[NodeId, NodeId]], routes: Routes) -> Iterator[Markup]:
     for route in filter(None, (routes.get(src, dst) for src, dst in arrows if src != dst)):
         (x1, y1), (x2, y2) = route
         turn = f" rotate({math.degrees(math.atan2(y2 - y1, x2 - x1)):.1f})"
@@ -191,7 +191,7 @@ def _arrows(arrows: list[tuple[NodeId, NodeId]], routes: Routes) -> Iterator[str
         yield stroke("M-9 -6 L0 0 L-9 6", MUTED, 2, transform=_at(route.end, turn))
 
 
-def _partition_lines(layout: Layout) -> Iterator[str]:
+def _partition_lines(layout: Layout) -> Iterator[Markup]:
     if layout.partition_lines:
         d = " ".join(
             f"M{a:.1f} {b:.1f} L{x:.1f} {y:.1f}" for (a, b), (x, y) in layout.partition_lines
@@ -199,7 +199,7 @@ def _partition_lines(layout: Layout) -> Iterator[str]:
         yield stroke(d, MUTED, 9, "15 2.5", class_="wall")
 
 
-def _bad_links(state: State, routes: Routes) -> Iterator[str]:
+def _bad_links(state: State, routes: Routes) -> Iterator[Markup]:
     """Draw each faulty link as a labeled arrow, with a bar if the link is blocked."""
     for (src, dst), event in state.links.items():
         route = routes.get(src, dst)
@@ -230,12 +230,12 @@ def _shades(figures: Mapping[NodeId, list[FigureJson]]) -> dict[str, int]:
     return {cell[1]: cell[0] - 1 for cell in cells} | values
 
 
-def _messages_in_flight(state: State, routes: Routes, shades: dict[str, int]) -> Iterator[str]:
+def _messages_in_flight(state: State, routes: Routes, shades: dict[str, int]) -> Iterator[Markup]:
     """Draw the messages in flight as dots, and then the tags of the first few kinds.
 
     Duplicates have a shadow, reordered messages have a ring, and held messages have bars.
     """
-    tagged: dict[str, tuple[Point, str]] = {}
+    tagged: dict[str, tuple[Point, Markup]] = {}
     for event in state.flights.values():
         src, dst, msg = event.node, event.data["dst"], event.data["msg"]
         route = routes.get(src, dst)
@@ -248,7 +248,7 @@ def _messages_in_flight(state: State, routes: Routes, shades: dict[str, int]) ->
         verb, carried, *_ = tag_of(msg)
         value = carried if isinstance(carried, str) else ""
         dot = {"r": 5.5, "stroke": MUTED, "stroke_width": 1.25}
-        marks = [f"<title>{escape(f'{src} to {dst}: {brief(msg)}')}</title>"]
+        marks = [xml(t"<title>{src} to {dst}: {brief(msg)}</title>")]
         if event.kind == "duplicate":
             marks.append(element("circle", cx=4, cy=-4, fill=BACKGROUND, **dot))
         color = cell_style(shades.get(value), value)[0] if value else MUTED
@@ -264,7 +264,7 @@ def _messages_in_flight(state: State, routes: Routes, shades: dict[str, int]) ->
             marks.append(element("circle", r=10, **ring))
         if held is not None:
             marks.append(stroke("M-10.5 -8 v16 M10.5 -8 v16", INK, 3))
-        yield element("g", "".join(marks), class_="message", transform=_at(position))
+        yield element("g", join_html(marks), class_="message", transform=_at(position))
     for text, ((x, y), arrow) in tagged.items():
         half = 5 + CHAR_WIDTH * len(text) / 2
         box = {"x": x - half, "y": y - 9, "width": 2 * half, "height": 18, "rx": 4}
@@ -275,7 +275,7 @@ def _messages_in_flight(state: State, routes: Routes, shades: dict[str, int]) ->
 # --- the nodes ---
 
 
-def _server(state: State, node: NodeState, layout: Layout) -> str:
+def _server(state: State, node: NodeState, layout: Layout) -> Markup:
     radius = layout.radius
     style = role_style(node.role, state.roles)
     ink = INK if node.dead or node.paused else style.ink
@@ -308,10 +308,10 @@ def _server(state: State, node: NodeState, layout: Layout) -> str:
         parts.append(stroke(f"M-4 {y:.1f} v8 M4 {y:.1f} v8", ink, 3))
     parts += [*_marks(node, radius), *_queue(node.waiting, radius)]
     position = _at(layout.positions[node.name])
-    return element("g", "".join(parts), class_="node", data_node=node.name, transform=position)
+    return element("g", join_html(parts), class_="node", data_node=node.name, transform=position)
 
 
-def _body(sides: int, turn: float, radius: float, color: str, opacity: float | None) -> str:
+def _body(sides: int, turn: float, radius: float, color: str, opacity: float | None) -> Markup:
     if not sides:
         return element("circle", r=radius, fill=color, opacity=opacity)
     return element(
@@ -325,7 +325,7 @@ def _body(sides: int, turn: float, radius: float, color: str, opacity: float | N
     )
 
 
-def _marks(node: NodeState, radius: float) -> Iterator[str]:
+def _marks(node: NodeState, radius: float) -> Iterator[Markup]:
     line = {"stroke_width": 1.5, "stroke_linecap": "round"}
     offset = radius * 0.72 + 7
     disk_style = DISK_STYLES.get(node.disk)
@@ -350,7 +350,7 @@ def _marks(node: NodeState, radius: float) -> Iterator[str]:
         yield text_at(-offset - 10, offset + 4, words, 11, INK, "end")
 
 
-def _queue(waiting: int, radius: float) -> Iterator[str]:
+def _queue(waiting: int, radius: float) -> Iterator[Markup]:
     """Draw a badge that shows a node's queue length. The badge grows with the queue."""
     if waiting:
         badge_radius = min(10.0 if radius < MIN_NAMED_RADIUS else 22.0, 6 + math.sqrt(waiting))
@@ -363,7 +363,7 @@ def _queue(waiting: int, radius: float) -> Iterator[str]:
         yield element("g", disc + number, class_="queue", transform=position)
 
 
-def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
+def _timer(state: State, node: NodeState, radius: float) -> Iterator[Markup]:
     """Draw the longest pending timer as a shrinking arc."""
     timer = node.longest_timer()
     if timer is None:
@@ -400,7 +400,7 @@ def _label_lines(
 
 def _node_label(
     node: NodeState, lines: tuple[str, str], layout: Layout, positions: Mapping[NodeId, Point]
-) -> Iterator[str]:
+) -> Iterator[Markup]:
     """Draw a node's label.
 
     In a large cluster, draw only the node's name, and only if the name doesn't fit inside the node.
@@ -472,7 +472,7 @@ def _is_odd(name: NodeId, layout: Layout) -> bool:
     return list(layout.positions).index(name) % 2 == 1
 
 
-def _client(state: State, name: NodeId, position: Point, writers: list[NodeId]) -> Iterator[str]:
+def _client(state: State, name: NodeId, position: Point, writers: list[NodeId]) -> Iterator[Markup]:
     node, text = state.nodes[name], short_names(state.clients, 8)[name]
     ground, ink = (DEAD, PALE) if node.dead else (BACKGROUND, INK)
     half = max(18.0, 6 + 3.7 * len(text))
@@ -480,9 +480,9 @@ def _client(state: State, name: NodeId, position: Point, writers: list[NodeId]) 
     parts = [
         element("rect", **size, fill=ground, stroke=ink, stroke_width=1.5),
         text_at(0, 4.5, text, 11.5, ink, "middle", 600),
-        writer_mark(writers.index(name), half - 5, -13) if name in writers else "",
+        writer_mark(writers.index(name), half - 5, -13) if name in writers else Markup(),
     ]
-    yield element("g", "".join(parts), class_="node", data_node=name, transform=_at(position))
+    yield element("g", join_html(parts), class_="node", data_node=name, transform=_at(position))
     if node.health != "up":
         yield text_at(
             position[0], position[1] + 28, "crashed" if node.dead else "paused", 11, MUTED, "middle"

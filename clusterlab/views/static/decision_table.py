@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.core.display.words import join_with_and, truncate
 from clusterlab.replay.figures import FigureJson
 from clusterlab.views.palette import DECISION_WORDS, cell_style
@@ -22,7 +23,9 @@ def describe_chosen(chosen: Sequence[str]) -> str:
     return f"✓ {chosen[0]} is chosen" if chosen else "Nothing is chosen"
 
 
-def decision_rows(figures: Sequence[FigureJson], top: float, width: float) -> tuple[list[str], int]:
+def decision_rows(
+    figures: Sequence[FigureJson], top: float, width: float
+) -> tuple[list[Markup], int]:
     """Return the SVG elements for the table among these figures, if any, and their height."""
     table = next((figure for figure in figures if figure["kind"] == "decision"), None)
     if table is None:
@@ -44,18 +47,18 @@ def decision_rows(figures: Sequence[FigureJson], top: float, width: float) -> tu
             text_at(LEFT + pitch * (number + 0.5), 38, truncate(name, 8), 13, INK, "middle")
         )
     for number, row in enumerate(rows):
-        inside = "".join(_row(row, table["need"], pitch, color))
+        inside = join_html(_row(row, table["need"], pitch, color))
         parts.append(element("g", inside, transform=f"translate(0 {46 + number * ROW_HEIGHT})"))
     height = 46 + len(rows) * ROW_HEIGHT + 34
     verdict = truncate(describe_chosen(chosen), 80)
     parts.append(text_at(28, height - 12, verdict, 18, color if chosen else INK, weight=700))
     return [
-        element("g", "".join(parts), class_="decision", transform=f"translate(0 {top})")
+        element("g", join_html(parts), class_="decision", transform=f"translate(0 {top})")
     ], height
 
 
-def _row(row: FigureJson, need: int | None, pitch: float, chosen_color: str) -> Iterator[str]:
-    def cell(number: int, text: str, fill: str, ink: str, edge: str | None = None) -> str:
+def _row(row: FigureJson, need: int | None, pitch: float, chosen_color: str) -> Iterator[Markup]:
+    def cell(number: int, text: str, fill: str, ink: str, edge: str | None = None) -> Markup:
         x = LEFT + number * pitch
         box = {"x": x + 2.0, "y": 1, "width": pitch - 4.0, "height": ROW_HEIGHT - 4, "rx": 5}
         rect = element("rect", **box, fill=fill, stroke=edge, stroke_width=2)

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.core.display.words import truncate
 from clusterlab.core.node import NodeId
 from clusterlab.replay.figures import FigureJson
@@ -64,7 +65,7 @@ def figure_rows(
     width: float,
     lost: Mapping[str, str],
     hidden: Hidden = NOTHING_HIDDEN,
-) -> tuple[list[str], float]:
+) -> tuple[list[Markup], float]:
     """Return the SVG elements for the nodes' figures, and their total height.
 
     The first row starts at the y coordinate `top`. `lost` has the labels of lost writes, each with
@@ -92,7 +93,7 @@ def figure_rows(
         parts.append(
             element(
                 "g",
-                band + label + "".join(_row(own, state, name, width - LEFT - 28, reserved, lost)),
+                band + label + join_html(_row(own, state, name, width - LEFT - 28, reserved, lost)),
                 class_="figures",
                 opacity=0.5 if state.nodes[name].dead else None,
                 transform=f"translate(0 {top + height})",
@@ -104,7 +105,7 @@ def figure_rows(
             text_at(28, top + height + 10, f"{len(rows) - ROWS_MAX} more nodes", 12, MUTED)
         )
         height += 20
-    if legend := _entry_legend("".join(parts), lost, hidden, top + height + 6):
+    if legend := _entry_legend(join_html(parts), lost, hidden, top + height + 6):
         parts += legend
         height += 20
     if any("peers" in figure for own in figures.values() for figure in own):
@@ -115,7 +116,7 @@ def figure_rows(
     return parts, height + 8 if rows else 0
 
 
-def _entry_legend(drawn: str, lost: Mapping[str, str], hidden: Hidden, y: float) -> list[str]:
+def _entry_legend(drawn: Markup, lost: Mapping[str, str], hidden: Hidden, y: float) -> list[Markup]:
     """Explain the looks of the log entries in the SVG `drawn`, unless all are committed."""
     words = {**ENTRY_WORDS, "lost": next(iter(lost.values()), "")}
     looks = [look for look in words if f' class="{look}"' in drawn]
@@ -136,7 +137,7 @@ def _row(
     room: float,
     reserved: int,
     lost: Mapping[str, str],
-) -> Iterator[str]:
+) -> Iterator[Markup]:
     """Draw as many of a node's figures as fit, from left to right.
 
     At least `reserved` columns stay free for figures that don't grow.
@@ -149,12 +150,12 @@ def _row(
         if x + width > room + 1:
             return
         context = Context(width - 12, state, node, column, lost)
-        inside = "".join(_DRAWERS[kind](column[node][0], context))
+        inside = join_html(_DRAWERS[kind](column[node][0], context))
         yield element("g", inside, class_=kind, transform=f"translate({LEFT + x:.1f} 0)")
         x += width
 
 
-def _caption(text: str, width: float) -> str:
+def _caption(text: str, width: float) -> Markup:
     return text_at(0, 10, truncate(text, int(width / 5.8)), 10, MUTED)
 
 
@@ -164,7 +165,7 @@ def _chars_in(width: float) -> int:
 
 def _box(
     x: float, width: float, style: tuple[str, str], *lines: str, solid: bool = True, top: float = 14
-) -> str:
+) -> Markup:
     """Draw a box with up to two lines of text. A box that isn't solid has a dashed outline."""
     color, ink = style
     paint = {"fill": color} if solid else {"fill": BACKGROUND, "stroke": color, "stroke_width": 1.5}
@@ -177,10 +178,10 @@ def _box(
         text = truncate(line, max(2, int(width / (5.5 if number else CHAR))))
         font, weight = (9, 400) if number else (11, 700)
         parts.append(text_at(x + width / 2, y, text, font, ink if solid else INK, "middle", weight))
-    return "".join(parts)
+    return join_html(parts)
 
 
-def _log(log: FigureJson, context: Context) -> Iterator[str]:
+def _log(log: FigureJson, context: Context) -> Iterator[Markup]:
     window = log_window([own[0] for own in context.column.values()], context.width, context.lost)
     return log_row(log, window, *_progress(context))
 
@@ -203,7 +204,7 @@ def _progress(context: Context) -> tuple[int | None, int | None]:
     return None, None
 
 
-def _value(value: FigureJson, context: Context) -> Iterator[str]:
+def _value(value: FigureJson, context: Context) -> Iterator[Markup]:
     siblings = context.column[context.node]
     yield _caption(value["name"], context.width)
     width = context.width / len(siblings)
@@ -219,7 +220,7 @@ def _value(value: FigureJson, context: Context) -> Iterator[str]:
         yield _box(number * width, width - 3, style, *lines, solid=known)
 
 
-def _quorum(quorum: FigureJson, context: Context) -> Iterator[str]:
+def _quorum(quorum: FigureJson, context: Context) -> Iterator[Markup]:
     count, need, shown = quorum["count"], quorum["need"], max(1, min(quorum["of"], 24))
     reached = " ✓" if count >= need else ""
     yield _caption(f"{quorum['name']}: {count}{reached} (needs {need})", context.width)
@@ -230,7 +231,7 @@ def _quorum(quorum: FigureJson, context: Context) -> Iterator[str]:
         yield _box(number * pitch, pitch - 2, style, *name, solid=number < count)
 
 
-def _queue(queue: FigureJson, context: Context) -> Iterator[str]:
+def _queue(queue: FigureJson, context: Context) -> Iterator[Markup]:
     busy, slots, waiting = queue["busy"], queue["slots"], queue["waiting"]
     yield _caption(f"{busy}/{slots} busy · {waiting} waiting", context.width)
     shown = max(0, min(slots, 8, int(context.width / 54)))
@@ -243,7 +244,7 @@ def _queue(queue: FigureJson, context: Context) -> Iterator[str]:
         yield _box(27 * shown + 5 + 8 * number, 5.5, ORANGE)
 
 
-def _ranges(ranges: FigureJson, context: Context) -> Iterator[str]:
+def _ranges(ranges: FigureJson, context: Context) -> Iterator[Markup]:
     unit = context.width / ranges["size"]
     style = cell_style(list(context.state.nodes).index(context.node))
     yield _caption(ranges["name"], context.width)
@@ -254,7 +255,7 @@ def _ranges(ranges: FigureJson, context: Context) -> Iterator[str]:
             yield _box(start * unit, (stop - start) * unit, style, text, solid=part == "owned")
 
 
-def _ring(ring: FigureJson, context: Context) -> Iterator[str]:
+def _ring(ring: FigureJson, context: Context) -> Iterator[Markup]:
     """Draw the hash ring as one bar, with a segment for each owner's share."""
     shares: dict[int, float] = {}
     start = ring["arcs"][-1][0] - 1 if ring["arcs"] else 0
@@ -268,7 +269,7 @@ def _ring(ring: FigureJson, context: Context) -> Iterator[str]:
         x += share * context.width
 
 
-def _items(figure: FigureJson, context: Context) -> Iterator[str]:
+def _items(figure: FigureJson, context: Context) -> Iterator[Markup]:
     items, desired = figure["items"], figure["desired"]
     wanted = "" if desired is None else f": {figure['active']} of {desired} desired"
     room = int(context.width / (ITEM_WIDTH + 4))
@@ -303,7 +304,7 @@ def _is_duplicate(label: str, context: Context) -> bool:
     return context.node in holders and len(holders) > 1
 
 
-def _stream(stream: FigureJson, context: Context) -> Iterator[str]:
+def _stream(stream: FigureJson, context: Context) -> Iterator[Markup]:
     """Draw the records around the reader's offset. Those that it has consumed are solid."""
     first, offset, items = stream["first"], stream["offset"], stream["items"]
     reader = "no reader" if stream["reader"] is None else f"read by {stream['reader']}"
@@ -318,7 +319,7 @@ def _stream(stream: FigureJson, context: Context) -> Iterator[str]:
         yield _box(x, RECORD_WIDTH, style, item["label"], str(at), solid=at < offset)
 
 
-def _lease(lease: FigureJson, context: Context) -> Iterator[str]:
+def _lease(lease: FigureJson, context: Context) -> Iterator[Markup]:
     node = context.state.nodes[context.node]
     until_ms = lease["period"][1] if lease["period"] else None
     for timer, event in node.timers.items():
@@ -335,7 +336,7 @@ def _lease(lease: FigureJson, context: Context) -> Iterator[str]:
     )
 
 
-def _error(error: FigureJson, context: Context) -> Iterator[str]:
+def _error(error: FigureJson, context: Context) -> Iterator[Markup]:
     yield text_at(0, 27, truncate(error["text"], int(context.width / 5.4)), 10, INK)
 
 

@@ -6,6 +6,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.core.node import NodeId
 from clusterlab.replay.divergence import known_cells, last_index
 from clusterlab.replay.figures import FigureJson
@@ -122,7 +123,7 @@ def look_paint(look: str, color: str) -> dict[str, Any]:
 
 def log_row(
     log: FigureJson, window: LogWindow, next_index: int | None, match_index: int | None
-) -> Iterator[str]:
+) -> Iterator[Markup]:
     """Draw a log, with the indexes that its leader has for it."""
     cells, last, width = known_cells(log), last_index(log), window.cell_width
     lost = {index: cell for index, *cell in log["lost"]}
@@ -135,7 +136,7 @@ def log_row(
         if cell := cells.get(index):
             yield from _entry(cell, x, window, entry_look(log, index, cell[1], window.lost_labels))
             if index in lost:
-                erased = "".join(_erased(lost[index], x, window))
+                erased = join_html(_erased(lost[index], x, window))
                 yield element("g", erased, transform=f"translate(0 {ERASED_DROP})")
         elif index in lost:
             yield from _erased(lost[index], x, window)
@@ -152,11 +153,11 @@ def log_row(
     yield from _pointers(window, next_index, match_index)
 
 
-def _rect(x: float, width: float, **paint: Any) -> str:
+def _rect(x: float, width: float, **paint: Any) -> Markup:
     return element("rect", x=float(x), y=TOP, width=float(width), height=HEIGHT, rx=4, **paint)
 
 
-def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[str]:
+def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[Markup]:
     """Draw an entry in the color of its epoch or, without epochs, of its writer."""
     epoch, label, *writer = cell
     number = window.writers.index(writer[0]) if writer and window.writers else None
@@ -175,7 +176,7 @@ def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[
         yield writer_mark(number, x + window.cell_width - 7, BASELINE - 4)
 
 
-def _erased(cell: list[Any], x: float, window: LogWindow) -> Iterator[str]:
+def _erased(cell: list[Any], x: float, window: LogWindow) -> Iterator[Markup]:
     """Draw an entry that a log used to have: red if its write is lost, or else crossed out."""
     is_lost = cell[1] in window.lost_labels
     yield from _entry(cell, x, window, "lost" if is_lost else "erased")
@@ -183,7 +184,7 @@ def _erased(cell: list[Any], x: float, window: LogWindow) -> Iterator[str]:
         yield stroke(f"M{x + 2:.1f} {TOP + HEIGHT - 2} l{window.cell_width - 4:.1f} -20", MUTED)
 
 
-def writer_mark(number: int, x: float, y: float) -> str:
+def writer_mark(number: int, x: float, y: float) -> Markup:
     """Draw the mark that appears on a client and on the entries that it wrote."""
     color, corners = WRITER_STYLES[number % len(WRITER_STYLES)]
     paint = {"class_": "writer", "fill": color, "stroke": BACKGROUND, "stroke_width": 1}
@@ -193,7 +194,9 @@ def writer_mark(number: int, x: float, y: float) -> str:
     return element("polygon", points=points, **paint)
 
 
-def _pointers(window: LogWindow, next_index: int | None, match_index: int | None) -> Iterator[str]:
+def _pointers(
+    window: LogWindow, next_index: int | None, match_index: int | None
+) -> Iterator[Markup]:
     last = max(window.lefts)
     lefts = {**window.lefts, last + 1: window.lefts[last] + window.cell_width + GAP}
     if match_index is not None and match_index in window.lefts:
@@ -202,11 +205,11 @@ def _pointers(window: LogWindow, next_index: int | None, match_index: int | None
         yield next_mark(lefts[next_index] + 5, TOP + HEIGHT + 2)
 
 
-def match_mark(x: float, y: float) -> str:
+def match_mark(x: float, y: float) -> Markup:
     """Draw the dot that marks a peer's match index."""
     return element("circle", class_="match", cx=float(x), cy=float(y), r=3.5, fill=INK)
 
 
-def next_mark(x: float, y: float) -> str:
+def next_mark(x: float, y: float) -> Markup:
     """Draw the arrowhead that marks a peer's next index."""
     return element("path", class_="next", d=f"M{x:.1f} {y - 4.5:.1f} l5 8 h-10 Z", fill=INK)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from clusterlab._runtime.locks import RLock
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Fault
 from clusterlab.views.feeds.commands import COMMANDS
@@ -44,7 +45,7 @@ class Run(Protocol):
     def reset(self) -> None:
         """Start again."""
 
-    def html(self) -> str:
+    def html(self) -> Markup:
         """Return a static picture."""
 
 

@@ -1,10 +1,10 @@
 """The static fallback of the traffic view: the queues, and charts of the latest seconds."""
 
 from collections.abc import Mapping, Sequence
-from html import escape
 from itertools import islice
 from typing import Any
 
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.node import NodeId
 from clusterlab.views.plot_drawing import plot_html
@@ -18,7 +18,7 @@ NEW, RETRY, OLD_MS = "#0072b2", "#9b4fc2", 1_000
 RATES = {"good": "Goodput", "sent": "Offered load", "retries": "Retries", "late": "Too late"}
 
 
-def queues_svg(tiers: list[list[PlacedNode]], tracker: RequestTracker, now_ms: float) -> str:
+def queues_svg(tiers: list[list[PlacedNode]], tracker: RequestTracker, now_ms: float) -> Markup:
     """Draw a row for each node behind the users, with a dot for each attempt that it holds."""
     nodes = [node for tier in tiers[1:] for node in tier if node["slots"] or len(tiers) == 2]
     parts, labels = [], []
@@ -38,7 +38,7 @@ def queues_svg(tiers: list[list[PlacedNode]], tracker: RequestTracker, now_ms: f
         labels.append(f"{name}: {text}")
     return element(
         "svg",
-        "".join(parts),
+        join_html(parts),
         viewBox=f"0 0 {WIDTH} {ROW * len(nodes)}",
         width=WIDTH,
         role="img",
@@ -48,7 +48,7 @@ def queues_svg(tiers: list[list[PlacedNode]], tracker: RequestTracker, now_ms: f
     )
 
 
-def _dot(attempt: Attempt, x: float, y: float, now_ms: float) -> str:
+def _dot(attempt: Attempt, x: float, y: float, now_ms: float) -> Markup:
     color = BAD if now_ms - attempt.sent_ms > OLD_MS else RETRY if attempt.is_retry else NEW
     is_abandoned = attempt.request is not None and attempt.request.is_over
     paint = {"fill": "none", "stroke": MUTED} if is_abandoned else {"fill": color}
@@ -57,36 +57,36 @@ def _dot(attempt: Attempt, x: float, y: float, now_ms: float) -> str:
     return element("circle", cx=x, cy=y, r=4, **paint)
 
 
-def architecture_html(layout: Layout, board: Board, health: Mapping[NodeId, str]) -> str:
+def architecture_html(layout: Layout, board: Board, health: Mapping[NodeId, str]) -> Markup:
     """Draw the scores, and a box for each part of a design with its machines."""
 
-    def chip(name: NodeId) -> str:
+    def chip(name: NodeId) -> Markup:
         is_up, leads = health[name] == "up", board["machines"].get(name, {}).get("leads")
         sign = "✕ " if not is_up else "★ " if leads else ""
         border = f"1px solid {PALE}" if is_up else f"1px dashed {BAD}"
         style = f"border:{border};border-radius:5px;padding:0 4px;font-size:11px"
-        return f'<span style="{style}">{sign}{escape(name)}</span>'
+        return html(t'<span style="{style}">{sign}{name}</span>')
 
-    columns: dict[int, str] = {}
+    columns: dict[int, Markup] = {}
     for part in layout["parts"]:
         numbers, is_bottleneck = board["parts"][part["name"]], board["bottleneck"] == part["name"]
         busy = "" if numbers["utilization"] is None else f" {numbers['utilization']:.0%} busy"
-        rows = [" ".join(chip(m["name"]) for m in row["machines"]) for row in part["rows"]]
-        lines = [f"<b>{escape(part['title'])}</b>{busy}{' (bottleneck)' if is_bottleneck else ''}"]
-        lines += [*(() if part["is_users"] else rows), escape(numbers["detail"])]
+        rows = [join_html((chip(m["name"]) for m in row["machines"]), " ") for row in part["rows"]]
+        lines = [html(t"<b>{part['title']}</b>{busy}{' (bottleneck)' if is_bottleneck else ''}")]
+        lines += [*(() if part["is_users"] else rows), html(t"{numbers['detail']}")]
         border = f"2px solid {BAD}" if is_bottleneck else f"1px solid {MUTED}"
         style = f"border:{border};border-radius:8px;padding:4px 8px;margin:4px 0"
-        box = f'<div style="{style}">{"<br>".join(filter(None, lines))}</div>'
-        columns[part["column"]] = columns.get(part["column"], "") + box
-    picture = "→".join(f"<div>{columns[column]}</div>" for column in sorted(columns))
-    scores = " ".join(f"{s['label']}: <b>{escape(s['text'])}</b>." for s in board["scores"])
-    return (
-        f"<p>{scores} {escape(board['sentence'])}</p>"
-        f'<div style="display:flex;flex-wrap:wrap;align-items:center;gap:8px">{picture}</div>'
+        box = html(t'<div style="{style}">{join_html(filter(None, lines), html(t"<br>"))}</div>')
+        columns[part["column"]] = columns.get(part["column"], Markup()) + box
+    picture = join_html((html(t"<div>{columns[column]}</div>") for column in sorted(columns)), "→")
+    scores = join_html((html(t"{s['label']}: <b>{s['text']}</b>.") for s in board["scores"]), " ")
+    return html(
+        t"<p>{scores} {board['sentence']}</p>"
+        t'<div style="display:flex;flex-wrap:wrap;align-items:center;gap:8px">{picture}</div>'
     )
 
 
-def charts_html(points: Sequence[Mapping[str, Any]], summary: str) -> str:
+def charts_html(points: Sequence[Mapping[str, Any]], summary: str) -> Markup:
     """Plot the rates and the latency of the points that the live view would chart."""
 
     def line(name: str) -> list[tuple[float, float]]:
@@ -103,7 +103,7 @@ def charts_html(points: Sequence[Mapping[str, Any]], summary: str) -> str:
         Plot(rates, x_label="Time (s)", y_label="Requests per second"),
         Plot(latency, x_label="Time (s)", y_label="Latency (ms)"),
     )
-    charts = "".join(f'<div style="flex:0 1 420px">{plot_html(plot)}</div>' for plot in plots)
-    return (
-        f'<div style="display:flex;flex-wrap:wrap;gap:16px">{charts}</div><p>{escape(summary)}</p>'
+    charts = join_html(
+        html(t'<div style="flex:0 1 420px">{plot_html(plot)}</div>') for plot in plots
     )
+    return html(t'<div style="display:flex;flex-wrap:wrap;gap:16px">{charts}</div><p>{summary}</p>')

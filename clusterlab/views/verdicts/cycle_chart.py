@@ -6,8 +6,8 @@ reason, and the last arrow returns to the top.
 
 import re
 import textwrap
-from xml.sax.saxutils import escape
 
+from clusterlab.core.display.markup import Markup, join_html
 from clusterlab.histories.isolation.anomalies import Dependency
 from clusterlab.histories.isolation.checker import MAX_LISTED, IsolationVerdict
 from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text
@@ -43,7 +43,7 @@ class CycleChart(VerdictChart):
     def __init__(self, verdict: IsolationVerdict) -> None:
         self._verdict = verdict
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return the diagram as SVG. Its alt text is the full explanation."""
         return _Drawing(self._verdict).svg()
 
@@ -57,10 +57,10 @@ class _Drawing:
 
     def __init__(self, verdict: IsolationVerdict) -> None:
         self.verdict = verdict
-        self.parts: list[str] = []
+        self.parts: list[Markup] = []
         self.y = 12.0
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return the whole diagram as an SVG element."""
         verdict = self.verdict
         headline, period, rest = verdict.message.partition(". ")
@@ -77,8 +77,9 @@ class _Drawing:
         ground = element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND)
         return element(
             "svg",
-            "\n".join(
-                [element("title", escape(alt_text)), element("style", _THEME), ground, *self.parts]
+            join_html(
+                [element("title", alt_text), element("style", Markup(_THEME)), ground, *self.parts],
+                "\n",
             ),
             xmlns="http://www.w3.org/2000/svg",
             viewBox=f"0 0 {WIDTH} {height:g}",

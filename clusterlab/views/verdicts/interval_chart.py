@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import save_text
 from clusterlab.histories.verdict import Verdict
@@ -44,7 +45,7 @@ class IntervalChart(VerdictChart):
         self._verdict = verdict
         self._chart = chart_of(verdict)
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return the chart as SVG.
 
         If the verdict has no history, only the verdict's message is shown.

@@ -11,8 +11,8 @@ The design follows Herlihy and Wing (1990) and the visualizations in Porcupine a
 import re
 import textwrap
 from collections.abc import Iterator
-from xml.sax.saxutils import escape
 
+from clusterlab.core.display.markup import Markup, join_html, xml
 from clusterlab.core.display.words import truncate
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.views.svg import (
@@ -107,12 +107,12 @@ class IntervalDrawing:
         share = (at_ms - first) / (last - first)
         return GUTTER + min(max(share, 0.0), 1.0) * (self.width - GUTTER - MARGIN)
 
-    def svg(self) -> str:
+    def svg(self) -> Markup:
         """Return the whole chart as an SVG element."""
         words = _clean(str(self.chart.verdict))
         parts = [
-            f"<title>{escape(words)}</title>",
-            element("style", _theme_css()),
+            xml(t"<title>{words}</title>"),
+            element("style", Markup(_theme_css())),
             self._patterns(),
             element("rect", width=self.width, height=self.height, rx=8, fill=BACKGROUND),
             *self._headline(),
@@ -128,7 +128,7 @@ class IntervalDrawing:
             ]
         return element(
             "svg",
-            "\n".join(parts),
+            join_html(parts, "\n"),
             xmlns="http://www.w3.org/2000/svg",
             viewBox=f"0 0 {self.width} {self.height:g}",
             # Shrink to fit the container, because a notebook would crop a wide image.
@@ -141,7 +141,7 @@ class IntervalDrawing:
             font_family=FONT,
         )
 
-    def _patterns(self) -> str:
+    def _patterns(self) -> Markup:
         line = stroke("M0 0 V7", BAD, 2.2, stroke_opacity=0.55)
         ground = element("rect", width=7, height=7, fill="#fdf0e6")
         hatch = element(
@@ -155,7 +155,7 @@ class IntervalDrawing:
         )
         return element("defs", hatch)
 
-    def _headline(self) -> Iterator[str]:
+    def _headline(self) -> Iterator[Markup]:
         valid = ok_or_unknown(self.chart.verdict)
         color = {True: "#007a55", False: BAD, None: "#8a6d00"}[valid]
         mark = {
@@ -169,7 +169,7 @@ class IntervalDrawing:
         for i, line in enumerate(self.words):
             yield text_at(60, 38 + 19 * i, line, 13, INK, weight=600 if i < len(self.head) else 400)
 
-    def _axis(self) -> Iterator[str]:
+    def _axis(self) -> Iterator[Markup]:
         for at_ms in ticks(self.chart.first_ms, self.chart.last_ms, 8):
             x = self.x(at_ms)
             yield stroke(f"M{x:.1f} {self.top} V{self.bottom:.1f}", FAINT, stroke_opacity=0.6)
@@ -192,14 +192,14 @@ class IntervalDrawing:
             ends[lane] = max(stop, x + 10 + CHAR_WIDTH * len(strip.label)) + 8
         return lanes
 
-    def _faults(self) -> Iterator[str]:
+    def _faults(self) -> Iterator[Markup]:
         if self.strips:
             yield text_at(GUTTER - 14, self.strip_tops[0] + 12, "faults", 11, MUTED, "end")
         for y, strips in zip(self.strip_tops, self.strips, strict=True):
             for strip in strips:
                 yield from self._fault(strip, y)
 
-    def _fault(self, strip: FaultPeriod, y: float) -> Iterator[str]:
+    def _fault(self, strip: FaultPeriod, y: float) -> Iterator[Markup]:
         x = self.x(strip.start_ms)
         end = self.x(strip.start_ms if strip.end_ms is None else strip.end_ms)
         height = self.bottom - y - 7
@@ -216,7 +216,7 @@ class IntervalDrawing:
         words = truncate(_clean(strip.label), max(4, int(room / CHAR_WIDTH)))
         yield text_at(x + 4, y + 16, words, 10.5, FAULT, weight=600)
 
-    def _rows(self) -> Iterator[str]:
+    def _rows(self) -> Iterator[Markup]:
         for i, (name, count) in enumerate(self.chart.rows.items()):
             y = self.lane_tops[name, 0]
             if i:
@@ -225,7 +225,7 @@ class IntervalDrawing:
             short = truncate(_clean(name), 10)
             yield text_at(GUTTER - 14, middle, short, 13, INK, "end", 600)
 
-    def _connector(self) -> Iterator[str]:
+    def _connector(self) -> Iterator[Markup]:
         """Yield a line that connects the numbers in order."""
         numbered = sorted(
             (bar for bar in self.chart.bars if bar.style == "placed"), key=lambda b: b.number or 0
@@ -250,14 +250,14 @@ class IntervalDrawing:
     def _middle(self, bar: Bar) -> float:
         return self.lane_tops[bar.operation.client, bar.lane] + 20 + BAR / 2
 
-    def _operation(self, bar: Bar) -> Iterator[str]:
+    def _operation(self, bar: Bar) -> Iterator[Markup]:
         left, right = self._ends(bar)
         y = self._middle(bar)
         wrong = bar.style == "failing"
         pale = bar.style in ("later", "failed")
         label = self.labels[id(bar)]
         # The tooltip has the full text, in case the label is truncated.
-        parts = [f"<title>{escape(_clean(str(bar.operation)))}</title>", self._body(bar)]
+        parts = [xml(t"<title>{_clean(str(bar.operation))}</title>"), self._body(bar)]
         if wrong:
             at = f"translate({right + 12:.1f} {y:.1f})" if bar.known else f"translate({left} {y})"
             disc = element("circle", r=8, fill=BAD)
@@ -277,9 +277,9 @@ class IntervalDrawing:
                 )
             )
             parts.append(text_at(x, y + 3.6, str(bar.number), size, BACKGROUND, "middle", 700))
-        yield element("g", "".join(parts), class_=f"operation {bar.style}")
+        yield element("g", join_html(parts), class_=f"operation {bar.style}")
 
-    def _label(self, bar: Bar, label: str, color: str, weight: int) -> Iterator[str]:
+    def _label(self, bar: Bar, label: str, color: str, weight: int) -> Iterator[Markup]:
         """Yield a bar's label, left-aligned unless it fits better right-aligned."""
         left, right = self._ends(bar)
         backwards, room = self._label_fit(bar, label)
@@ -289,7 +289,7 @@ class IntervalDrawing:
         self.written[bar.operation.client, bar.lane] = end
         yield element(
             "text",
-            escape(truncate(label, room)),
+            truncate(label, room),
             x=right if backwards else left,
             y=self._middle(bar) - BAR / 2 - 5,
             font_size=11,
@@ -330,7 +330,7 @@ class IntervalDrawing:
         )
         return before, after
 
-    def _body(self, bar: Bar) -> str:
+    def _body(self, bar: Bar) -> Markup:
         left, right = self._ends(bar)
         top = self._middle(bar) - BAR / 2
         width = 2.4 if bar.style in ("failing", "evidence") else 1.4
@@ -350,7 +350,7 @@ class IntervalDrawing:
             "path", d=outline, stroke=STROKES[bar.style], stroke_dasharray="6 4", **style
         )
 
-    def _legend(self) -> Iterator[str]:
+    def _legend(self) -> Iterator[Markup]:
         """Yield a legend of the styles in use, and a note if some operations aren't shown."""
         styles = {bar.style for bar in self.chart.bars}
         descriptions = {
@@ -401,7 +401,7 @@ def _theme_css() -> str:
 
 def _box(
     x: float, y: float, width: float, height: float, rx: float, edge: float, style: Style
-) -> str:
+) -> Markup:
     """Return a rectangle in the colors of a bar style."""
     return element(
         "rect", x=x, y=y, width=width, height=height, rx=rx, fill=FILLS.get(style, BACKGROUND),

@@ -3,13 +3,13 @@
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from html import escape
 from pathlib import Path
 from typing import NamedTuple
 
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.reports.tables import save_csv
 from clusterlab.classroom.grading.rosters.spreadsheets import read_titled, to_number
+from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
 from clusterlab.exercises.feedback import Feedback
@@ -48,8 +48,8 @@ def _plain(cell: str) -> str:
 class _Mark(Feedback):
     """A mark in a student's report. Unlike an exercise, a quiz is neither passed nor failed."""
 
-    def as_html(self) -> str:
-        return f"<p><b>{TASK}</b>: {escape(self.sentence)}</p>"
+    def as_html(self, *, is_final: bool = False) -> Markup:  # noqa: ARG002 - a mark is always final
+        return html(t"<p><b>{TASK}</b>: {self.sentence}</p>")
 
 
 def read_register(folder: Path) -> list[Entry]:

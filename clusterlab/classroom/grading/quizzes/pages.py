@@ -3,11 +3,11 @@
 import hashlib
 import json
 from collections.abc import Sequence
-from html import escape
 from typing import NamedTuple
 
 from clusterlab.classroom.grading.quizzes.questions import REQUEST, Question, Sheet
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.problems.exams.pages import printed_document
 
 _STYLE = """
@@ -35,9 +35,9 @@ _MARKING = (
     "earns nothing. A line may enforce more than one rule, so give the full mark for any other run "
     "in which the same code does damage."
 )
-_NO_RULE = (
-    "This key lists no points. Give 1 mark if the answer's run needs the changed line or the "
-    "student's own bug, and ends in damage. This is what the grader found:"
+_NO_RULE = html(
+    t"This key lists no points. Give 1 mark if the answer's run needs the changed line or the "
+    t"student's own bug, and ends in damage. This is what the grader found:"
 )
 
 
@@ -59,73 +59,73 @@ class StudentQuiz(NamedTuple):
 
     @property
     def heading(self) -> str:
-        """The student's name and the sheet's code, as HTML."""
+        """The student's name and the sheet's code."""
         has_id = self.id and self.id not in self.learner
         name = f"{self.learner} ({self.id})" if has_id else self.learner
-        return escape(f"{self.listed_as or name}, sheet {self.code}")
+        return f"{self.listed_as or name}, sheet {self.code}"
 
 
-def sheets_page(quizzes: Sequence[StudentQuiz]) -> str:
+def sheets_page(quizzes: Sequence[StudentQuiz]) -> Markup:
     """Return all sheets. Each starts a page, and leaves the rest of it for the answers."""
     pages = []
     for quiz in quizzes:
-        sections = "".join(
-            f"<section>{_question(n, question, quiz.code)}</section>"
+        sections = join_html(
+            html(t"<section>{_question(n, question, quiz.code)}</section>")
             for n, question in enumerate(quiz.sheet.questions, 1)
         )
-        head = f"<h1>{quiz.heading}</h1><p>{_RULES} You can continue on the back.</p>"
-        pages.append(f'\n<div class="page">{head}{_code(quiz.sheet)}{sections}</div>')
-    return printed_document("Quiz sheets", "".join(pages), _STYLE)
+        head = html(t"<h1>{quiz.heading}</h1><p>{_RULES} You can continue on the back.</p>")
+        pages.append(html(t'\n<div class="page">{head}{_code(quiz.sheet)}{sections}</div>'))
+    return printed_document("Quiz sheets", join_html(pages), _STYLE)
 
 
-def keys_page(quizzes: Sequence[StudentQuiz]) -> str:
+def keys_page(quizzes: Sequence[StudentQuiz]) -> Markup:
     """Return each student's key. The examples come last, because marking rarely needs them."""
     keys = []
     for quiz in quizzes:
         questions = [*enumerate(quiz.sheet.questions, 1)]
-        parts = [f"<h1>Key: {quiz.heading}</h1><p>{_MARKING}</p>"]
+        parts = [html(t"<h1>Key: {quiz.heading}</h1><p>{_MARKING}</p>")]
         parts += [
-            f"<section>{_question(n, each)}{_points(each)}</section>" for n, each in questions
+            html(t"<section>{_question(n, each)}{_points(each)}</section>") for n, each in questions
         ]
         parts += [_example(n, each) for n, each in questions if each["steps"]]
-        keys.append(f'\n<div class="key">{"".join(parts)}</div>')
-    return printed_document("Quiz keys", "".join(keys), _STYLE)
+        keys.append(html(t'\n<div class="key">{join_html(parts)}</div>'))
+    return printed_document("Quiz keys", join_html(keys), _STYLE)
 
 
-def _code(sheet: Sheet) -> str:
+def _code(sheet: Sheet) -> Markup:
     rows = (
-        f"<i>{number}</i><span>{escape(text)}</span>" if number else f"<i></i><b>{escape(text)}</b>"
+        html(t"<i>{number}</i><span>{text}</span>") if number else html(t"<i></i><b>{text}</b>")
         for number, text in sheet.code
     )
-    return f'<div class="code">{"".join(rows)}</div>'
+    return html(t'<div class="code">{join_html(rows)}</div>')
 
 
-def _question(number: int, question: Question, sheet: str = "") -> str:
+def _question(number: int, question: Question, sheet: str = "") -> Markup:
     """The sheet's code identifies a question that is printed on a later page."""
-    line = question["line"] and f"<pre>{escape(question['line'])}</pre>"
-    return (
-        f"<h2>{number}. {escape(question['subject'])} <span>{sheet}</span></h2>"
-        f"<p>{prose_html(question['lead'])}</p>{line}<p>{REQUEST}</p>"
+    line = html(t"<pre>{question['line']}</pre>") if question["line"] else Markup()
+    return html(
+        t"<h2>{number}. {question['subject']} <span>{sheet}</span></h2>"
+        t"<p>{prose_html(question['lead'])}</p>{line}<p>{REQUEST}</p>"
     )
 
 
-def _items(texts: Sequence[str]) -> str:
-    return "".join(f"<li>{prose_html(text)}</li>" for text in texts)
+def _items(texts: Sequence[str]) -> Markup:
+    return join_html(html(t"<li>{prose_html(text)}</li>") for text in texts)
 
 
-def _points(question: Question) -> str:
+def _points(question: Question) -> Markup:
     if (key := question["key"]) is None:
-        return f"<p>{_NO_RULE} {prose_html(question['ending'])}</p>"
-    return (
-        f"<p><b>The rule:</b> {prose_html(key['rule'])}</p><p><b>A correct answer shows:</b></p>"
-        f"<ul>{_items([key['setup'], key['mistake'], key['damage']])}</ul>"
-        f"<p><b>In the example:</b> {prose_html(question['wrong_step'])}</p>"
+        return html(t"<p>{_NO_RULE} {prose_html(question['ending'])}</p>")
+    return html(
+        t"<p><b>The rule:</b> {prose_html(key['rule'])}</p><p><b>A correct answer shows:</b></p>"
+        t"<ul>{_items([key['setup'], key['mistake'], key['damage']])}</ul>"
+        t"<p><b>In the example:</b> {prose_html(question['wrong_step'])}</p>"
     )
 
 
-def _example(number: int, question: Question) -> str:
-    return (
-        f'<section class="run"><h2>One run for question {number}</h2>'
-        f"<ol>{_items(question['steps'])}</ol>"
-        f"<p><b>Result:</b> {prose_html(question['ending'])}</p></section>"
+def _example(number: int, question: Question) -> Markup:
+    return html(
+        t'<section class="run"><h2>One run for question {number}</h2>'
+        t"<ol>{_items(question['steps'])}</ol>"
+        t"<p><b>Result:</b> {prose_html(question['ending'])}</p></section>"
     )

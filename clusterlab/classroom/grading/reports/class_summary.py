@@ -7,7 +7,6 @@ adds the names, code and written answers.
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from html import escape
 from itertools import groupby
 from operator import attrgetter
 
@@ -24,6 +23,7 @@ from clusterlab.classroom.grading.submissions.cells import choices_in
 from clusterlab.classroom.grading.tasks.task import Task
 from clusterlab.classroom.grading.tasks.written import WrittenTask
 from clusterlab.core.display.document import prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.questions import find_question, option_texts
@@ -68,7 +68,7 @@ def _recorded_choices(progress: str) -> dict[tuple[str, str], str]:
 
 def summary_html(
     grades: Sequence[Grade], *, names: bool, hidden_tests: bool = False, root: str = ""
-) -> str:
+) -> Markup:
     """The body of the class summary.
 
     Args:
@@ -82,16 +82,18 @@ def summary_html(
         if not groups[0].answer.public_outcome:
             continue
         passed = sum(len(group.members) for group in groups if group.has_passed)
-        parts.append(f"<h2>{escape(task)}: {passed} of {len(grades)} passed</h2>")
+        parts.append(html(t"<h2>{task}: {passed} of {len(grades)} passed</h2>"))
         failing = [group for group in groups if not group.has_passed]
         for outcome, group in _by_outcome(failing, hidden_tests=hidden_tests):
             listed = ", ".join(grade.work.name for grade in group.members) if names else ""
-            links = f"<a href='{root}{MARKING}#{group.key}'>Names and code</a>"
+            links = html(t"<a href='{root}{MARKING}#{group.key}'>Names and code</a>")
             if outcome.startswith(ONLY_HIDDEN):
-                links = f"<a href='{FULL_SUMMARY}#{group.key}'>Show the hidden test</a> · {links}"
+                links = html(
+                    t"<a href='{FULL_SUMMARY}#{group.key}'>Show the hidden test</a> · {links}"
+                )
             example = _example_html(group, outcome, is_private=hidden_tests)
-            parts.append(_group_html(group, outcome, f"{example}<p>{escape(listed)} {links}</p>"))
-    return "".join([*parts, *_questions(read_predictions(grade.work for grade in grades))])
+            parts.append(_group_html(group, outcome, html(t"{example}<p>{listed} {links}</p>")))
+    return join_html([*parts, *_questions(read_predictions(grade.work for grade in grades))])
 
 
 def _by_outcome(groups: Sequence[Group], *, hidden_tests: bool) -> list[tuple[str, Group]]:
@@ -106,86 +108,90 @@ def _by_outcome(groups: Sequence[Group], *, hidden_tests: bool) -> list[tuple[st
     return sorted(merged.items(), key=lambda pair: -len(pair[1].members))
 
 
-def marking_html(grades: Sequence[Grade], tasks: Sequence[Task], marks_file: str) -> str:
+def marking_html(grades: Sequence[Grade], tasks: Sequence[Task], marks_file: str) -> Markup:
     """The body of the page that the teacher reads while filling in the file of marks."""
     by_task = _by_task(grades)
-    links = (f"<a href='#task-{n}'>{escape(task)}</a>" for n, task in enumerate(by_task))
-    introduction = (
-        f"<p>Enter points and comments in <code>{escape(marks_file)}</code>, which has the same "
-        "order, and run the command again. Keep this page private.</p>"
+    links = (html(t"<a href='#task-{n}'>{task}</a>") for n, task in enumerate(by_task))
+    introduction = html(
+        t"<p>Enter points and comments in <code>{marks_file}</code>, which has the same "
+        t"order, and run the command again. Keep this page private.</p>"
     )
-    parts = [introduction, f"<p>{' · '.join(links)}</p>"]
+    parts = [introduction, html(t"<p>{join_html(links, ' · ')}</p>")]
     written = {task.name: task for task in tasks if isinstance(task, WrittenTask)}
     for number, (task, groups) in enumerate(by_task.items()):
-        parts.append(f"<h2 id='task-{number}'>{escape(task)}</h2>")
+        parts.append(html(t"<h2 id='task-{number}'>{task}</h2>"))
         if task in written:
-            question, model = map(escape, written[task].question_and_answer())
-            parts.append(f"<pre class='prose'>{question}\n\n<b>Model answer:</b> {model}</pre>")
+            question, model = written[task].question_and_answer()
+            parts.append(
+                html(t"<pre class='prose'>{question}\n\n<b>Model answer:</b> {model}</pre>")
+            )
         parts += map(_group_to_mark, groups)
-    return "".join(parts)
+    return join_html(parts)
 
 
 def _by_task(grades: Sequence[Grade]) -> Mapping[str, list[Group]]:
     return {task: [*groups] for task, groups in groupby(groups_of(grades), attrgetter("task"))}
 
 
-def _group_to_mark(group: Group) -> str:
+def _group_to_mark(group: Group) -> Markup:
     answer = group.answer
-    members = "".join(_member_html(group, grade) for grade in group.members)
+    members = join_html(_member_html(group, grade) for grade in group.members)
     if answer.is_written:
-        body = (answer.text and answer_html(answer)) + members
+        body = (answer_html(answer) if answer.text else Markup()) + members
     else:
         if group.has_passed:
-            members = f"<details><summary>Names and code</summary>{members}</details>"
+            members = html(t"<details><summary>Names and code</summary>{members}</details>")
         body = _example_html(group, answer.outcome, is_private=True) + members
     return _group_html(group, answer.full_outcome, body)
 
 
-def _group_html(group: Group, outcome: str, body: str) -> str:
+def _group_html(group: Group, outcome: str, body: Markup) -> Markup:
     title, *remarks = outcome.split("\n")
     count = pluralize(len(group.members), "student")
-    heading = title and f"<h3>{count}: {prose_html(title)}</h3>"
-    lines = "".join(f"<p>{prose_html(remark)}</p>" for remark in remarks)
-    return f"<section id='{group.key}'>{heading}{lines}{body}</section>"
+    heading = html(t"<h3>{count}: {prose_html(title)}</h3>") if title else Markup()
+    lines = join_html(html(t"<p>{prose_html(remark)}</p>") for remark in remarks)
+    return html(t"<section id='{group.key}'>{heading}{lines}{body}</section>")
 
 
-def _example_html(group: Group, outcome: str, *, is_private: bool) -> str:
+def _example_html(group: Group, outcome: str, *, is_private: bool) -> Markup:
     """How one member's answer fails. This is the one with the shortest counterexample."""
     shown = ({**one.tasks, **(one.details if is_private else {})} for one in group.members)
     verdicts = [
         each[group.task] for each in shown if group.task in each and not each[group.task].ok
     ]
     if not verdicts:
-        return ""
+        return Markup()
     verdict = min(verdicts, key=lambda one: (one.trace is None, len(one.trace or ())))
     example = verdict.explanation if verdict.trace is not None else verdict.sentence
     is_new = example.rstrip(".") not in outcome and example != FAILS_HIDDEN
     replay = counterexample_html(verdict)
-    return (f"<p>For example: {prose_html(example)}</p>" if is_new else "") + (
-        replay and f"<details><summary>Replay the counterexample</summary>{replay}</details>"
+    return (html(t"<p>For example: {prose_html(example)}</p>") if is_new else Markup()) + (
+        replay and html(t"<details><summary>Replay the counterexample</summary>{replay}</details>")
     )
 
 
-def _member_html(group: Group, grade: Grade) -> str:
+def _member_html(group: Group, grade: Grade) -> Markup:
     task, answer = group.task, grade.answers[group.task]
     points = (
         grade.shown(task) if task in grade.blank else f"{grade.points[task]:g} of {answer.worth:g}"
     )
-    title = f"<b>{escape(grade.work.name)}</b>: {points}"
+    title = html(t"<b>{grade.work.name}</b>: {points}")
     if answer.is_written or not answer.text:
-        return f"<div>{title}{comment_html(grade, task)}</div>"
+        return html(t"<div>{title}{comment_html(grade, task)}</div>")
     verdict = grade.details.get(task, grade.tasks.get(task))
-    sentence = f"<p>{prose_html(verdict.sentence)}</p>" if verdict is not None else ""
+    sentence = html(t"<p>{prose_html(verdict.sentence)}</p>") if verdict is not None else Markup()
     body = comment_html(grade, task) + answer_html(answer) + sentence
-    return f"<details><summary>{title}</summary>{body}</details>"
+    return html(t"<details><summary>{title}</summary>{body}</details>")
 
 
-def _questions(predictions: Predictions) -> Iterator[str]:
+def _questions(predictions: Predictions) -> Iterator[Markup]:
     if not predictions:
         return
-    yield "<h2>Predictions</h2><p>Each percentage is a share of the students who answered. "
-    yield "An arrow leads to their first answers after the run. "
-    yield "The correct option is in bold.</p>"
+    yield html(
+        t"<h2>Predictions</h2><p>Each percentage is a share of the students who answered. "
+        t"An arrow leads to their first answers after the run. "
+        t"The correct option is in bold.</p>"
+    )
     for name, by_student in predictions.items():
         try:
             question = find_question(name)
@@ -193,17 +199,17 @@ def _questions(predictions: Predictions) -> Iterator[str]:
             continue  # a question from another version
         before = Counter(first for first, _ in by_student.values())
         after = Counter(last for _, last in by_student.values() if last is not None)
-        yield f"<h3>{escape(name)}: {escape(question.question)}</h3><table>"
+        yield html(t"<h3>{name}: {question.question}</h3><table>")
         for option, text in option_texts(name).items():
             index = question.index_of(option)
             if index is None and not before[option] + after[option]:
                 continue
-            label = f"<b>{escape(text)}</b>" if index == question.answer else escape(text)
+            label = html(t"<b>{text}</b>") if index == question.answer else html(t"{text}")
             if index is None:
-                label += " <i>(an option in an earlier version)</i>"
+                label += html(t" <i>(an option in an earlier version)</i>")
             later = f" → {after[option] / after.total():.0%}" if after else ""
             share = before[option] / before.total()
             color = f"color-mix(in srgb, #0072b2 {60 * share:.0f}%, Canvas)"
-            cell = f"<td class='n' style='background:{color}'>{share:.0%}{later}</td>"
-            yield f"<tr><td>{label}</td>{cell}</tr>"
-        yield f"</table><p>Predictions: {before.total()}.</p>"
+            cell = html(t"<td class='n' style='background:{color}'>{share:.0%}{later}</td>")
+            yield html(t"<tr><td>{label}</td>{cell}</tr>")
+        yield html(t"</table><p>Predictions: {before.total()}.</p>")

@@ -2,13 +2,13 @@
 
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from html import escape
 from pathlib import Path
 
 from clusterlab.classroom.grading.grades import LATE_PENALTY, Answer, Grade, Mark
 from clusterlab.classroom.grading.reports.tables import grade_rows
 from clusterlab.classroom.grading.submissions.archives import PRIVATE
 from clusterlab.core.display.document import SELF_CONTAINED, html_document, prose_html
+from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.feedback import Feedback
@@ -56,67 +56,67 @@ def save_pages(
             name = f"{stem}-{len(taken)}" if name == stem else f"{name}-"
         taken.add(name.casefold())
         save_text("a report", folder / f"{name}.html", [student_page(grade)])
-        link = f"<a href='{name}.html'>{escape(grade.work.name)}</a>"
+        link = html(t"<a href='{name}.html'>{grade.work.name}</a>")
         if grade.details:
             with explain_write_errors("the reports", folder / PRIVATE, alternative="a folder"):
                 (folder / PRIVATE).mkdir(exist_ok=True)
             page = student_page(grade.revealed())
             save_text("a report", folder / PRIVATE / f"{name}.html", [page])
-            link += f" (<a href='{PRIVATE}/{name}.html'>with hidden tests</a>)"
+            link += html(t" (<a href='{PRIVATE}/{name}.html'>with hidden tests</a>)")
         links.append(link)
     header, *body = grade_rows(grades)
-    titles = "".join(f"<th>{escape(cell)}</th>" for cell in header[:-1])
-    lines = "".join(
-        f"<tr><td>{link}</td>"
-        + "".join(f"<td class='n'>{escape(cell)}</td>" for cell in row[1:-1])
-        + "</tr>"
+    titles = join_html(html(t"<th>{cell}</th>") for cell in header[:-1])
+    lines = join_html(
+        html(t"<tr><td>{link}</td>")
+        + join_html(html(t"<td class='n'>{cell}</td>") for cell in row[1:-1])
+        + html(t"</tr>")
         for link, row in zip(links, body, strict=True)
     )
     notes = dict(notes or {})
-    summaries = "<a href='class.html'>Class summary</a> "
-    summaries += f"(<a href='{FULL_SUMMARY}'>with hidden tests</a>)"
+    summaries = html(t"<a href='class.html'>Class summary</a> ")
+    summaries += html(t"(<a href='{FULL_SUMMARY}'>with hidden tests</a>)")
     parts = [
         _section(MISSING, notes.pop(MISSING, ())),
-        f"<p>{summaries} · <a href='{MARKING}'>Marking</a></p>",
-        *(f"<p>Maximum points: {grade.points_max:g}</p>" for grade in grades[:1]),
-        f"<table><tr>{titles}</tr>{lines}</table>",
+        html(t"<p>{summaries} · <a href='{MARKING}'>Marking</a></p>"),
+        *(html(t"<p>Maximum points: {grade.points_max:g}</p>") for grade in grades[:1]),
+        html(t"<table><tr>{titles}</tr>{lines}</table>"),
         *(_section(heading, items) for heading, items in notes.items()),
     ]
-    save_text("the grades", folder / "index.html", [html_page("Grades", "".join(parts))])
+    save_text("the grades", folder / "index.html", [html_page("Grades", join_html(parts))])
 
 
-def _section(heading: str, items: Sequence[str]) -> str:
-    listed = "".join(f"<li>{escape(item)}</li>" for item in items)
-    return f"<h2>{escape(heading)}</h2><ul>{listed}</ul>" if items else ""
+def _section(heading: str, items: Sequence[str]) -> Markup:
+    listed = join_html(html(t"<li>{item}</li>") for item in items)
+    return html(t"<h2>{heading}</h2><ul>{listed}</ul>") if items else Markup()
 
 
-def student_page(grade: Grade) -> str:
+def student_page(grade: Grade) -> Markup:
     """A self-contained page with one student's feedback."""
     return html_document(grade.work.name, report_html(grade), _STYLE, policy=_POLICY)
 
 
-def report_html(grade: Grade, *, has_replays: bool = True) -> str:
+def report_html(grade: Grade, *, has_replays: bool = True) -> Markup:
     """One student's points, with each answer, its feedback and the teacher's comment."""
     work = grade.work
     total = "Not graded."
     if grade.has_total:
         total = f"{grade.total:g} of {grade.points_max:g} points."
     elif grade.unmarked and not grade.ungraded and not work.is_ambiguous:
-        total = f"The total is waiting for a mark on {escape(join_with_and(grade.unmarked))}."
-    parts = [f"<h1>{escape(work.name)}</h1><p>{total}{' Submitted late.' if work.late else ''}</p>"]
+        total = f"The total is waiting for a mark on {join_with_and(grade.unmarked)}."
+    parts = [html(t"<h1>{work.name}</h1><p>{total}{' Submitted late.' if work.late else ''}</p>")]
     if len(work.authors) > 1:
         names = ", ".join(author.name for author in work.authors)
-        parts.append(f"<p>Group submission by {escape(names)}.</p>")
-    parts += [f"<p>{escape(problem)}</p>" for problem in work.problems]
+        parts.append(html(t"<p>Group submission by {names}.</p>"))
+    parts += [html(t"<p>{problem}</p>") for problem in work.problems]
     for name in grade.points:
         feedback, answer = grade.tasks.get(name), grade.answers.get(name)
         if name == LATE_PENALTY and grade.shown(name) == "–":
             continue
-        parts += [f"<h2>{escape(name)}: {_points(grade, name)}</h2>", comment_html(grade, name)]
+        parts += [html(t"<h2>{name}: {_points(grade, name)}</h2>"), comment_html(grade, name)]
         parts += [] if feedback is None else [feedback.as_html(is_final=True)]
         parts += [counterexample_html(feedback)] if feedback is not None and has_replays else []
         parts += [] if answer is None else [answer_html(answer)]
-    return f"<div>{''.join(parts)}{_section('Skipped files', work.skipped)}</div>"
+    return html(t"<div>{join_html(parts)}{_section('Skipped files', work.skipped)}</div>")
 
 
 def _points(grade: Grade, task: str) -> str:
@@ -130,41 +130,45 @@ def _points(grade: Grade, task: str) -> str:
     return f"{shown} of {answer.worth:g}{', marked by hand' if is_by_hand else ''}"
 
 
-def comment_html(grade: Grade, task: str) -> str:
+def comment_html(grade: Grade, task: str) -> Markup:
     """The teacher's comment on an answer, if there is one."""
     mark = grade.marks.get(task, Mark())
     text = "" if mark.is_unsure else prose_html(mark.comment)
-    return text and f"<p class='comment'><b>Comment:</b> {text}</p>"
+    return html(t"<p class='comment'><b>Comment:</b> {text}</p>") if text else Markup()
 
 
-def answer_html(answer: Answer) -> str:
+def answer_html(answer: Answer) -> Markup:
     """A student's code or prose as plain text, and the images that they pasted."""
     kind = "prose" if answer.is_written else "code"
-    images = (f"<img alt='An image in the answer' src='{escape(url)}'>" for url in answer.images)
+    images = (html(t"<img alt='An image in the answer' src='{url}'>") for url in answer.images)
     if answer.is_written and not answer.text:
-        return "<p>No answer was found.</p>"
-    return answer.text and f"<pre class='{kind}'>{escape(answer.text)}</pre>{''.join(images)}"
+        return html(t"<p>No answer was found.</p>")
+    return (
+        html(t"<pre class='{kind}'>{answer.text}</pre>{join_html(images)}")
+        if answer.text
+        else Markup()
+    )
 
 
-def counterexample_html(feedback: Feedback) -> str:
+def counterexample_html(feedback: Feedback) -> Markup:
     """A sandboxed frame that replays the run in which an answer fails."""
     if feedback.trace is None:
-        return ""
+        return Markup()
     title = f"Counterexample for {feedback.exercise}"
     try:
-        text = escape(replay_page(feedback.trace, title, finding=ViolationDisplay.of(feedback)))
+        text = replay_page(feedback.trace, title, finding=ViolationDisplay.of(feedback))
     except Exception as error:  # noqa: BLE001 - one unusual trace must not stop the grading
-        return f"<p>The counterexample can't be drawn ({escape(str(error))}).</p>"
-    return f'<iframe sandbox="allow-scripts" title="{escape(title)}" srcdoc="{text}"></iframe>'
+        return html(t"<p>The counterexample can't be drawn ({error}).</p>")
+    return html(t'<iframe sandbox="allow-scripts" title="{title}" srcdoc="{text}"></iframe>')
 
 
 def save_clusters(results: Iterable[Feedback], path: Path) -> None:
     """Write a page with the results of `--together`."""
-    body = "".join(result.as_html() + counterexample_html(result) for result in results)
+    body = join_html(result.as_html() + counterexample_html(result) for result in results)
     save_text("the report", path, [html_page("Mixed clusters", body)])
 
 
-def html_page(title: str, body: str) -> str:
+def html_page(title: str, body: Markup) -> Markup:
     """A complete, self-contained HTML page."""
-    body = f"<main><h1>{escape(title)}</h1>{body}</main>"
+    body = html(t"<main><h1>{title}</h1>{body}</main>")
     return html_document(title, body, _STYLE, policy=_POLICY)

@@ -9,7 +9,6 @@ row.
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from html import escape
 from pathlib import Path
 
 from clusterlab.classroom.grading.grades import LATE_PENALTY, Grade, StudentWork
@@ -28,6 +27,7 @@ from clusterlab.classroom.grading.rosters.names import (
     words_in,
 )
 from clusterlab.classroom.grading.submissions.layouts import Student
+from clusterlab.core.display.markup import xml
 from clusterlab.core.errors import ScenarioError
 
 _ID_TITLE = re.compile(r"id\b|ident|user|login|account|matri", re.IGNORECASE)
@@ -348,7 +348,7 @@ class Roster:
                     if grade.points[name] or name != LATE_PENALTY
                 )
                 # Moodle shows the comment as HTML.
-                text = escape(f"{_COMMENT_START}{', '.join(points)}.", quote=False)
+                text = xml(t"{_COMMENT_START}{', '.join(points)}.")
                 row[column] = old.replace(own[0], text) if own else text
 
     def _for_canvas(self, table: list[list[str]], grades: Sequence[Grade]) -> list[list[str]]:
